@@ -4,10 +4,18 @@ export default defineConfig({
   // The examples import what users import.
   resolve: { alias: { 'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname } },
   test: {
-    include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
     testTimeout: 60_000,
     hookTimeout: 60_000,
     pool: 'forks',
     maxWorkers: 2,
+    projects: [
+      // `npm test` needs only Node.js.
+      {
+        extends: true,
+        test: { name: 'unit', include: ['{test,examples}/**/*.test.ts'], exclude: ['test/integration/**'] },
+      },
+      // These tests need Docker, Java, the npm registry or another server.
+      { extends: true, test: { name: 'integration', include: ['test/integration/**/*.test.ts'] } },
+    ],
   },
 })
