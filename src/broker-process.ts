@@ -70,7 +70,11 @@ function welcome(host: string, port: number): string {
 
 /** Only a node that was told of a quorum has others to speak to. */
 function hasPeers({ nodeId, quorum }: BrokerConfig): boolean {
-  return quorum.listener !== null || quorum.voters.some(({ id }) => id !== nodeId)
+  return (
+    quorum.listener !== null ||
+    quorum.bootstrapServers.length > 0 ||
+    quorum.voters.some(({ id }) => id !== nodeId)
+  )
 }
 
 async function connectPeers(): Promise<PeerNetwork> {

@@ -18,6 +18,8 @@ export interface BrokerConfig {
   /** Addresses told to clients, by listener name; a listener that is missing answers what was dialled. */
   readonly advertised: ReadonlyMap<string, Endpoint>
   readonly logDirectories: readonly string[]
+  /** `metadata.log.dir`; null keeps the metadata log in a log directory. */
+  readonly metadataLogDirectory: string | null
   /** null: the quorum's, or made up at the first start; kept in `meta.properties`. */
   readonly clusterId: string | null
   /** Port of `/metrics`, `/livez` and `/readyz`; null: not served. */

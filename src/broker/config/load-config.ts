@@ -163,6 +163,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     quorum,
     advertised: advertisedListeners(statics, problems),
     logDirectories,
+    metadataLogDirectory: statics.get('metadata.log.dir')?.trim() || null,
     clusterId: statics.get('cluster.id') ?? null,
     observability: observabilityOf(statics, problems),
     // Tools ask a broker for its node.id, also where the default was taken.

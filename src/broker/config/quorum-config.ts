@@ -5,7 +5,7 @@
  * that were given the same list, and nothing else, form one cluster; `cluster.id` says otherwise.
  */
 import { crc32c } from '../../protocol/records/crc32c.ts'
-import { type Endpoint, type Parsed, parseSecurityProtocolMap } from './endpoints.ts'
+import { type Endpoint, type Parsed, parseEndpoints, parseSecurityProtocolMap } from './endpoints.ts'
 import { settingList } from './setting-list.ts'
 import { protocolOf, type TlsSettings, tlsSettings } from './tls-settings.ts'
 
@@ -20,8 +20,10 @@ export interface VoterEntry {
 
 export interface QuorumConfig {
   readonly roles: readonly NodeRole[]
-  /** The first voters; only this node where no list was given. */
+  /** The initial voters: empty with `bootstrapServers`, and only this node when neither is configured. */
   readonly voters: readonly VoterEntry[]
+  /** Controllers to discover the quorum from (KIP-853). Empty when `controller.quorum.voters` is set. */
+  readonly bootstrapServers: readonly { readonly host: string; readonly port: number }[]
   /** Where other nodes reach this one's quorum; null: nobody has to. */
   readonly listener: Endpoint | null
   /** Name of the controller's listener. */
@@ -68,25 +70,35 @@ export function quorumConfig(
       `process.roles: "${roles.join(',')}", but node ${nodeId} ${is} among controller.quorum.voters`,
     )
   }
-  if (named.length === 0 && roles.length === 1)
-    problems.push(`controller.quorum.voters: a node that is only a ${roles[0]} must be told who votes`)
-  // Each would be a cluster of its own, and take records that the others never see.
-  if (named.length === 0 && settingList(statics.get('controller.quorum.bootstrap.servers') ?? '').length > 1)
+  const bootstrapServers = named.length > 0 ? [] : bootstrapServersOf(statics, problems)
+  const isStandalone = named.length === 0 && bootstrapServers.length === 0
+  if (isStandalone && roles.length === 1)
     problems.push(
-      'controller.quorum.voters: name the voters; controller.quorum.bootstrap.servers is not read',
+      `process.roles: a ${roles[0]}-only node needs controller.quorum.voters or controller.quorum.bootstrap.servers`,
     )
   const [listenerName = DEFAULT_LISTENER_NAME] = settingList(statics.get('controller.listener.names') ?? '')
   const opened = listeners.find(({ name }) => name === listenerName.toUpperCase())
   const ownEntry = self === undefined ? null : { name: listenerName, host: self.host, port: self.port }
   return {
     roles,
-    voters: named.length > 0 ? named : [{ id: nodeId, ...NOWHERE }],
+    voters: isStandalone ? [{ id: nodeId, ...NOWHERE }] : named,
+    bootstrapServers,
     // Without a list nobody has to reach it, so no port is taken; brokers and later voters find the only one of a list.
-    listener: named.length > 0 ? (opened ?? ownEntry) : null,
+    listener: isStandalone ? null : (opened ?? ownEntry),
     listenerName,
-    tls: named.length > 0 ? quorumTls(statics, listenerName, problems) : null,
+    tls: isStandalone ? null : quorumTls(statics, listenerName, problems),
     clusterId: named.length > 0 ? clusterIdOf(named) : null,
   }
+}
+
+function bootstrapServersOf(
+  statics: ReadonlyMap<string, string>,
+  problems: string[],
+): QuorumConfig['bootstrapServers'] {
+  const parsed = parseEndpoints(statics.get('controller.quorum.bootstrap.servers') ?? '')
+  if (parsed.ok) return parsed.value.map(({ host, port }) => ({ host, port }))
+  problems.push(`controller.quorum.bootstrap.servers: ${parsed.message}`)
+  return []
 }
 
 /** The quorum's TLS is mutual, whatever Kafka's default for clients is. */
