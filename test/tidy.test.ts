@@ -30,7 +30,14 @@ const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   runtime: [],
-  protocol: [...PURE_BUILTINS, '@node-rs/crc32', 'snappy', 'lz4-napi'],
+  protocol: [
+    ...PURE_BUILTINS,
+    'node:module',
+    '@node-rs/crc32',
+    '@toondepauw/node-zstd',
+    'snappy',
+    'lz4-napi',
+  ],
   storage: [],
   client: [],
   coordination: [],

@@ -4,8 +4,9 @@
  * The native package wins from about two hundred bytes on; below, eight table steps at once in plain
  * JavaScript do, without the call and the subarray. `node:zlib` knows only the other polynomial.
  */
-/** Null on a machine for which the package has no binary. */
-const native = await import('@node-rs/crc32').catch(() => null)
+import { loadNativeCrc32 } from './native-modules.ts'
+
+const native = loadNativeCrc32()
 
 const POLYNOMIAL = 0x82f63b78
 const NATIVE_SIZE_BYTES_MIN = 200

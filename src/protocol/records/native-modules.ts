@@ -1,0 +1,18 @@
+/** Loads optional native packages synchronously: a top-level `await import()` would make `require` of Sluice fail. */
+import { createRequire } from 'node:module'
+
+const load = createRequire(import.meta.url)
+
+/** Null on a platform for which the package has no binary. */
+export function loadNativeCrc32(): typeof import('@node-rs/crc32') | null {
+  try {
+    return load('@node-rs/crc32')
+  } catch {
+    return null
+  }
+}
+
+/** The zstd codec for Node.js 20, whose `node:zlib` has none. */
+export function loadZstdFallback(): typeof import('@toondepauw/node-zstd') {
+  return load('@toondepauw/node-zstd')
+}

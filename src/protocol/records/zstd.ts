@@ -1,0 +1,53 @@
+/** zstd through `node:zlib`, or through a native package where `node:zlib` lacks it (Node.js 20). */
+import zlib from 'node:zlib'
+import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
+import { loadZstdFallback } from './native-modules.ts'
+import { splitZstdFrames, type ZstdFrame } from './zstd-frames.ts'
+
+const DEFAULT_LEVEL = 3
+/** Levels up to 19 need no larger window. */
+const USUAL_WINDOW_BYTES = 8 * 1024 * 1024
+/** Block headers overestimate the content, because encoders do not fill every block. */
+const FALLBACK_SLACK_BYTES = 64 * 1024 * 1024
+
+function hasBuiltInZstd(): boolean {
+  return typeof zlib.zstdCompressSync === 'function'
+}
+
+/** Compresses into one frame. */
+export function compressZstd(bytes: Buffer, level: number = DEFAULT_LEVEL): Buffer {
+  if (!hasBuiltInZstd()) return new (loadZstdFallback().Encoder)(level).encodeSync(bytes)
+  return zlib.zstdCompressSync(bytes, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } })
+}
+
+/** Decompresses all frames, to at most `sizeBytesMax` bytes in total. */
+export function decompressZstd(bytes: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
+  const frames = splitZstdFrames(bytes)
+  if (frames === null) return 'corrupt'
+  const decode = hasBuiltInZstd() ? decodeBuiltIn : decodeWithFallback
+  const parts: Buffer[] = []
+  let remaining = sizeBytesMax
+  for (const frame of frames) {
+    const part = decode(frame, remaining)
+    if (typeof part === 'string') return part
+    remaining -= part.length
+    if (remaining < 0) return 'too-large'
+    parts.push(part)
+  }
+  return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
+}
+
+function decodeBuiltIn(frame: ZstdFrame, sizeBytesMax: number): Buffer | CompressionFailure {
+  // The decoder fills its window as well as the output, so a large window shares the limit.
+  const outputBytesMax = frame.windowBytes > USUAL_WINDOW_BYTES ? Math.ceil(sizeBytesMax / 2) : sizeBytesMax
+  return catchCodecFailure(() =>
+    zlib.zstdDecompressSync(frame.bytes, { maxOutputLength: Math.max(1, outputBytesMax) }),
+  )
+}
+
+function decodeWithFallback(frame: ZstdFrame, sizeBytesMax: number): Buffer | CompressionFailure {
+  // The package has no output limit, so the block headers decide.
+  if (frame.contentBytesMax > sizeBytesMax + FALLBACK_SLACK_BYTES) return 'too-large'
+  const decoder = new (loadZstdFallback().Decoder)()
+  return catchCodecFailure(() => decoder.decodeSync(frame.bytes))
+}
