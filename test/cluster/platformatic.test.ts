@@ -17,7 +17,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type BrokerProcess, startBroker } from './broker-process.ts'
 import { Inbox, unique } from './kafkajs-client.ts'
 import { RawConnection } from './raw-connection.ts'
-import { batchesOf, createTopic } from './raw-requests.ts'
+import { batchesOf, createTopic, valuesOf } from './raw-requests.ts'
 
 type TextConsumer = Consumer<string, string, string, string>
 type TextMessage = Message<string, string, string, string>
@@ -260,4 +260,14 @@ test('groups are listed, described and deleted', async () => {
 
 test('no request failed by a bug', () => {
   expect(broker.errors()).not.toContain('a request failed by a bug')
+})
+
+test('idempotent producers get their own ids, so no record is dropped as a duplicate', async () => {
+  const topic = await newTopic()
+  const options = { bootstrapBrokers: [broker.bootstrap], serializers: stringSerializers, idempotent: true }
+  const producers = ['a', 'b', 'c'].map((clientId) => new Producer({ ...options, clientId }))
+  const values = Array.from({ length: 30 }, (_, n) => String(n))
+  for (const [n, value] of values.entries()) await producers[n % 3]?.send({ messages: [{ topic, value }] })
+  await Promise.all(producers.map((one) => one.close()))
+  expect(valuesOf(await batchesOf(raw, topic))).toEqual(values)
 })

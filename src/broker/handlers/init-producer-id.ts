@@ -1,9 +1,9 @@
 /**
  * InitProducerId (22), versions 0–5: an id and epoch for an idempotent producer.
  *
- * A producer that still has an id and epoch (version 3 on, KIP-360) gets the same id with the next epoch, or
- * a new id when its epochs are used up. An empty transactional id is invalid (42). Not done: transactions,
- * whose coordinator does not exist yet (15).
+ * Without a transactional id the response is always a new id with epoch 0, as in Kafka. The id in the request is
+ * ignored: some clients send 0, and producers that share an id lose records as duplicates. An empty transactional id
+ * is invalid (42). Transactions are not supported (15).
  */
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -16,7 +16,6 @@ import type { BrokerServices } from '../services.ts'
 
 const NO_ID = -1n
 const NO_EPOCH = -1
-const EPOCH_MAX = 32_767
 
 function refused(code: number): InitProducerIdResponseInput {
   return { throttleTimeMs: 0, errorCode: code, producerId: NO_ID, producerEpoch: NO_EPOCH }
@@ -32,7 +31,7 @@ async function newProducer(broker: BrokerServices): Promise<InitProducerIdRespon
 function requestProblem(request: InitProducerIdRequest): number {
   if (request.transactionalId === '') return errorCode.INVALID_REQUEST
   if (request.transactionalId !== null) return errorCode.COORDINATOR_NOT_AVAILABLE
-  if (request.producerId < NO_ID || (request.producerId === NO_ID) !== (request.producerEpoch === NO_EPOCH))
+  if ((request.producerId === NO_ID) !== (request.producerEpoch === NO_EPOCH))
     return errorCode.INVALID_REQUEST
   return 0
 }
@@ -40,12 +39,5 @@ function requestProblem(request: InitProducerIdRequest): number {
 export const initProducerIdHandler = serve(initProducerId, (request, call) => {
   const problem = requestProblem(request)
   if (problem !== 0) call.reply(refused(problem))
-  else if (request.producerId !== NO_ID && request.producerEpoch < EPOCH_MAX)
-    call.reply({
-      throttleTimeMs: 0,
-      errorCode: 0,
-      producerId: request.producerId,
-      producerEpoch: request.producerEpoch + 1,
-    })
   else answerLater(call, newProducer(call.broker))
 })
