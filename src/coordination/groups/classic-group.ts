@@ -222,13 +222,11 @@ export function subscribedTopics(group: ClassicGroup): ReadonlySet<string> | nul
 }
 
 const VERSION_BYTES = 2
-const SUBSCRIPTION_VERSION_MAX = 3
 
 function topicsOf(subscription: Buffer): readonly string[] | null {
   if (subscription.length < VERSION_BYTES) return null
-  const version = Math.min(subscription.readInt16BE(0), SUBSCRIPTION_VERSION_MAX)
-  if (version < 0) return null
-  const decoded = compile(consumerProtocolSubscription, version).decode(subscription, VERSION_BYTES)
+  // Every version starts with the fields of version 0, and some clients declare a version whose fields they omit.
+  const decoded = compile(consumerProtocolSubscription, 0).decode(subscription, VERSION_BYTES)
   return decoded.ok ? decoded.value.topics : null
 }
 
