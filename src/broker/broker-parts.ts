@@ -7,6 +7,8 @@ import type { World } from '../runtime/world.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
 import type { Settings } from './config/settings.ts'
+import { logConfigWarnings } from './config-warning-log.ts'
+import { AbsentBrokers } from './controller/absent-brokers.ts'
 import { controllerCommands } from './controller/commands.ts'
 import { Controller } from './controller/controller.ts'
 import { ControllerDuties, FORMER_LEADER_MS } from './controller/controller-duties.ts'
@@ -47,6 +49,7 @@ export interface BrokerParts {
 export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): BrokerParts {
   const { config, world, metrics, settings, storage, quorum } = facts
   const controller = controllerOf(facts)
+  logConfigWarnings(quorum, config, brokerEpoch, world.log)
   const proposals = new IsrProposals({
     controller,
     image: () => quorum.image,
@@ -126,6 +129,9 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
       quorum,
       node,
       random: world.random,
+      absentBrokers: config.quorum.roles.includes('broker')
+        ? new AbsentBrokers(quorum, world.clock)
+        : undefined,
       canReach: (host, port) => world.peers.isListening({ host, port }, REACH_MS),
       hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
       heardOf: (brokerId, brokerEpoch) => duties.heardOf({ brokerId, brokerEpoch }),

@@ -7,7 +7,7 @@
 import { placementBrokers } from '../coordination/metadata/placement.ts'
 import { errorCode } from '../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../protocol/messages/create-topics.ts'
-import { createTopicsCommand } from './handlers/create-topics.ts'
+import { forwardCreateTopics } from './handlers/create-topics.ts'
 import type { BrokerServices } from './services.ts'
 
 /** The least that a topic's `segment.bytes` may be; `offsets.topic.segment.bytes` may be less. */
@@ -38,7 +38,7 @@ export async function createMissingTopics(
     validateOnly: false,
   }
   const failures = new Map<string, number>()
-  const reply = await broker.controller.call(createTopicsCommand, createTopics.versions.max, request)
+  const reply = await forwardCreateTopics(broker, createTopics.versions.max, request)
   for (const { name, errorCode: code } of reply.topics) {
     if (code === 0 || code === errorCode.TOPIC_ALREADY_EXISTS) continue
     // No room, or nobody to ask: a client tries such a topic again.

@@ -9,6 +9,7 @@ import {
   describePartitions,
   describeTopics,
   type PartitionDescription,
+  type TopicLayout,
 } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
@@ -55,6 +56,23 @@ function addList(topic: Command, context: CliContext): void {
     )
 }
 
+async function ensureTopic(cluster: Cluster, name: string, flags: CreateFlags): Promise<TopicLayout> {
+  try {
+    return await createTopic(cluster, {
+      name,
+      partitions: flags.partitions ?? BROKER_DEFAULT,
+      replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
+      configs: flags.config ?? {},
+    })
+  } catch (error) {
+    const exists = error instanceof Error && 'code' in error && error.code === 'TOPIC_ALREADY_EXISTS'
+    if (!(exists && flags.ifNotExists === true)) throw error
+    const [existing] = await describeTopics(cluster, [name])
+    const partitions = existing?.partitions ?? []
+    return { partitions: partitions.length, replicationFactor: partitions[0]?.replicaNodes.length ?? 0 }
+  }
+}
+
 function addCreate(topic: Command, context: CliContext): void {
   withClusterFlags(topic.command('create <name>').description('create a topic'), context)
     .option(
@@ -67,18 +85,10 @@ function addCreate(topic: Command, context: CliContext): void {
     .option('--if-not-exists', 'be content when the topic is there')
     .action((name: string, flags: CreateFlags) =>
       withCluster(context, flags, async (cluster) => {
-        try {
-          await createTopic(cluster, {
-            name,
-            partitions: flags.partitions ?? BROKER_DEFAULT,
-            replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
-            configs: flags.config ?? {},
-          })
-        } catch (error) {
-          const exists = error instanceof Error && 'code' in error && error.code === 'TOPIC_ALREADY_EXISTS'
-          if (!(exists && flags.ifNotExists === true)) throw error
-        }
-        await context.terminal.write(`topic ${name} is there\n`)
+        const { partitions, replicationFactor } = await ensureTopic(cluster, name, flags)
+        await context.terminal.write(
+          `topic ${name} is there\npartitions: ${partitions}, replication factor: ${replicationFactor}\n`,
+        )
       }),
     )
 }

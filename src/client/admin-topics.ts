@@ -58,7 +58,14 @@ export async function describePartitions(cluster: Cluster, name: string): Promis
   return found
 }
 
-export async function createTopic(cluster: Cluster, topic: NewTopic, validateOnly = false): Promise<void> {
+export type TopicLayout = Pick<NewTopic, 'partitions' | 'replicationFactor'>
+
+/** Returns the layout with the broker's defaults filled in. */
+export async function createTopic(
+  cluster: Cluster,
+  topic: NewTopic,
+  validateOnly = false,
+): Promise<TopicLayout> {
   const answer = await cluster.request(null, createTopics, {
     topics: [
       {
@@ -75,6 +82,7 @@ export async function createTopic(cluster: Cluster, topic: NewTopic, validateOnl
   const [result] = answer.topics
   if (result !== undefined && result.errorCode !== 0)
     throw answeredError(result.errorCode, `topic ${topic.name}`, result.errorMessage)
+  return { partitions: result?.numPartitions ?? -1, replicationFactor: result?.replicationFactor ?? -1 }
 }
 
 export async function deleteTopic(cluster: Cluster, name: string): Promise<void> {

@@ -9,7 +9,7 @@
 export type Durability =
   /** An fdatasync covers the append before it may be counted; appends that wait share one (the default). */
   | { readonly kind: 'group-commit' }
-  /** Kafka's promise: written is enough; synced after so many records or milliseconds (`flush.messages`, `flush.ms`). */
+  /** As in Kafka: an append counts once written, except that the one reaching `flushMessages` waits for a sync. */
   | { readonly kind: 'operating-system'; readonly flushMessages: number; readonly flushMs: number }
 
 export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'

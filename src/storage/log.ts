@@ -54,6 +54,8 @@ export class Log implements PartitionLog {
   #damage: LogDamage | null
   #isOffline = false
   #isRetired = false
+  /** `persistedOffset` stays here while the write that reached `flush.messages` waits for its sync. */
+  #persistedBeforeWrite = 0
   isClosing = false
   readonly #writer: LogWriter
   readonly syncer: LogSyncer
@@ -139,7 +141,11 @@ export class Log implements PartitionLog {
     return this.syncer.durableOffset
   }
   get persistedOffset(): number {
-    return this.state.config.durability.kind === 'group-commit' ? this.durableOffset : this.writtenOffset
+    const { durability } = this.state.config
+    const { durableOffset, writtenOffset } = this
+    if (durability.kind === 'group-commit') return durableOffset
+    if (writtenOffset - durableOffset < durability.flushMessages) return writtenOffset
+    return Math.max(durableOffset, Math.min(this.#persistedBeforeWrite, writtenOffset))
   }
   get highWatermark(): number {
     return this.state.highWatermark
@@ -198,6 +204,7 @@ export class Log implements PartitionLog {
 
   #written(appends: readonly QueuedAppend[]): void {
     const { state } = this
+    this.#persistedBeforeWrite = this.persistedOffset
     for (const append of appends) {
       this.checkpointing.noteWritten(append)
       state.writtenOffset = append.endOffset

@@ -54,7 +54,7 @@ export interface PartitionLog {
   readonly writtenOffset: number
   /** One past the last offset that survives a power cut. */
   readonly durableOffset: number
-  /** What this replica may be counted with: `durableOffset` under group commit, else `writtenOffset`. */
+  /** What this replica may be counted with: `durableOffset` while appends wait for a sync, else `writtenOffset`. */
   readonly persistedOffset: number
   readonly highWatermark: number
   /** Never above the high watermark: the first offset of the first transaction not known to be decided. */

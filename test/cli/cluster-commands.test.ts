@@ -110,7 +110,10 @@ describe('sluice, with three nodes', () => {
   })
 
   it('shows a plan, carries it out, throttled, and has taken the throttle away after', async () => {
-    await run(['topic', 'create', 'orders', '-p', '4', '--replication-factor', '2'])
+    const created = await run(['topic', 'create', 'orders', '-p', '4', '--replication-factor', '2'])
+    const existing = await run(['topic', 'create', 'orders', '--if-not-exists'])
+    for (const result of [created, existing])
+      expect(result.output).toContain('partitions: 4, replication factor: 2')
     const plan = await run(['partition', 'reassign', 'orders', '--to', '1,2'])
     expect(plan.errors).toContain('--execute carries it out')
     const done = await run('partition reassign orders --to 1,2 --execute --throttle 50M'.split(' '))

@@ -2,15 +2,14 @@
  * The values of settings as they hold now on this broker: dynamic before static before default, read from
  * the newest metadata image whenever somebody asks.
  *
- * It also turns a topic's settings into those of its logs. Our durability is stronger than Kafka's until an
- * operator sets `flush.messages` or `flush.ms` (or their broker synonyms) anywhere: then theirs holds.
+ * It also turns a topic's settings into those of its logs.
  */
 import {
   brokerDefinition,
   configResourceType,
   topicDefinitions,
 } from '../../coordination/configs/definition.ts'
-import { relaxesFlushing } from '../../coordination/configs/relaxed-flushing.ts'
+import { configuredFlushPolicy } from '../../coordination/configs/relaxed-flushing.ts'
 import {
   type BrokerConfigLayers,
   type ConfigLookup,
@@ -20,6 +19,7 @@ import {
   resolveTopicConfig,
 } from '../../coordination/configs/resolve.ts'
 import { booleanValue, listValue, numberValue, textValue } from '../../coordination/configs/typed-value.ts'
+import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import type { CompressionType, LogConfig } from '../../storage/log-config.ts'
@@ -45,7 +45,7 @@ export class Settings {
 
   /** Sees the settings of this image from now on. */
   follow(image: MetadataImage): void {
-    if (image.configs === this.#image.configs) return
+    if (image.configs === this.#image.configs && image.brokers.size === this.#image.brokers.size) return
     this.#image = image
     this.#layers = this.#layersOf(image)
     this.#plainTopic = null
@@ -97,11 +97,7 @@ export class Settings {
   }
 
   #layersOf(image: MetadataImage): BrokerConfigLayers {
-    return {
-      dynamic: configsOf(image, { type: configResourceType.broker, name: String(this.#nodeId) }),
-      dynamicDefault: configsOf(image, { type: configResourceType.broker, name: '' }),
-      static: this.#statics,
-    }
+    return brokerLayers(image, { nodeId: this.#nodeId, statics: this.#statics })
   }
 
   #resolved(name: string): ResolvedConfig {
@@ -120,6 +116,7 @@ export class Settings {
       if (definition === undefined) throw new Error(`no topic setting is called ${name}`)
       return resolveTopicConfig(definition, own, this.#layers)
     }
+    const flushPolicy = configuredFlushPolicy(own, this.#layers)
     const policies = listValue(of('cleanup.policy'))
     const compression = textValue(of('compression.type')) ?? 'producer'
     return {
@@ -144,13 +141,8 @@ export class Settings {
       timestampAfterMaxMs: numberValue(of('message.timestamp.after.max.ms')),
       compression: compressionOf(compression),
       compressionLevel: compressionLevelOf(compression, of),
-      durability: relaxesFlushing(own, this.#layers)
-        ? {
-            kind: 'operating-system',
-            flushMessages: numberValue(of('flush.messages')),
-            flushMs: numberValue(of('flush.ms')),
-          }
-        : { kind: 'group-commit' },
+      durability:
+        flushPolicy === null ? { kind: 'group-commit' } : { kind: 'operating-system', ...flushPolicy },
       producerIdExpirationMs: this.number('producer.id.expiration.ms'),
       verifiesTransactions: this.boolean('transaction.partition.verification.enable'),
     }

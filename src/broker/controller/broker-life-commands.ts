@@ -2,6 +2,7 @@
 import { decideAllocateProducerIds } from '../../coordination/metadata/decide/allocate-producer-ids.ts'
 import { decideBrokerHeartbeat } from '../../coordination/metadata/decide/broker-heartbeat.ts'
 import { decideRegisterBroker } from '../../coordination/metadata/decide/register-broker.ts'
+import { defaultMinIsrRecords } from '../../coordination/metadata/replication-defaults.ts'
 import { allocateProducerIds } from '../../protocol/messages/allocate-producer-ids.ts'
 import { brokerHeartbeat } from '../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../protocol/messages/broker-registration.ts'
@@ -15,14 +16,18 @@ const TIMEOUT_MS = 2_000
 const LEAVE_TIMEOUT_MS = 500
 
 const registered = decided(brokerRegistration, {
-  decide: (image, request, { quorum, node, hasLiveSession }, nextOffset) =>
-    decideRegisterBroker(image, request, {
+  decide: (image, request, { quorum, node, hasLiveSession }, nextOffset) => {
+    const { records, reply } = decideRegisterBroker(image, request, {
       ...node,
       clusterId: quorum.clusterId,
       nextOffset: BigInt(nextOffset),
       hasLiveSession: hasLiveSession(request.brokerId),
       relaxesFlushing: toldRelaxed(request._unknownTaggedFields),
-    }),
+    })
+    const isNew = reply.errorCode === 0 && !image.brokers.has(request.brokerId)
+    const defaults = isNew ? defaultMinIsrRecords(image, node, image.brokers.size + 1) : []
+    return { records: [...records, ...defaults], reply }
+  },
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: -1n }),
   timeoutMs: () => TIMEOUT_MS,
   servedByAll: false,

@@ -12,6 +12,7 @@ import type { Api } from '../../protocol/schema/message.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Random } from '../../runtime/random.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import type { AbsentBrokers } from './absent-brokers.ts'
 
 /** What commands may know of the controller that carries them out. */
 export interface ControllerFacts {
@@ -20,6 +21,8 @@ export interface ControllerFacts {
   /** The broker that took the request from its client. */
   readonly takenBy: number
   readonly random: Random
+  /** Unset on a dedicated controller, which cannot know how many brokers will register. */
+  readonly absentBrokers?: AbsentBrokers | undefined
   /** Whether this broker has been heard of within its session time-out, by another process than that one. */
   hasLiveSession(brokerId: number): boolean
   /** Whether something answers at that address, as seen from here. */

@@ -3,14 +3,23 @@
  * topics, so that a client finds on its next request what it created (observed 6).
  */
 import { decideCreateTopics } from '../../coordination/metadata/decide/create-topics.ts'
-import { createTopics } from '../../protocol/messages/create-topics.ts'
+import {
+  type CreateTopicsRequest,
+  type CreateTopicsResponseInput,
+  createTopics,
+} from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { answerLater, serve } from '../handler.ts'
+import type { BrokerServices } from '../services.ts'
 
-export const createTopicsCommand = decided(createTopics, {
-  decide: (image, request, { node, random }) =>
-    decideCreateTopics(image, request, { ...node, topicIds: request.topics.map(() => randomUuid(random)) }),
+const creation = decided(createTopics, {
+  decide: (image, request, { node, random, absentBrokers }) =>
+    decideCreateTopics(image, request, {
+      ...node,
+      topicIds: request.topics.map(() => randomUuid(random)),
+      absentBrokers: absentBrokers?.ids ?? [],
+    }),
   refuse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     topics: request.topics.map(({ name }) => ({ name, errorCode, errorMessage })),
@@ -19,4 +28,33 @@ export const createTopicsCommand = decided(createTopics, {
   servedByAll: true,
 })
 
-export const createTopicsHandler = serveByController(createTopicsCommand)
+export const createTopicsCommand: typeof creation = {
+  ...creation,
+  async carryOut(request, facts, apiVersion) {
+    await facts.absentBrokers?.awaitRegistrations()
+    return creation.carryOut(request, facts, apiVersion)
+  },
+}
+
+/** Sends the request to the controller with this broker's static defaults, which the controller cannot see. */
+export function forwardCreateTopics(
+  { controller, config }: BrokerServices,
+  apiVersion: number,
+  request: CreateTopicsRequest,
+): Promise<CreateTopicsResponseInput> {
+  const orStatic = (value: number, name: string): number =>
+    value === -1 ? Number(config.statics.get(name) ?? -1) : value
+  const topics = request.topics.map((topic) => {
+    if (topic.assignments.length > 0) return topic
+    return {
+      ...topic,
+      numPartitions: orStatic(topic.numPartitions, 'num.partitions'),
+      replicationFactor: orStatic(topic.replicationFactor, 'default.replication.factor'),
+    }
+  })
+  return controller.call(createTopicsCommand, apiVersion, { ...request, topics })
+}
+
+export const createTopicsHandler = serve(createTopics, (request, call) =>
+  answerLater(call, forwardCreateTopics(call.broker, call.apiVersion, request)),
+)

@@ -158,10 +158,20 @@ export class Partition implements LogListener {
     return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
   }
 
-  /** Settles when everything below `endOffset` is written (acks=1). */
+  /**
+   * acks=1 succeeds below this offset. A write is enough, unless `flush.messages` demands a sync or the leader is alone
+   * in the ISR. In that case Kafka's clients expect to read their record at once, so the high watermark must cover it.
+   */
+  get #leaderAckOffset(): number {
+    const log = this.#log
+    const mustPersist = log.config.durability.kind !== 'group-commit' || this.#assigned.isr.length === 1
+    return mustPersist ? log.persistedOffset : log.writtenOffset
+  }
+
+  /** Settles when the leader has stored everything below `endOffset` (acks=1). */
   whenWritten(ack: ParkedAck): void {
     if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
-    else if (this.#log.writtenOffset >= ack.endOffset) ack.settle(0)
+    else if (this.#leaderAckOffset >= ack.endOffset) ack.settle(0)
     else this.#writtenAcks.park(ack)
   }
 
@@ -325,7 +335,6 @@ export class Partition implements LogListener {
   }
 
   written(endOffset: number): void {
-    this.#writtenAcks.reached(endOffset)
     this.#advance()
     // Nobody may read what is not durable, whatever its producer waits for, so it is made so at once.
     if (this.#log.persistedOffset < endOffset) this.#log.requestDurable()
@@ -406,6 +415,8 @@ export class Partition implements LogListener {
   #advance(): void {
     if (this.#leader !== null) this.#receive({ type: 'persisted', endOffset: this.#log.persistedOffset })
     else this.#copier?.persistedMoved()
+    // After the high watermark has moved, because a response lets the client's next request begin.
+    this.#writtenAcks.reached(this.#leaderAckOffset)
   }
 
   #receive(event: LeaderEvent): void {

@@ -39,6 +39,8 @@ export interface BrokerConfigLayers {
   readonly dynamic: ConfigLookup
   readonly dynamicDefault: ConfigLookup
   readonly static: ConfigLookup
+  /** Replaces built-in defaults with values that depend on the cluster. */
+  readonly defaults?: ConfigLookup | undefined
 }
 
 /** One place that has a value of the setting or of a synonym, in the words of that place. */
@@ -77,7 +79,7 @@ function brokerCandidates(definition: ConfigDefinition, layers: BrokerConfigLaye
   add(layers.dynamic, configSource.dynamicBroker)
   add(layers.dynamicDefault, configSource.dynamicDefaultBroker)
   add(layers.static, configSource.staticBroker)
-  add(brokerDefaults, configSource.default)
+  add({ get: (name) => layers.defaults?.get(name) ?? brokerDefaults.get(name) }, configSource.default)
   return candidates
 }
 

@@ -1,7 +1,7 @@
 /**
  * The settings that count on one broker, read from the image and its properties file.
  *
- * Gives every decision the same precedence (`configs/resolve.ts`); it adds no rule of its own.
+ * Gives every decision the same precedence (`configs/resolve.ts`), and defaults that fit the cluster's size.
  */
 import {
   brokerDefinition,
@@ -19,6 +19,11 @@ import {
 } from '../configs/resolve.ts'
 import { configsOf, type MetadataImage } from './image.ts'
 
+/** The default replication factor of a cluster with at least this many brokers. */
+export const DEFAULT_REPLICAS = 3
+
+const replicatedDefaults: ConfigLookup = new Map([['default.replication.factor', String(DEFAULT_REPLICAS)]])
+
 /** The node that decides or answers, with what its properties file says. */
 export interface NodeFacts {
   readonly nodeId: number
@@ -31,6 +36,7 @@ export function brokerLayers(image: MetadataImage, node: NodeFacts): BrokerConfi
     dynamic: configsOf(image, { type: configResourceType.broker, name: String(node.nodeId) }),
     dynamicDefault: configsOf(image, { type: configResourceType.broker, name: '' }),
     static: node.statics,
+    defaults: image.brokers.size >= DEFAULT_REPLICAS ? replicatedDefaults : undefined,
   }
 }
 

@@ -104,7 +104,7 @@ export class SharedTopics {
   }
 
   /** Until it is confirmed, or `done` says that an earlier attempt was carried out; false when neither comes. */
-  async #certainly(ask: () => Promise<void>, done: ClientErrorCode): Promise<boolean> {
+  async #certainly(ask: () => Promise<unknown>, done: ClientErrorCode): Promise<boolean> {
     const isDone = async (): Promise<boolean> => {
       try {
         await ask()

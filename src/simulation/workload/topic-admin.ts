@@ -69,7 +69,7 @@ export class TopicAdmin {
   }
 
   /** A change that failed may have happened all the same. */
-  async #note(what: MetadataChange['what'], ask: () => Promise<void>): Promise<void> {
+  async #note(what: MetadataChange['what'], ask: () => Promise<unknown>): Promise<void> {
     const { clock } = this.#cluster.world
     const change: MetadataChange = {
       what,

@@ -28,7 +28,7 @@ describe('BrokerRegistration', () => {
   it.each([
     [{}, false],
     [{ 'log.flush.interval.messages': '1000' }, true],
-    [{ 'log.flush.scheduler.interval.ms': '1000' }, true],
+    [{ 'log.flush.scheduler.interval.ms': '1000' }, false],
     [{ 'min.insync.replicas': '2' }, false],
   ])('says whether the file relaxes flushing: %o', (file, relaxed) => {
     const statics = new Map(Object.entries<string>(file))

@@ -14,18 +14,19 @@ import type {
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { configResourceType, topicDefinitions } from '../../configs/definition.ts'
 import { describeRow, isShown } from '../../configs/describe-row.ts'
-import { type BrokerConfigLayers, resolveTopicConfig } from '../../configs/resolve.ts'
+import { type BrokerConfigLayers, configSource, resolveTopicConfig } from '../../configs/resolve.ts'
 import { topicConfigProblem } from '../../configs/topic-rules.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import { valueSizeProblem } from '../../configs/value-size.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { isProblem, type Problem } from '../../problem.ts'
-import { brokerConfig, brokerLayers, type NodeFacts } from '../config-layers.ts'
+import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image.ts'
 import { assignmentProblem, newPartition, nobodyActive } from '../new-partition.ts'
 import { type PlacementBroker, placementBrokers, placePartitions } from '../placement.ts'
 import type { MetadataRecord } from '../record.ts'
+import { defaultMinIsrRecords } from '../replication-defaults.ts'
 import { partitionRecord } from '../snapshot.ts'
 import { metadataTopic, topicNameHasTwin, topicNameProblem, unifiedTopicName } from '../topic-name.ts'
 
@@ -33,6 +34,8 @@ import { metadataTopic, topicNameHasTwin, topicNameProblem, unifiedTopicName } f
 export interface CreateTopicsContext extends NodeFacts {
   /** Fresh random ids, at least one for each topic of the request. */
   readonly topicIds: readonly string[]
+  /** Brokers that a new cluster of three or more still waits for. They have never registered. */
+  readonly absentBrokers?: readonly number[]
 }
 
 type RequestedTopic = CreateTopicsRequest['topics'][number]
@@ -74,7 +77,22 @@ export function decideCreateTopics(
     if (!request.validateOnly) records.push(...topicRecords(topic, topicId, partitions))
     topics.push(createdTopic(image, topic, topicId, partitions, context))
   }
+  const brokerCount = image.brokers.size + absentBrokers(image, context).length
+  if (records.length > 0) records.unshift(...defaultMinIsrRecords(image, context, brokerCount))
   return { records, reply: { throttleTimeMs: 0, topics } }
+}
+
+/** They are placed like fenced brokers: last, and outside the ISR until they have started and caught up. */
+function absentBrokers(image: MetadataImage, context: CreateTopicsContext): PlacementBroker[] {
+  return (context.absentBrokers ?? [])
+    .filter((id) => !image.brokers.has(id))
+    .map((id) => ({ id, rack: null, fenced: true, leaders: 0, replicas: 0 }))
+}
+
+function defaultReplicationFactor(image: MetadataImage, context: CreateTopicsContext): number {
+  const resolved = brokerConfig(image, context, 'default.replication.factor')
+  const isForming = absentBrokers(image, context).length > 0
+  return isForming && resolved.source === configSource.default ? DEFAULT_REPLICAS : numberValue(resolved)
 }
 
 function problem(code: number, errorMessage: string): Problem {
@@ -177,13 +195,15 @@ function placedReplicas(
     const text = 'Number of partitions was set to an invalid non-positive value.'
     return problem(errorCode.INVALID_PARTITIONS, text)
   }
-  const fallback = (name: string) => numberValue(brokerConfig(image, context, name))
-  const partitions = numPartitions === -1 ? fallback('num.partitions') : numPartitions
-  const factor = replicationFactor === -1 ? fallback('default.replication.factor') : replicationFactor
+  const partitions =
+    numPartitions === -1 ? numberValue(brokerConfig(image, context, 'num.partitions')) : numPartitions
+  const factor = replicationFactor === -1 ? defaultReplicationFactor(image, context) : replicationFactor
   if (progress.partitions + partitions > coordinationLimits.partitionsPerRequestMax) {
     return problem(errorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
   }
-  const placement = placePartitions(progress.brokers, partitions, factor)
+  // As in Kafka, an explicit replication factor needs that many registered brokers.
+  const absent = replicationFactor === -1 ? absentBrokers(image, context) : []
+  const placement = placePartitions([...progress.brokers, ...absent], partitions, factor)
   return placement.ok ? placement.assignments : placement.problem
 }
 

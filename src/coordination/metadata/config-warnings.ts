@@ -1,0 +1,81 @@
+/** Finds configs that have no effect or that put acknowledged records at risk. Each warning names its remedy. */
+import { brokerDefinition, configResourceType } from '../configs/definition.ts'
+import { relaxesFlushing } from '../configs/relaxed-flushing.ts'
+import { numberValue } from '../configs/typed-value.ts'
+import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
+import type { MetadataImage } from './image.ts'
+import { isInternalTopic } from './topic-name.ts'
+
+export interface ConfiguredNode extends NodeFacts {
+  readonly statics: ReadonlyMap<string, string>
+}
+
+const MIN_ISR = 'min.insync.replicas'
+const LISTED_TOPICS_MAX = 5
+
+/** Warnings about the node's configs and those in the metadata. */
+export function configWarnings(image: MetadataImage, node: ConfiguredNode): string[] {
+  return [...overriddenStatics(image, node), ...lowMinIsr(image, node), ...relaxedFlushing(image, node)]
+}
+
+/** Warns of topics with a single replica, which were typically created before the cluster had three brokers. */
+export function unreplicatedTopicWarnings(image: MetadataImage, node: NodeFacts): string[] {
+  if (numberValue(brokerConfig(image, node, 'default.replication.factor')) === 1) return []
+  const topics = [...image.topics.values()]
+    .filter(({ name, partitions }) => !isInternalTopic(name) && partitions.get(0)?.replicas.length === 1)
+    .map(({ name }) => name)
+  if (topics.length === 0 || image.brokers.size < DEFAULT_REPLICAS) return []
+  const brokers = [...image.brokers.values()]
+    .slice(0, DEFAULT_REPLICAS)
+    .map(({ id }) => id)
+    .join()
+  return [
+    `Topics with replication factor 1 lose their records if one disk fails: ${listTopics(topics)}. ` +
+      `To add replicas, run: sluice partition reassign TOPIC --to ${brokers} --exactly --execute`,
+  ]
+}
+
+function* overriddenStatics(image: MetadataImage, node: ConfiguredNode): Generator<string> {
+  const { dynamic, dynamicDefault } = brokerLayers(image, node)
+  for (const [name, value] of node.statics) {
+    const perBroker = dynamic.get(name)
+    const stored = perBroker ?? dynamicDefault.get(name)
+    if (stored === undefined || stored.trim() === value.trim() || brokerDefinition(name) === undefined)
+      continue
+    // ELR forbids deleting the cluster's min ISR. Other values are not logged, because they may be secrets.
+    const change = name === MIN_ISR ? `--set ${name}=${value}` : `--unset ${name}`
+    const resource = perBroker === undefined ? '""' : node.nodeId
+    yield `Static config ${name} has no effect: a different value stored in the cluster overrides it. ` +
+      `To apply it, run: sluice config alter ${resource} -t broker ${change}`
+  }
+}
+
+function* lowMinIsr(image: MetadataImage, node: NodeFacts): Generator<string> {
+  if (image.brokers.size < DEFAULT_REPLICAS || node.statics.get(MIN_ISR) !== undefined) return
+  if (numberValue(brokerConfig(image, node, MIN_ISR)) > 1) return
+  yield `The cluster has ${MIN_ISR}=1, so acks=all can succeed with a single copy. ` +
+    `To require two, run: sluice config alter "" -t broker --set ${MIN_ISR}=2`
+}
+
+function* relaxedFlushing(image: MetadataImage, node: NodeFacts): Generator<string> {
+  const layers = brokerLayers(image, node)
+  const risk = 'records are acknowledged before they are synced to disk'
+  if (relaxesFlushing(new Map<string, string>(), layers)) {
+    yield `Durability is relaxed on this broker: ${risk}. To restore it, unset log.flush.interval.messages and log.flush.interval.ms`
+    return
+  }
+  const topics = [...image.configs.values()]
+    .filter(
+      ({ resource, values }) => resource.type === configResourceType.topic && relaxesFlushing(values, layers),
+    )
+    .map(({ resource }) => resource.name)
+  if (topics.length > 0)
+    yield `Durability is relaxed for ${listTopics(topics)}: ${risk}. To restore it, unset flush.messages and flush.ms`
+}
+
+function listTopics(topics: readonly string[]): string {
+  const listed = topics.toSorted().slice(0, LISTED_TOPICS_MAX).join(', ')
+  return topics.length > LISTED_TOPICS_MAX
+    ? `${listed} and ${topics.length - LISTED_TOPICS_MAX} more`
+    : listed
+}
