@@ -1,14 +1,18 @@
 /**
- * A broker as a process of its own: configuration in, signals out.
+ * Runs one node as a process.
  *
- * `listening on HOST:PORT` goes to standard output when, and only when, clients can connect. The first
- * SIGTERM or SIGINT stops cleanly, a later one at once; a configuration that cannot be is exit code 1, and so is the
- * end of a node that has lost its metadata log.
+ * `listening on HOST:PORT` goes to standard output only once clients can connect. The first SIGTERM or SIGINT starts a graceful
+ * shutdown and a later one exits at once. An invalid configuration or a failed metadata log gives exit code 1.
  */
+
 import type { BrokerConfig } from './broker/config/broker-config.ts'
+import { formatAddress } from './broker/config/endpoints.ts'
 import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
+import { brokerGreeting } from './greeting.ts'
 import { limits } from './runtime/limits.ts'
+import type { Log } from './runtime/log.ts'
 import { compileAhead } from './runtime/node/compile-ahead.ts'
+import { readHostFile } from './runtime/node/host-files.ts'
 import { takeLowDescriptors } from './runtime/node/listener-descriptors.ts'
 import type { LogLevel } from './runtime/node/log.ts'
 import { createNodeLog } from './runtime/node/log.ts'
@@ -23,52 +27,47 @@ export interface StartOptions {
   readonly overrides: readonly (readonly [string, string])[]
 }
 
-const LOG_LEVELS: readonly string[] = ['debug', 'info', 'warn', 'error', 'silent']
-
-async function readText(terminal: Terminal, path: string): Promise<string> {
-  const pieces: Buffer[] = []
-  for await (const piece of terminal.readFile(path)) pieces.push(piece)
-  return Buffer.concat(pieces).toString('utf8')
-}
+const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent']
 
 function fail(terminal: Terminal, problems: readonly string[]): never {
   for (const problem of problems) terminal.writeError(`sluice: ${problem}\n`)
   return terminal.exit(1)
 }
 
-async function load(terminal: Terminal, options: StartOptions): Promise<LoadedConfig & { ok: true }> {
-  let file: { path: string; text: string } | null = null
-  if (options.configFile !== null) {
-    try {
-      file = { path: options.configFile, text: await readText(terminal, options.configFile) }
-    } catch (error) {
-      return fail(terminal, [
-        `cannot read ${options.configFile}: ${error instanceof Error ? error.message : String(error)}`,
-      ])
-    }
-  }
-  const loaded = loadConfig({ file, environment: terminal.environment, overrides: options.overrides })
+function load(terminal: Terminal, { configFile, overrides }: StartOptions): LoadedConfig & { ok: true } {
+  const loaded = loadConfig({
+    file: configFile,
+    environment: terminal.environment,
+    overrides,
+    readFile: readHostFile,
+  })
   return loaded.ok ? loaded : fail(terminal, loaded.problems)
 }
 
 function logLevel(terminal: Terminal, text: string | undefined): LogLevel {
-  if (text === undefined) return 'info'
-  if (LOG_LEVELS.includes(text)) return text as LogLevel
-  return fail(terminal, [`log.level: "${text}" is none of ${LOG_LEVELS.join(', ')}`])
+  if (!text) return 'info'
+  const level = LOG_LEVELS.find((candidate) => candidate === text.toLowerCase())
+  return level ?? fail(terminal, [`log.level: "${text}" is not one of ${LOG_LEVELS.join(', ')}`])
 }
 
-/** How a newcomer goes on from here. */
-function welcome(host: string, port: number): string {
-  const isThisMachine = host === '' || host === '0.0.0.0' || host === '127.0.0.1'
-  const bootstrap = `${isThisMachine ? 'localhost' : host}:${port}`
-  return [
-    `point any Kafka client at ${bootstrap}, for instance new Kafka({ brokers: ['${bootstrap}'] })`,
-    `write lines with  npx sluice produce my-topic --bootstrap ${bootstrap}`,
-    `read them with    npx sluice consume my-topic --from-beginning --bootstrap ${bootstrap}\n`,
-  ].join('\n')
+function logConfig(log: Log, { config, warnings, irrelevant }: LoadedConfig & { ok: true }): void {
+  for (const warning of warnings) log.warn(`Config ${warning}`)
+  if (irrelevant.length > 0)
+    log.info(`Ignoring configs for components that Sluice does not have: ${irrelevant.join(', ')}`)
+  const { listener: controllerListener, tls } = config.quorum
+  for (const listener of [...config.listeners, controllerListener]) {
+    if (listener === null) continue
+    const protocol = listener === controllerListener && tls !== null ? 'SSL' : 'PLAINTEXT'
+    log.info(`Listener ${listener.name}://${formatAddress(listener)} uses ${protocol}`)
+  }
 }
 
-/** Only a node that was told of a quorum has others to speak to. */
+/** The supervisor of `--nodes` never writes to standard input, so the first read completes when it exits. */
+function onSupervisorExit(terminal: Terminal, callback: () => void): void {
+  if (terminal.environment.SLUICE_SUPERVISED !== 'true') return
+  terminal.readInput()[Symbol.asyncIterator]().next().then(callback, callback)
+}
+
 function hasPeers({ nodeId, quorum }: BrokerConfig): boolean {
   return (
     quorum.listener !== null ||
@@ -82,18 +81,19 @@ async function connectPeers(): Promise<PeerNetwork> {
   return createGrpcPeers()
 }
 
-/** While it starts there are no connections: what they may have is free. */
+/** During startup there are no connections, so their share of the descriptors is free. */
 function descriptorsBelowListeners({ descriptorsMax }: World): number {
   return Math.min(limits.descriptorsBelowListenersMax, descriptorsMax * limits.descriptorsForConnectionsShare)
 }
 
 export async function startBrokerProcess(terminal: Terminal, options: StartOptions): Promise<void> {
-  const { config, warnings } = await load(terminal, options)
+  const loaded = load(terminal, options)
+  const { config } = loaded
   const log = await createNodeLog(
     logLevel(terminal, config.statics.get('log.level')),
     terminal.errorIsTerminal,
   )
-  for (const warning of warnings) log.warn(`setting ${warning}`)
+  logConfig(log, loaded)
   const isInCluster = hasPeers(config)
   if (isInCluster) compileAhead()
   const world = createNodeWorld(log, isInCluster ? await connectPeers() : noPeers)
@@ -119,6 +119,9 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   }
   terminal.onSignal('SIGTERM', () => stop('SIGTERM'))
   terminal.onSignal('SIGINT', () => stop('SIGINT'))
+  onSupervisorExit(terminal, () => {
+    if (stoppingSinceMs === null) stop('supervisor exit')
+  })
   broker.onFailed((error) => {
     log.error('this node halts: its metadata log has failed', { reason: error.message })
     terminal.exit(1)
@@ -129,7 +132,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     await broker.start()
     giveBack()
   } catch (error) {
-    // One that is told to stop while it starts gives its start up: that is no failure.
+    // A shutdown aborts the start, which is not a failure.
     if (stoppingSinceMs !== null) return
     fail(terminal, [error instanceof Error ? error.message : String(error)])
   }
@@ -137,6 +140,5 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)
   if (broker.endpoints.length === 0) await terminal.write(`node ${config.nodeId} takes part in the quorum\n`)
   keepMemoryTrim(world.clock)
-  const [first] = broker.endpoints
-  if (first !== undefined) await terminal.write(welcome(first.host, first.port))
+  await terminal.write(brokerGreeting(config, broker.endpoints))
 }

@@ -14,10 +14,10 @@ const terminal = createNodeTerminal()
 const world = { clock: createNodeClock({ keepsAlive: true }), network: nodeNetwork, random: nodeRandom }
 
 await runProgram(terminal, world, async (options) => {
-  if (options.local !== null) {
+  if (options.nodes > 1) {
     const { runLocalCluster } = await import('./local-cluster.ts')
     const { nodeProcesses } = await import('./runtime/node/processes.ts')
-    await runLocalCluster(terminal, nodeProcesses, options.local)
+    await runLocalCluster(terminal, nodeProcesses, options)
     return
   }
   const { startBrokerProcess } = await import('./broker-process.ts')

@@ -1,8 +1,7 @@
 /**
- * How a client sees the cluster: through the listener that it came in by, with what it may do.
+ * The cluster as a client sees it through its listener.
  *
- * A listener without an advertised address answers the very address that the client dialled, for that one is
- * known to work; so one machine needs no listener configuration at all.
+ * A listener without an advertised address returns the address that the client connected to, which is known to work.
  */
 import type { MetadataView } from '../coordination/metadata/describe/describe-metadata.ts'
 import { type EndpointView, isReachable } from '../coordination/metadata/describe/endpoint.ts'
@@ -11,28 +10,33 @@ import type { Call } from './handler.ts'
 /** Bit sets of all operations that a resource knows, by Kafka's numbers (KIP-430). */
 export const allOperations = { topic: 3_576, cluster: 8_096, group: 3_400 } as const
 
-const NOBODY = -1
+const NO_CONTROLLER = -1
 
 /**
- * Whom a client shall ask to administer: the active controller, or any broker, which forwards. It must be among those that the
- * client is told of, which one that stops is not: kafkajs gives up when it does not find it.
+ * The broker for admin requests: the active controller, or any broker, which forwards them. It must be in the response's broker
+ * list, which omits brokers in controlled shutdown; otherwise kafkajs fails.
  */
 function controllerFor({ broker: { quorum } }: Call<never>, view: EndpointView): number {
   const { image, status } = quorum
   if (isReachable(image, status.leaderId, view)) return status.leaderId
   if (isReachable(image, view.nodeId, view)) return view.nodeId
   for (const id of image.brokers.keys()) if (isReachable(image, id, view)) return id
-  return NOBODY
+  return NO_CONTROLLER
+}
+
+function connectedAddress({ broker, connection: { socket } }: Call<never>): EndpointView['dialled'] {
+  const isFromDockerHost = broker.config.hostGateways.includes(socket.remoteAddress)
+  return { host: isFromDockerHost ? 'localhost' : socket.localAddress, port: socket.localPort }
 }
 
 export function clientView(call: Call<never>): MetadataView {
   const { broker, connection } = call
-  const { listenerName, socket } = connection
+  const { listenerName } = connection
   const advertised = broker.config.advertised.has(listenerName)
   const view = {
     nodeId: broker.config.nodeId,
     listenerName,
-    dialled: advertised ? null : { host: socket.localAddress, port: socket.localPort },
+    dialled: advertised ? null : connectedAddress(call),
   }
   return {
     ...view,

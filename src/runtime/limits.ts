@@ -9,6 +9,10 @@ const KiB = 1024
 const MiB = 1024 * KiB
 
 export const limits = {
+  /** Size of a properties file, or of a file that a config provider reads. */
+  configFileBytesMax: 4 * 1024 * 1024,
+  /** Nodes that `sluice start --nodes` runs on one machine. */
+  localNodesMax: 9,
   /** One request frame; `socket.request.max.bytes`. */
   frameSizeBytesMax: 100 * MiB,
   /** Requests of one connection that are being worked on at once; reading pauses above. */

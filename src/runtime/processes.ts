@@ -1,6 +1,4 @@
-/**
- * The port to other processes of this very program, for running several nodes on one machine.
- */
+/** Child processes of this program, for running several nodes on one machine. */
 import type { Signal } from './terminal.ts'
 
 export interface StartedProcess {
@@ -8,13 +6,16 @@ export interface StartedProcess {
 }
 
 export interface ProcessListener {
-  /** One line of its standard output; its standard error goes where ours goes. */
-  line(text: string): void
-  /** Exactly once; -1 when a signal ended it. */
-  ended(exitCode: number): void
+  /** One line of the child's standard output. Its standard error is inherited. */
+  onLine(text: string): void
+  /** Called once. `cause` names the exit code, the signal or the spawn error. */
+  onExit(isClean: boolean, cause: string): void
 }
 
 export interface Processes {
-  /** Starts this program again with other arguments. */
+  /**
+   * Starts this program with other arguments. The child has `SLUICE_SUPERVISED=true`, and its standard input ends when this
+   * process does, even after SIGKILL.
+   */
   start(programArguments: readonly string[], listener: ProcessListener): StartedProcess
 }

@@ -29,3 +29,20 @@ it.each([
   const { brokers, controllerId } = describeMetadata(image, request, 6, clientView(call))
   expect(brokers?.map(({ nodeId }) => nodeId)).toContain(controllerId)
 })
+
+it.each([
+  ['the Docker Desktop host', '172.17.0.1', 'localhost'],
+  ['another container', '172.17.0.3', '172.17.0.2'],
+])('advertises an address that %s can reach', (_client, remoteAddress, host) => {
+  const call = {
+    connection: {
+      listenerName: 'PLAINTEXT',
+      socket: { remoteAddress, localAddress: '172.17.0.2', localPort: 9092 },
+    },
+    broker: {
+      config: { nodeId: 1, advertised: new Map(), hostGateways: ['172.17.0.1'] },
+      quorum: { image: cluster(null), clusterId: 'cluster', status: { leaderId: 1 } },
+    },
+  } as unknown as Call<never>
+  expect(clientView(call).dialled).toEqual({ host, port: 9092 })
+})

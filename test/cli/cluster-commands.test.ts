@@ -170,6 +170,6 @@ describe('sluice, with three nodes', () => {
 
   it('refuses what one node alone can be told', async () => {
     const { code, errors } = await run(['start', '--nodes', '3', '--node-id', '7'])
-    expect([code, errors]).toEqual([1, expect.stringContaining('--nodes runs whole nodes of its own')])
+    expect([code, errors]).toEqual([1, expect.stringContaining('--nodes sets node.id for each node')])
   })
 })

@@ -1,9 +1,4 @@
-/**
- * What a broker is started with, typed: the settings that cannot change while it runs.
- *
- * `statics` keeps every setting as it was written, by Kafka's names; those that may change at run time are
- * resolved over it again and again (dynamic before static before default).
- */
+/** A node's static configuration. Configs that can change at run time are resolved over `statics` by `Settings`. */
 import type { Endpoint } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 
@@ -12,18 +7,20 @@ export interface BrokerConfig {
   readonly rack: string | null
   /** Endpoints that clients connect to; none where this node is only a controller. */
   readonly listeners: readonly Endpoint[]
-  /** Name of the listener over which brokers reach each other; where a broker has none of that name, its first. */
+  /** Listener for replication. A broker that lacks it is reached on its first listener. */
   readonly interBrokerListener: string
   readonly quorum: QuorumConfig
-  /** Addresses told to clients, by listener name; a listener that is missing answers what was dialled. */
+  /** By listener name. A listener without an entry advertises the address that the client connected to. */
   readonly advertised: ReadonlyMap<string, Endpoint>
+  /** Clients from these addresses run on a Docker Desktop host, and reach this node only as `localhost`. */
+  readonly hostGateways: readonly string[]
   readonly logDirectories: readonly string[]
   /** `metadata.log.dir`; null keeps the metadata log in a log directory. */
   readonly metadataLogDirectory: string | null
-  /** null: the quorum's, or made up at the first start; kept in `meta.properties`. */
+  /** If null, the id comes from the quorum or is generated at the first start. Stored in `meta.properties`. */
   readonly clusterId: string | null
   /** Port of `/metrics`, `/livez` and `/readyz`; null: not served. */
   readonly observability: Endpoint | null
-  /** Every static setting as written. */
+  /** Every static config, by Kafka's name. */
   readonly statics: ReadonlyMap<string, string>
 }

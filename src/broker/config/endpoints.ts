@@ -1,13 +1,14 @@
-/**
- * Reads listener settings: `listeners`, `advertised.listeners`, `listener.security.protocol.map` and the
- * `--listen [NAME://]HOST:PORT` of the command line. Decides nothing about what is served on them.
- */
+/** Parses and formats `[NAME://]HOST:PORT`, the syntax of `listeners` and related configs. */
+import { configList } from './config-list.ts'
 
-export interface Endpoint {
-  readonly name: string
-  /** Empty: every interface of the machine. */
+export interface Address {
+  /** Empty for all interfaces. */
   readonly host: string
   readonly port: number
+}
+
+export interface Endpoint extends Address {
+  readonly name: string
 }
 
 export type Parsed<T> =
@@ -15,7 +16,8 @@ export type Parsed<T> =
   | { readonly ok: false; readonly message: string }
 
 const ENDPOINT = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/]*)):(\d{1,5})$/
-const DEFAULT_NAME = 'PLAINTEXT'
+
+export const DEFAULT_LISTENER: Endpoint = { name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }
 
 /** One endpoint; a missing name means PLAINTEXT. */
 export function parseEndpoint(text: string): Parsed<Endpoint> {
@@ -28,14 +30,18 @@ export function parseEndpoint(text: string): Parsed<Endpoint> {
     }
   return {
     ok: true,
-    value: { name: (match[1] ?? DEFAULT_NAME).toUpperCase(), host: match[2] ?? match[3] ?? '', port },
+    value: {
+      name: (match[1] ?? DEFAULT_LISTENER.name).toUpperCase(),
+      host: match[2] ?? match[3] ?? '',
+      port,
+    },
   }
 }
 
-/** A comma-separated list of endpoints. Names must differ. */
+/** A comma-separated list of endpoints. */
 export function parseEndpoints(text: string): Parsed<Endpoint[]> {
   const endpoints: Endpoint[] = []
-  for (const part of text.split(',').filter((piece) => piece.trim() !== '')) {
+  for (const part of configList(text)) {
     const parsed = parseEndpoint(part)
     if (!parsed.ok) return parsed
     if (
@@ -46,20 +52,28 @@ export function parseEndpoints(text: string): Parsed<Endpoint[]> {
           endpoint.host === parsed.value.host,
       )
     )
-      return { ok: false, message: `the listener ${part.trim()} stands twice` }
+      return { ok: false, message: `${part} is listed twice` }
     endpoints.push(parsed.value)
   }
   return { ok: true, value: endpoints }
 }
 
-/** `NAME:PROTOCOL,NAME:PROTOCOL` → protocol by listener name. */
-export function parseSecurityProtocolMap(text: string): Parsed<Map<string, string>> {
-  const protocols = new Map<string, string>()
-  for (const pair of text.split(',').filter((piece) => piece.trim() !== '')) {
-    const [name, protocol, ...rest] = pair.trim().split(':')
-    if (name === undefined || protocol === undefined || rest.length > 0)
-      return { ok: false, message: `"${pair.trim()}" is not LISTENER:PROTOCOL` }
-    protocols.set(name.toUpperCase(), protocol.toUpperCase())
-  }
-  return { ok: true, value: protocols }
+/** The endpoints in the config `name`. Empty if it is unset or malformed; the latter is added to `problems`. */
+export function endpointsOf(
+  statics: ReadonlyMap<string, string>,
+  name: string,
+  problems: string[],
+): Endpoint[] {
+  const parsed = parseEndpoints(statics.get(name) ?? '')
+  if (parsed.ok) return parsed.value
+  problems.push(`${name}: ${parsed.message}`)
+  return []
+}
+
+export function formatAddress({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+export function isWildcardHost(host: string): boolean {
+  return host === '' || host === '0.0.0.0' || host === '::'
 }

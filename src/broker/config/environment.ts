@@ -1,50 +1,58 @@
 /**
- * Settings from the environment, by the rule of Apache's container image: `KAFKA_LOG_RETENTION_MS` is
- * `log.retention.ms`; two underscores stand for one, three for a dash. `SLUICE_…` does the same and wins.
+ * Configs from environment variables, named as in Kafka's container images: `KAFKA_LOG_RETENTION_MS` is
+ * `log.retention.ms`. Two underscores stand for an underscore, three for a dash.
  */
+import type { ConfigEntry, Environment } from './config-entry.ts'
+import { configList } from './config-list.ts'
 
-/** Names that the image keeps for its own scripts and the Java machine. */
-const NOT_SETTINGS = new Set([
-  'VERSION',
-  'HOME',
-  'OPTS',
-  'HEAP_OPTS',
-  'LOG4J_OPTS',
-  'JMX_OPTS',
-  'JMX_PORT',
-  'JMX_HOSTNAME',
-  'JVM_PERFORMANCE_OPTS',
-  'GC_LOG_OPTS',
-  'LOG4J_ROOT_LOGLEVEL',
-  'LOG4J_LOGGERS',
-  'TOOLS_LOG4J_LOGLEVEL',
-  'DATA_DIR',
-  'CONFIG',
-  'LOG_LEVEL',
-  'BOOTSTRAP',
-])
+/** Variables from which other images take the id to format their storage with. */
+export const CLUSTER_ID_VARIABLES: readonly string[] = ['CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID']
 
-function settingName(rest: string): string {
-  return rest
-    .toLowerCase()
-    .replaceAll('___', '\0')
-    .replaceAll('__', '\x01')
-    .replaceAll('_', '.')
-    .replaceAll('\0', '-')
-    .replaceAll('\x01', '_')
+const PREFIXED = /^(KAFKA_CFG_|KAFKA_|SLUICE_)(.+)$/
+
+const NOT_CONFIGS: readonly RegExp[] = [
+  // The JVM and its launch scripts.
+  /^KAFKA_(VERSION|HOME|DEBUG|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+|LOG_LEVEL)$/,
+  // Bitnami's setup scripts.
+  /^KAFKA_(ENABLE_KRAFT|KRAFT_VERSION|SKIP_KRAFT_STORAGE_INIT|CLIENT_LISTENER_NAME)$/,
+  // Kubernetes injects these for every service whose name starts with "kafka" or "sluice".
+  /_(SERVICE_HOST|SERVICE_PORT\w*|PORT_\d+_TCP\w*)$/,
+  // Aliases, and variables that other modules read.
+  /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|CONTAINER_DEFAULTS|SUPERVISED)$/,
+]
+
+/** Returns the entries from lowest to highest precedence. */
+export function environmentEntries(environment: Environment): ConfigEntry[] {
+  const alias = (origin: string, name: string, convert = (value: string) => value): ConfigEntry[] => {
+    const value = environment[origin]?.trim()
+    return value ? [{ name, value: convert(value), origin }] : []
+  }
+  return [
+    ...CLUSTER_ID_VARIABLES.flatMap((variable) => alias(variable, 'cluster.id')),
+    ...alias('KAFKA_INITIAL_CONTROLLERS', 'controller.quorum.voters', withoutDirectoryIds),
+    ...prefixedEntries(environment, 'KAFKA_'),
+    ...prefixedEntries(environment, 'KAFKA_CFG_'),
+    ...alias('SLUICE_DATA_DIR', 'log.dirs'),
+    ...prefixedEntries(environment, 'SLUICE_'),
+  ]
 }
 
-/** Settings by Kafka's names; `SLUICE_` before `KAFKA_` where both are given. */
-export function settingsFromEnvironment(
-  environment: Readonly<Record<string, string | undefined>>,
-): Map<string, string> {
-  const settings = new Map<string, string>()
-  for (const prefix of ['KAFKA_', 'SLUICE_']) {
-    for (const [name, value] of Object.entries(environment)) {
-      if (value === undefined || !name.startsWith(prefix)) continue
-      const rest = name.slice(prefix.length)
-      if (!NOT_SETTINGS.has(rest)) settings.set(settingName(rest), value)
-    }
-  }
-  return settings
+function prefixedEntries(environment: Environment, prefix: string): ConfigEntry[] {
+  return Object.entries(environment).flatMap(([variable, value]) => {
+    const [, ownPrefix, suffix = ''] = PREFIXED.exec(variable) ?? []
+    if (value === undefined || ownPrefix !== prefix) return []
+    if (NOT_CONFIGS.some((pattern) => pattern.test(variable))) return []
+    return [{ name: configName(suffix), value: value.trim(), origin: variable }]
+  })
+}
+
+function configName(suffix: string): string {
+  return suffix.toLowerCase().replace(/_{1,3}/g, (underscores) => '._-'.charAt(underscores.length - 1))
+}
+
+/** `ID@HOST:PORT:DIRECTORY_ID` becomes `ID@HOST:PORT`: each node generates its own directory id. */
+function withoutDirectoryIds(controllers: string): string {
+  return configList(controllers)
+    .map((controller) => controller.replace(/(:\d+):[\w-]+$/, '$1'))
+    .join(',')
 }

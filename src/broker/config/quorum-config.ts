@@ -1,17 +1,17 @@
 /**
- * Who is in the metadata quorum, from `process.roles`, `controller.quorum.voters` and the controller's listener.
+ * The metadata quorum, from `process.roles`, `controller.quorum.*` and the controller listener.
  *
- * Without any of them this node is a cluster of its own. A list of voters makes a cluster id of itself, so that nodes
- * that were given the same list, and nothing else, form one cluster; `cluster.id` says otherwise.
+ * Without voters or bootstrap servers the node is standalone. The default cluster id is derived from the voter list, so nodes
+ * need nothing but the same list to form a cluster.
  */
 import { crc32c } from '../../protocol/records/crc32c.ts'
-import { type Endpoint, type Parsed, parseEndpoints, parseSecurityProtocolMap } from './endpoints.ts'
-import { settingList } from './setting-list.ts'
-import { protocolOf, type TlsSettings, tlsSettings } from './tls-settings.ts'
+import { configList } from './config-list.ts'
+import { type Address, type Endpoint, endpointsOf, type Parsed } from './endpoints.ts'
+import type { SecurityProtocols } from './security-protocols.ts'
+import { type TlsSettings, tlsSettings } from './tls-settings.ts'
 
 export type NodeRole = 'broker' | 'controller'
 
-/** A voter as the list names it. */
 export interface VoterEntry {
   readonly id: number
   readonly host: string
@@ -23,96 +23,91 @@ export interface QuorumConfig {
   /** The initial voters: empty with `bootstrapServers`, and only this node when neither is configured. */
   readonly voters: readonly VoterEntry[]
   /** Controllers to discover the quorum from (KIP-853). Empty when `controller.quorum.voters` is set. */
-  readonly bootstrapServers: readonly { readonly host: string; readonly port: number }[]
-  /** Where other nodes reach this one's quorum; null: nobody has to. */
+  readonly bootstrapServers: readonly Address[]
+  /** The controller listener to bind, if any. */
   readonly listener: Endpoint | null
   /** Name of the controller's listener. */
   readonly listenerName: string
-  /** How nodes prove to each other who they are; null: they do not. */
+  /** Mutual TLS between nodes; null for PLAINTEXT. */
   readonly tls: TlsSettings | null
-  /** What the list of voters makes of itself; null without one. */
+  /** Derived from the voter list; null without one. */
   readonly clusterId: string | null
 }
 
 const DEFAULT_LISTENER_NAME = 'CONTROLLER'
 const VOTER = /^(\d{1,10})@(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/@]+)):(\d{1,5})$/
-/** Where a node that is alone would be found; it never is. */
-const NOWHERE = { host: 'localhost', port: 0 }
+/** Placeholder for a standalone voter, to which no node connects. */
+const STANDALONE_ADDRESS = { host: 'localhost', port: 0 }
 
 /** `1@HOST:PORT,2@HOST:PORT`; ids must differ. */
 export function parseVoters(text: string): Parsed<VoterEntry[]> {
   const voters: VoterEntry[] = []
-  for (const part of settingList(text)) {
+  for (const part of configList(text)) {
     const match = VOTER.exec(part)
     const [id, port] = [Number(match?.[1]), Number(match?.[4])]
     if (match === null || port > 65_535) return { ok: false, message: `"${part}" is not ID@HOST:PORT` }
-    if (voters.some((voter) => voter.id === id)) return { ok: false, message: `node ${id} stands twice` }
+    if (voters.some((voter) => voter.id === id)) return { ok: false, message: `node ${id} is listed twice` }
     voters.push({ id, host: match[2] ?? match[3] ?? '', port })
   }
   return { ok: true, value: voters.sort((a, b) => a.id - b.id) }
 }
 
-/** What the settings say of the quorum; what cannot be goes to `problems`. `listeners` are all of the node's. */
+/** `listeners` includes the client listeners. */
 export function quorumConfig(
   statics: ReadonlyMap<string, string>,
   nodeId: number,
   listeners: readonly Endpoint[],
+  protocols: SecurityProtocols,
   problems: string[],
 ): QuorumConfig {
   const parsed = parseVoters(statics.get('controller.quorum.voters') ?? '')
   if (!parsed.ok) problems.push(`controller.quorum.voters: ${parsed.message}`)
-  const named = parsed.ok ? parsed.value : []
-  const self = named.find(({ id }) => id === nodeId)
-  const roles = rolesOf(statics.get('process.roles'), named.length === 0 || self !== undefined, problems)
-  if (named.length > 0 && roles.includes('controller') !== (self !== undefined)) {
+  const voters = parsed.ok ? parsed.value : []
+  const self = voters.find(({ id }) => id === nodeId)
+  const roles = rolesOf(statics.get('process.roles'), voters.length === 0 || self !== undefined, problems)
+  if (voters.length > 0 && roles.includes('controller') !== (self !== undefined)) {
     const is = self === undefined ? 'is not' : 'is'
     problems.push(
       `process.roles: "${roles.join(',')}", but node ${nodeId} ${is} among controller.quorum.voters`,
     )
   }
-  const bootstrapServers = named.length > 0 ? [] : bootstrapServersOf(statics, problems)
-  const isStandalone = named.length === 0 && bootstrapServers.length === 0
+  const bootstrapServers =
+    voters.length > 0
+      ? []
+      : endpointsOf(statics, 'controller.quorum.bootstrap.servers', problems).map(({ host, port }) => ({
+          host,
+          port,
+        }))
+  const isStandalone = voters.length === 0 && bootstrapServers.length === 0
   if (isStandalone && roles.length === 1)
     problems.push(
       `process.roles: a ${roles[0]}-only node needs controller.quorum.voters or controller.quorum.bootstrap.servers`,
     )
-  const [listenerName = DEFAULT_LISTENER_NAME] = settingList(statics.get('controller.listener.names') ?? '')
+  const [listenerName = DEFAULT_LISTENER_NAME] = configList(statics.get('controller.listener.names') ?? '')
   const opened = listeners.find(({ name }) => name === listenerName.toUpperCase())
   const ownEntry = self === undefined ? null : { name: listenerName, host: self.host, port: self.port }
   return {
     roles,
-    voters: isStandalone ? [{ id: nodeId, ...NOWHERE }] : named,
+    voters: isStandalone ? [{ id: nodeId, ...STANDALONE_ADDRESS }] : voters,
     bootstrapServers,
-    // Without a list nobody has to reach it, so no port is taken; brokers and later voters find the only one of a list.
     listener: isStandalone ? null : (opened ?? ownEntry),
     listenerName,
-    tls: isStandalone ? null : quorumTls(statics, listenerName, problems),
-    clusterId: named.length > 0 ? clusterIdOf(named) : null,
+    tls: isStandalone ? null : quorumTls(statics, listenerName, protocols.resolve(listenerName), problems),
+    clusterId: voters.length > 0 ? clusterIdOf(voters) : null,
   }
-}
-
-function bootstrapServersOf(
-  statics: ReadonlyMap<string, string>,
-  problems: string[],
-): QuorumConfig['bootstrapServers'] {
-  const parsed = parseEndpoints(statics.get('controller.quorum.bootstrap.servers') ?? '')
-  if (parsed.ok) return parsed.value.map(({ host, port }) => ({ host, port }))
-  problems.push(`controller.quorum.bootstrap.servers: ${parsed.message}`)
-  return []
 }
 
 /** The quorum's TLS is mutual, whatever Kafka's default for clients is. */
 function quorumTls(
   statics: ReadonlyMap<string, string>,
   listenerName: string,
+  protocol: string,
   problems: string[],
 ): TlsSettings | null {
-  const protocols = parseSecurityProtocolMap(statics.get('listener.security.protocol.map') ?? '')
-  const protocol = protocolOf(listenerName, protocols.ok ? protocols.value : new Map<string, string>())
   if (protocol === 'PLAINTEXT') return null
   if (protocol !== 'SSL') {
     problems.push(
-      `listener.security.protocol.map: ${listenerName} wants ${protocol}; nodes speak PLAINTEXT or SSL`,
+      `listener.security.protocol.map: ${listenerName} uses ${protocol}, but the quorum supports only PLAINTEXT and SSL`,
     )
     return null
   }
@@ -122,26 +117,27 @@ function quorumTls(
     return null
   }
   if (settings.value.authorities === null)
-    problems.push(
-      'ssl.truststore.location: nodes show each other certificates; name the authority that they trust',
-    )
+    problems.push('ssl.truststore.location: mutual TLS in the quorum requires a trust store')
   const clientAuth = statics.get('ssl.client.auth')
   if (clientAuth !== undefined && settings.value.clientAuth !== 'required')
-    problems.push(`ssl.client.auth: nodes must show certificates to each other: required, not ${clientAuth}`)
+    problems.push(`ssl.client.auth: TLS in the quorum is mutual, so it must be required, not ${clientAuth}`)
   return settings.value
 }
 
 function rolesOf(text: string | undefined, votes: boolean, problems: string[]): NodeRole[] {
   const roles: NodeRole[] = []
-  for (const role of settingList(text ?? (votes ? 'broker,controller' : 'broker'))) {
+  for (const role of configList(text ?? (votes ? 'broker,controller' : 'broker'))) {
     if (role === 'broker' || role === 'controller') roles.push(role)
-    else problems.push(`process.roles: "${role}" is no role; write broker, controller or both`)
+    else
+      problems.push(
+        `process.roles: "${role}" is not a role; write "broker", "controller" or "broker,controller"`,
+      )
   }
   return roles
 }
 
-/** 16 bytes that every node makes of the same list. */
-function clusterIdOf(voters: readonly VoterEntry[]): string {
+/** Stored in `meta.properties`, so the derivation must never change. */
+export function clusterIdOf(voters: readonly VoterEntry[]): string {
   const text = voters.map(({ id, host, port }) => `${id}@${host}:${port}`).join(',')
   const bytes = Buffer.alloc(16)
   for (let part = 0; part < 4; part++) {

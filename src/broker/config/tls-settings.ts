@@ -1,13 +1,10 @@
 /**
- * What the `ssl.*` settings say of a listener: where its key, its certificates and the authorities that it trusts stand,
- * each of them as PEM, in a file or in the setting itself. `listener.name.NAME.ssl.…` wins over `ssl.…`.
- *
- * The rules are those of Kafka's own PEM stores (KIP-651). It opens no file: `tls-material.ts` does.
+ * A listener's `ssl.*` configs, by the rules of Kafka's PEM stores (KIP-651). `listener.name.NAME.ssl.*` takes precedence.
+ * The files are read by `tls-material.ts`.
  */
 import { brokerDefinition } from '../../coordination/configs/definition.ts'
 import type { Parsed } from './endpoints.ts'
 
-/** Where PEM text stands. */
 export type PemSource = { readonly file: string } | { readonly text: string }
 
 export interface TlsSettings {
@@ -16,23 +13,15 @@ export interface TlsSettings {
   readonly certificateChain: PemSource
   /** Of a key that is encrypted. */
   readonly keyPassword: string | null
-  /** null: none are named. */
+  /** The trust store, if configured. */
   readonly authorities: PemSource | null
   readonly clientAuth: 'required' | 'requested' | 'none'
-  /** Whether who is dialled must be named by its certificate (`ssl.endpoint.identification.algorithm`). */
+  /** Whether the server's certificate must match its host name (`ssl.endpoint.identification.algorithm`). */
   readonly verifiesHostName: boolean
 }
 
 type Lookup = (name: string) => string | null
 
-/** The protocol of a listener: what the map says, or what its own name is, or none. */
-export function protocolOf(listenerName: string, protocols: ReadonlyMap<string, string>): string {
-  const name = listenerName.toUpperCase()
-  const isProtocol = /^(SSL|SASL_PLAINTEXT|SASL_SSL)$/.test(name)
-  return protocols.get(name) ?? (isProtocol ? name : 'PLAINTEXT')
-}
-
-/** The settings of that listener; what is missing or contradicts itself is a message that names the setting. */
 export function tlsSettings(statics: ReadonlyMap<string, string>, listenerName: string): Parsed<TlsSettings> {
   const prefix = `listener.name.${listenerName.toLowerCase()}.`
   const written = (name: string): string | undefined => statics.get(prefix + name) ?? statics.get(name)

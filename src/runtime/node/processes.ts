@@ -7,10 +7,17 @@ export const nodeProcesses: Processes = {
   start(programArguments, listener) {
     const [, program = ''] = process.argv
     const child = spawn(process.execPath, [...process.execArgv, program, ...programArguments], {
-      stdio: ['ignore', 'pipe', 'inherit'],
+      stdio: ['pipe', 'pipe', 'inherit'],
+      env: { ...process.env, SLUICE_SUPERVISED: 'true' },
     })
-    createInterface({ input: child.stdout }).on('line', (line) => listener.line(line))
-    child.on('exit', (code) => listener.ended(code ?? -1))
+    createInterface({ input: child.stdout }).on('line', (line) => listener.onLine(line))
+    let spawnError: string | undefined
+    child.on('error', (error) => {
+      spawnError = error.message
+    })
+    child.on('close', (code, signal) =>
+      listener.onExit(code === 0, spawnError ?? signal ?? `exit code ${code}`),
+    )
     return { signal: (signal) => void child.kill(signal) }
   },
 }

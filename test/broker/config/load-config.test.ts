@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { parseProperties } from '../../../src/broker/config/properties.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
+import { accepted, sourcesOf } from './support.ts'
 
 /** What Kafka's own sample for KRaft mode sets. */
 const KRAFT_SAMPLE = `
@@ -20,7 +21,7 @@ log.retention.hours=168
 `
 
 function load(text: string, environment: Record<string, string> = {}, overrides: [string, string][] = []) {
-  return loadConfig({ file: { path: 'server.properties', text }, environment, overrides })
+  return loadConfig(sourcesOf({ properties: text, environment, overrides: Object.fromEntries(overrides) }))
 }
 
 describe('loadConfig', () => {
@@ -43,7 +44,7 @@ describe('loadConfig', () => {
       port: 9092,
     })
     expect(loaded.config.logDirectories).toEqual(['/var/lib/a', '/var/lib/b'])
-    expect(loaded.warnings).toEqual(['num.network.threads has no meaning here: one event loop does the work'])
+    expect(loaded.warnings).toEqual([])
   })
 
   it('lets later sources win: file, KAFKA_, SLUICE_, command line', () => {
@@ -58,17 +59,18 @@ describe('loadConfig', () => {
     const settings = new Settings(1, loaded.config.statics)
     expect(settings.number('num.partitions')).toBe(6)
     expect(settings.logConfig('t').retentionMs).toBe(2000)
-    expect(loaded.warnings).toEqual([])
+    expect(loaded.warnings).toEqual([
+      'num.partitions from KAFKA_NUM_PARTITIONS overrides a different value from server.properties:1',
+      'num.partitions from SLUICE_NUM_PARTITIONS overrides a different value from KAFKA_NUM_PARTITIONS',
+      'log.retention.ms from the command line overrides a different value from KAFKA_LOG_RETENTION_MS',
+    ])
   })
 
   it('names settings that it does not know or support', () => {
-    const loaded = load(
-      'no.such.thing=1\nzstd.level=2\nauthorizer.class.name=x.Y\noffsets.topic.compression.codec=1',
-    )
+    const loaded = load('no.such.thing=1\nzstd.level=2\noffsets.topic.compression.codec=1')
     expect(loaded.ok && loaded.warnings).toEqual([
       'no.such.thing is unknown and has no effect',
       'zstd.level is unknown and has no effect',
-      'authorizer.class.name is not supported and has no effect',
       'offsets.topic.compression.codec is not supported and has no effect',
     ])
   })
@@ -79,17 +81,18 @@ describe('loadConfig', () => {
       'Invalid value abc for configuration log.retention.ms: Not a number of type LONG',
     ],
     ['listeners=localhost', 'listeners: "localhost" is not an endpoint'],
-    ['listeners=SASL_SSL://:9092', 'only PLAINTEXT is served yet'],
+    ['listeners=SASL_SSL://:9092', 'only PLAINTEXT'],
     ['node.id=-3', 'node.id: "-3"'],
-    ['advertised.listeners=PLAINTEXT://0.0.0.0:9092', 'no address that a client can dial'],
+    ['advertised.listeners=PLAINTEXT://0.0.0.0:9092', 'clients cannot connect to 0.0.0.0'],
+    ['advertised.listeners=HOST://localhost:9094', 'names HOST, but there is no such listener'],
     ['controller.quorum.voters=1@a:1,b:1', '"b:1" is not ID@HOST:PORT'],
-    ['controller.quorum.voters=1@a:1,1@b:1', 'node 1 stands twice'],
+    ['controller.quorum.voters=1@a:1,1@b:1', 'node 1 is listed twice'],
     ['process.roles=controller', 'needs controller.quorum.voters'],
     ['process.roles=broker', 'needs controller.quorum.voters'],
-    ['process.roles=voter', '"voter" is no role'],
-    ['security.inter.broker.protocol=SSL', 'only PLAINTEXT is served yet'],
+    ['process.roles=voter', '"voter" is not a role'],
+    ['security.inter.broker.protocol=SSL', 'only PLAINTEXT'],
     ['inter.broker.listener.name=INSIDE', 'inter.broker.listener.name: there is no listener INSIDE'],
-    ['node.id=1\nbroker.id=2', 'node.id: it is 1, and broker.id 2'],
+    ['node.id=1\nbroker.id=2', 'node.id (1) and broker.id (2)'],
     ['log.dirs=/a,/b\ncordoned.log.dirs=/c', 'Missing entries : /c'],
     [
       'process.roles=broker\ncontroller.quorum.voters=1@a:1,2@b:1',
@@ -101,6 +104,25 @@ describe('loadConfig', () => {
     expect(loaded.ok).toBe(false)
     if (!loaded.ok) expect(loaded.problems.join('\n')).toContain(problem)
   })
+
+  it.each(['broker', 'controller', 'broker,controller'])(
+    'reads bootstrap servers and metadata.log.dir as %s',
+    (roles) => {
+      const properties = `process.roles=${roles}\ncontroller.quorum.bootstrap.servers=a:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\nmetadata.log.dir=/meta`
+      expect(accepted({ properties })).toMatchObject({
+        config: {
+          metadataLogDirectory: '/meta',
+          quorum: {
+            roles: roles.split(','),
+            voters: [],
+            bootstrapServers: [{ host: 'a', port: 9093 }],
+            clusterId: null,
+          },
+        },
+        warnings: [],
+      })
+    },
+  )
 
   it('makes one cluster of nodes that were given the same list of voters', () => {
     const voters = 'controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093'

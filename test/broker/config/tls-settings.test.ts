@@ -118,7 +118,7 @@ describe('the quorum over SSL', () => {
     if (!secure.ok) return expect.unreachable(secure.problems.join())
     expect(secure.config.quorum.tls).toMatchObject({ key: { file: '/etc/node.pem' }, clientAuth: 'required' })
     expect(secure.warnings).toEqual([])
-    const plain = load({ ...FILES, 'controller.quorum.voters': '1@a:9192,2@b:9192' })
+    const plain = load({ 'controller.quorum.voters': '1@a:9192,2@b:9192' })
     expect(plain.ok && plain.config.quorum.tls).toBeNull()
   })
 
@@ -127,17 +127,17 @@ describe('the quorum over SSL', () => {
     [
       'nobody to trust',
       { ...quorum, 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': '/n' },
-      'name the authority that they trust',
+      'requires a trust store',
     ],
     [
       'nodes that show nothing',
       { ...quorum, ...FILES, 'ssl.client.auth': 'none' },
-      'ssl.client.auth: nodes must show certificates to each other: required, not none',
+      'ssl.client.auth: TLS in the quorum is mutual, so it must be required, not none',
     ],
     [
       'SASL',
       { ...quorum, 'listener.security.protocol.map': 'CONTROLLER:SASL_SSL' },
-      'CONTROLLER wants SASL_SSL; nodes speak PLAINTEXT or SSL',
+      'CONTROLLER uses SASL_SSL, but the quorum supports only PLAINTEXT and SSL',
     ],
   ])('refuses %s', (_what, settings, problem) => {
     const loaded = load(settings)

@@ -1,15 +1,11 @@
-/**
- * What changing a resource's settings comes to, however the change was asked for.
- *
- * Checks the resource, then the outcome against the rules of its type, and gives the records. Shared by AlterConfigs
- * and IncrementalAlterConfigs, which differ only in how they arrive at the new values.
- */
+/** Validates a change to a resource's configs and returns its records. Shared by AlterConfigs and IncrementalAlterConfigs. */
 import { errorCode } from '../../../protocol/errors.ts'
 import { brokerConfigProblem } from '../../configs/broker-rules.ts'
 import { clientMetricsConfigProblem } from '../../configs/client-metrics-rules.ts'
 import { configResourceType } from '../../configs/definition.ts'
 import { groupConfigProblem } from '../../configs/group-rules.ts'
 import { topicConfigProblem } from '../../configs/topic-rules.ts'
+import { unsupportedDynamicProblem } from '../../configs/unsupported-configs.ts'
 import { valueSizeProblem } from '../../configs/value-size.ts'
 import type { Problem } from '../../problem.ts'
 import { brokerLayers, type NodeFacts } from '../config-layers.ts'
@@ -21,7 +17,7 @@ import { topicNameProblem } from '../topic-name.ts'
 /** New value by name; null removes. */
 export type ConfigChanges = ReadonlyMap<string, string | null>
 
-/** Why the resource cannot have settings at all; undefined when it can. */
+/** Why the resource cannot have configs at all; undefined when it can. */
 export function configResourceProblem(
   image: MetadataImage,
   { type, name }: ConfigResource,
@@ -64,7 +60,7 @@ export function invalidRequest(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }
 
-/** The records that change the resource's settings, or why they must not change so. */
+/** The records that change the resource's configs, or why the change is refused. */
 export function configChangeRecords(
   image: MetadataImage,
   resource: ConfigResource,
@@ -76,7 +72,7 @@ export function configChangeRecords(
   if (problem !== undefined) return problem
   const records: MetadataRecord[] = []
   for (const [name, value] of changes) {
-    // A broker reads a certificate anew when its location is set again, so the same value is a change there.
+    // As in Kafka, setting a broker config writes a record even if the value is unchanged.
     const repeats = resource.type !== configResourceType.broker || value === null
     if (repeats && (before.get(name) ?? null) === value) continue
     records.push({
@@ -106,7 +102,11 @@ function outcomeProblem(
     case configResourceType.clientMetrics:
       return clientMetricsConfigProblem(after)
     default:
-      return brokerConfigProblem(changes, resource.name === '') ?? minInsyncProblem(image, resource, changes)
+      return (
+        brokerConfigProblem(changes, resource.name === '') ??
+        unsupportedDynamicProblem(changes) ??
+        minInsyncProblem(image, resource, changes)
+      )
   }
 }
 

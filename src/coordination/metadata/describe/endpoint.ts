@@ -24,7 +24,13 @@ export function clientEndpoint(
 ): { readonly host: string; readonly port: number } | undefined {
   if (view.dialled !== null && broker.id === view.nodeId) return view.dialled
   const endPoint = broker.endPoints.find(({ name }) => name === view.listenerName)
-  return endPoint && { host: endPoint.host, port: endPoint.port }
+  if (endPoint === undefined) return undefined
+  // A broker registers a wildcard only if the voter list has one, which works only with all nodes on one machine.
+  const isOnThisMachine = endPoint.host === '0.0.0.0' || endPoint.host === '::'
+  return {
+    host: isOnThisMachine && view.dialled !== null ? view.dialled.host : endPoint.host,
+    port: endPoint.port,
+  }
 }
 
 /** Whether clients can use the broker now. */

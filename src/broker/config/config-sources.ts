@@ -1,0 +1,62 @@
+/** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
+import {
+  COMMAND_LINE,
+  type ConfigEntries,
+  type ConfigEntry,
+  type Diagnostics,
+  type Environment,
+  type ReadFile,
+} from './config-entry.ts'
+import { resolvePlaceholders } from './config-providers.ts'
+import { mountedConfigFile } from './container-defaults.ts'
+import { environmentEntries } from './environment.ts'
+import { decodeProperties, parseProperties } from './properties.ts'
+
+export interface ConfigSources {
+  /** Path of the properties file given on the command line. */
+  readonly file: string | null
+  readonly environment: Environment
+  /** Command-line options, as configs. The last entry for a name wins. */
+  readonly overrides: readonly (readonly [string, string])[]
+  /** Omitted by embedded and simulated nodes, which see no files of the host. */
+  readonly readFile?: ReadFile
+}
+
+export function mergeSources(
+  sources: Required<ConfigSources>,
+  { problems, warnings }: Diagnostics,
+): ConfigEntries {
+  const merged = new Map<string, ConfigEntry>()
+  for (const entry of [
+    ...fileEntries(sources, problems),
+    ...environmentEntries(sources.environment),
+    ...sources.overrides.map(([name, value]) => ({ name, value, origin: COMMAND_LINE })),
+  ]) {
+    const previous = merged.get(entry.name)
+    // The values stay out of the message because they may be secrets.
+    if (previous !== undefined && previous.origin !== entry.origin && previous.value !== entry.value)
+      warnings.push(`${entry.name} from ${entry.origin} overrides a different value from ${previous.origin}`)
+    merged.set(entry.name, entry)
+  }
+  return resolvePlaceholders(merged, sources, problems)
+}
+
+function fileEntries(
+  { file, environment, readFile }: Required<ConfigSources>,
+  problems: string[],
+): ConfigEntry[] {
+  const path = file ?? (environment.SLUICE_CONFIG || mountedConfigFile(environment, readFile))
+  if (path === undefined) return []
+  try {
+    const bytes = readFile(path)
+    if (bytes === null) throw new Error('no such file')
+    return parseProperties(decodeProperties(bytes)).map(({ key, value, line }) => ({
+      name: key,
+      value,
+      origin: `${path}:${line}`,
+    }))
+  } catch (error) {
+    problems.push(`cannot read ${path}: ${(error as Error).message}`)
+    return []
+  }
+}

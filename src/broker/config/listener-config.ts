@@ -1,0 +1,62 @@
+/** The listeners that serve clients and other brokers, and the addresses that are advertised for them. */
+import type { BrokerConfig } from './broker-config.ts'
+import type { Diagnostics } from './config-entry.ts'
+import { configList } from './config-list.ts'
+import { type Endpoint, endpointsOf, isWildcardHost } from './endpoints.ts'
+import type { QuorumConfig } from './quorum-config.ts'
+import type { SecurityProtocols } from './security-protocols.ts'
+
+type Statics = ReadonlyMap<string, string>
+
+/** `allListeners` includes the controller listeners. */
+export function listenerConfig(
+  statics: Statics,
+  allListeners: readonly Endpoint[],
+  quorum: QuorumConfig,
+  protocols: SecurityProtocols,
+  diagnostics: Diagnostics,
+): Pick<BrokerConfig, 'listeners' | 'interBrokerListener' | 'advertised'> {
+  const { problems } = diagnostics
+  const isBroker = quorum.roles.includes('broker')
+  const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase())
+  const listeners = allListeners.filter(
+    (endpoint) => isBroker && !controllerNames.includes(endpoint.name) && endpoint !== quorum.listener,
+  )
+  for (const { name } of listeners) protocols.requirePlaintext(name)
+  if (isBroker && listeners.length === 0 && problems.length === 0)
+    problems.push('listeners: a broker needs a listener that is not a controller listener')
+  const knownNames = [...allListeners.map(({ name }) => name), ...controllerNames, quorum.listenerName]
+  return {
+    listeners,
+    interBrokerListener: interBrokerListenerOf(statics, listeners, problems),
+    advertised: advertisedListeners(statics, knownNames, diagnostics),
+  }
+}
+
+function advertisedListeners(
+  statics: Statics,
+  knownNames: readonly string[],
+  { problems, warnings }: Diagnostics,
+): Map<string, Endpoint> {
+  const advertised = endpointsOf(statics, 'advertised.listeners', problems)
+  for (const { name, host } of advertised) {
+    if (host !== '' && isWildcardHost(host))
+      problems.push(`advertised.listeners: clients cannot connect to ${host}; use a routable address`)
+    if (knownNames.includes(name)) continue
+    // A leftover name is never sent to a client. Without `listeners`, though, the user expects these ports to be bound.
+    const messages = statics.has('listeners') ? warnings : problems
+    messages.push(`advertised.listeners names ${name}, but there is no such listener; add it to listeners`)
+  }
+  return new Map(advertised.filter(({ host }) => host !== '').map((endpoint) => [endpoint.name, endpoint]))
+}
+
+function interBrokerListenerOf(statics: Statics, listeners: readonly Endpoint[], problems: string[]): string {
+  const protocol = statics.get('security.inter.broker.protocol')?.trim() ?? 'PLAINTEXT'
+  if (protocol !== 'PLAINTEXT')
+    problems.push(`security.inter.broker.protocol: brokers support only PLAINTEXT, not ${protocol}`)
+  const configured = statics.get('inter.broker.listener.name')?.toUpperCase()
+  // Falling back to another listener could send replication traffic over a public network.
+  if (configured !== undefined && listeners.length > 0 && !listeners.some(({ name }) => name === configured))
+    problems.push(`inter.broker.listener.name: there is no listener ${configured}`)
+  return configured ?? 'PLAINTEXT'
+}

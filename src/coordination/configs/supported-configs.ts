@@ -1,0 +1,131 @@
+/** The configs that Sluice applies. The tables in docs/configuration.md are generated from these descriptions. */
+import { topicDefinitions } from './definition.ts'
+
+/** Broker configs, except those that provide the default of a topic config. */
+export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
+  'advertised.listeners': 'Addresses returned to clients, by listener name.',
+  'auto.create.topics.enable': 'Creates a topic when a client first requests its metadata.',
+  'auto.leader.rebalance.enable': 'Periodically moves leadership back to preferred replicas.',
+  'broker.heartbeat.interval.ms': "Time between a broker's heartbeats to the controller.",
+  'broker.id': 'Older name of `node.id`.',
+  'broker.rack': 'Failure domain across which replicas are spread.',
+  'broker.session.timeout.ms': 'Time without a heartbeat after which a broker is fenced.',
+  'cluster.id': 'Id that new directories are formatted with and existing ones must match.',
+  'config.providers': 'Names of the providers that resolve placeholders in static configs.',
+  'connections.max.idle.ms': 'Time after which an idle connection is closed.',
+  'controller.listener.names': 'Listeners closed to clients; the first carries the quorum traffic.',
+  'controller.quorum.bootstrap.servers': 'Controllers to discover the quorum from when no voters are listed.',
+  'controller.quorum.election.timeout.ms': 'Time a candidate waits for votes before it retries.',
+  'controller.quorum.fetch.timeout.ms': 'Time without contact to the quorum leader before an election.',
+  'controller.quorum.voters': 'Initial voters as `ID@HOST:PORT`, identical on every node.',
+  'cordoned.log.dirs': 'Log directories that receive no new replicas.',
+  'default.replication.factor': 'Replica count of topics created without one.',
+  'delete.topic.enable': 'Allows topics to be deleted.',
+  'fetch.max.bytes': 'Upper bound on the record bytes in one Fetch response.',
+  'follower.replication.throttled.rate': 'Bytes per second that throttled followers may fetch.',
+  'group.initial.rebalance.delay.ms': 'Time an empty group waits for more members before it rebalances.',
+  'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
+  'group.max.size': 'Most members in one group.',
+  'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',
+  'inter.broker.listener.name': 'Listener that followers fetch from.',
+  'leader.imbalance.check.interval.seconds': 'Time between preferred leader elections.',
+  'leader.replication.throttled.rate': 'Bytes per second that leaders send to throttled replicas.',
+  'listener.security.protocol.map': 'Security protocol of each listener, as `NAME:PROTOCOL`.',
+  listeners: 'Addresses to bind, as `NAME://HOST:PORT`.',
+  'log.cleaner.backoff.ms': 'Pause of the cleaner when no log needs compaction.',
+  'log.cleaner.enable': 'Runs log compaction.',
+  'log.dir': 'Fallback for `log.dirs`.',
+  'log.dirs': 'Directories that hold the partition logs.',
+  'log.level': 'One of `debug`, `info`, `warn`, `error` and `silent`, in any letter case.',
+  'log.retention.check.interval.ms': 'Time between checks for expired segments.',
+  'max.connections': 'Most client connections to one broker.',
+  'max.connections.per.ip': 'Most connections from one address.',
+  'max.incremental.fetch.session.cache.slots': 'Most fetch sessions that a broker caches.',
+  'metadata.log.dir': 'Directory of the metadata log, if it is not a log directory.',
+  'metadata.log.max.record.bytes.between.snapshots': 'Growth of the metadata log that triggers a snapshot.',
+  'metadata.log.max.snapshot.interval.ms': 'Longest time before metadata changes reach a snapshot.',
+  'node.id': 'Id of this node, unique in the cluster.',
+  'num.partitions': 'Partition count of topics created without one.',
+  'num.replica.fetchers': 'Parallel fetchers from a follower to each leader.',
+  'observability.listener': '`HOST:PORT` that serves `/metrics`, `/livez` and `/readyz`.',
+  'offset.metadata.max.bytes': 'Largest metadata string in an offset commit.',
+  'offsets.commit.timeout.ms': 'Time an offset commit waits for replication.',
+  'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',
+  'offsets.retention.minutes': 'Time an empty group keeps its committed offsets.',
+  'offsets.topic.num.partitions': 'Partition count with which `__consumer_offsets` is created.',
+  'offsets.topic.replication.factor': 'Replica count with which `__consumer_offsets` is created.',
+  'offsets.topic.segment.bytes': 'Segment size of `__consumer_offsets`.',
+  'process.roles': '`broker`, `controller`, or `broker,controller`.',
+  'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
+  'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
+  'replica.fetch.backoff.ms': 'Pause of a follower after a failed fetch.',
+  'replica.fetch.max.bytes': 'Bytes that a follower requests per partition.',
+  'replica.fetch.min.bytes': "Bytes that a follower's fetch waits for.",
+  'replica.fetch.response.max.bytes': 'Bytes that a follower requests per fetch.',
+  'replica.fetch.wait.max.ms': "Longest time a follower's fetch waits for data.",
+  'replica.high.watermark.checkpoint.interval.ms': 'Time between checkpoints of the high watermarks.',
+  'replica.lag.time.max.ms': 'Longest time a lagging follower stays in the ISR.',
+  'replica.selector.class': "Kafka's `RackAwareReplicaSelector` lets consumers fetch from followers.",
+  'replica.socket.timeout.ms': "Timeout of a follower's requests.",
+  'security.inter.broker.protocol': 'Must be `PLAINTEXT`.',
+  'socket.request.max.bytes': 'Largest request that a broker reads.',
+  'ssl.client.auth': 'Must be `required` or unset: TLS in the quorum is always mutual.',
+  'ssl.endpoint.identification.algorithm': 'An empty value disables host name verification.',
+  'ssl.key.password': 'Password of an encrypted private key.',
+  'ssl.keystore.certificate.chain': "The node's certificates, as PEM text.",
+  'ssl.keystore.key': "The node's private key, as PEM text.",
+  'ssl.keystore.location': "PEM file with the node's private key and certificates.",
+  'ssl.keystore.type': 'Must be `PEM`.',
+  'ssl.truststore.certificates': 'Trusted CA certificates, as PEM text.',
+  'ssl.truststore.location': 'PEM file with the trusted CA certificates.',
+  'ssl.truststore.type': 'Must be `PEM`.',
+  'transaction.partition.verification.enable': 'Rejects transactional batches outside an open transaction.',
+}
+
+export const supportedTopicConfigs: Readonly<Record<string, string>> = {
+  'cleanup.policy': 'Whether old records are deleted, compacted, or both.',
+  'compression.gzip.level': 'Level at which the broker recompresses to gzip.',
+  'compression.type': 'Codec of stored batches; `producer` keeps the one they arrive with.',
+  'compression.zstd.level': 'Level at which the broker recompresses to zstd.',
+  'delete.retention.ms': 'Time that compaction keeps tombstones.',
+  'file.delete.delay.ms': 'Delay before the files of a deleted segment are removed.',
+  'flush.messages':
+    'Records between syncs; setting it above 1 gives up the sync before each acknowledgement.',
+  'flush.ms': 'Time between syncs; setting an interval gives up the sync before each acknowledgement.',
+  'follower.replication.throttled.replicas': 'Replicas that the follower throttle applies to.',
+  'index.interval.bytes': 'Log bytes between two index entries.',
+  'leader.replication.throttled.replicas': 'Replicas that the leader throttle applies to.',
+  'max.compaction.lag.ms': 'Age at which an uncompacted record makes its log due for compaction.',
+  'max.message.bytes': 'Largest accepted record batch.',
+  'message.timestamp.after.max.ms': "How far a record's timestamp may be ahead of the broker's clock.",
+  'message.timestamp.before.max.ms': "How far a record's timestamp may be behind the broker's clock.",
+  'message.timestamp.type': 'Whether the producer or the broker assigns timestamps.',
+  'min.cleanable.dirty.ratio': 'Uncompacted share of a log at which compaction starts.',
+  'min.compaction.lag.ms': 'Age below which a record is never compacted.',
+  'min.insync.replicas': 'Smallest ISR that accepts writes with `acks=all`.',
+  'retention.bytes': 'Partition size above which the oldest segments are deleted.',
+  'retention.ms': 'Age at which segments are deleted.',
+  'segment.bytes': 'Size at which a segment is rolled.',
+  'segment.index.bytes': 'Index size at which a segment is rolled.',
+  'segment.jitter.ms': 'Largest random amount by which a segment rolls early.',
+  'segment.ms': 'Age at which a segment is rolled.',
+  'unclean.leader.election.enable': 'Lets a replica outside the ISR lead, at the risk of losing records.',
+}
+
+/** The broker configs that provide the default of a topic config. */
+export function brokerSynonymsOf(topicConfig: string): string[] {
+  return topicDefinitions.get(topicConfig)?.synonyms.map(({ name }) => name) ?? []
+}
+
+const brokerConfigNames: ReadonlySet<string> = new Set([
+  ...Object.keys(supportedBrokerConfigs),
+  ...Object.keys(supportedTopicConfigs).flatMap(brokerSynonymsOf),
+])
+
+export function isSupportedBrokerConfig(name: string): boolean {
+  // Only TLS configs can be set per listener.
+  return (
+    brokerConfigNames.has(name.replace(/^listener\.name\.[^.]+\.(?=ssl\.)/, '')) ||
+    name.startsWith('config.providers.')
+  )
+}

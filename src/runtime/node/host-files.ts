@@ -1,0 +1,26 @@
+/** Reads the small files that configure a node. Unlike `Disk`, it handles pipes and /proc, whose size is unknown. */
+import { closeSync, openSync, readSync } from 'node:fs'
+import { limits } from '../limits.ts'
+
+/** Returns null if the file does not exist. */
+export function readHostFile(path: string): Buffer | null {
+  let descriptor: number
+  try {
+    descriptor = openSync(path, 'r')
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null
+    throw error
+  }
+  try {
+    const buffer = Buffer.allocUnsafe(limits.configFileBytesMax + 1)
+    for (let size = 0; size < buffer.length; ) {
+      const count = readSync(descriptor, buffer, size, buffer.length - size, null)
+      if (count === 0) return Buffer.from(buffer.subarray(0, size))
+      size += count
+    }
+    throw new Error(`it is larger than ${limits.configFileBytesMax} bytes`)
+  } finally {
+    closeSync(descriptor)
+  }
+}
