@@ -16,7 +16,6 @@ import { BrokerLifecycle } from './broker-lifecycle.ts'
 import { assembleParts, type BrokerParts } from './broker-parts.ts'
 import { type BrokerStorage, openStorage } from './broker-storage.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
-import { warnAboutDynamicConfigs } from './config/dynamic-config-warnings.ts'
 import type { Endpoint } from './config/endpoints.ts'
 import { Settings } from './config/settings.ts'
 import { ClusterCounts } from './controller/cluster-counts.ts'
@@ -180,7 +179,6 @@ class Node implements Broker {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
-    warnAboutDynamicConfigs(image, delta.configsChanged, this.#world.log)
     if (delta.configsChanged.length > 0) this.#lifecycle?.beatSoon()
     const { partitions } = parts.services
     // At the start the logs are open already, and nobody relies on this node yet.

@@ -77,7 +77,7 @@ it('refuses dynamic security, listener and limit configs, and logs ineffective t
   })
   await node.prints('Dynamic config num.io.threads is not supported')
   expect(await run('topic create a -c preallocate=true')).toMatchObject({ code: 0 })
-  await node.prints('Dynamic config preallocate is not supported')
+  await node.prints('Topic config preallocate is not supported')
 })
 
 it('runs --nodes on all interfaces, reports a killed node, and leaves no orphans', async () => {

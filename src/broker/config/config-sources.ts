@@ -28,7 +28,7 @@ export function mergeSources(
 ): ConfigEntries {
   const merged = new Map<string, ConfigEntry>()
   for (const entry of [
-    ...fileEntries(sources, problems),
+    ...fileEntries(sources, { problems, warnings }),
     ...environmentEntries(sources.environment),
     ...sources.overrides.map(([name, value]) => ({ name, value, origin: COMMAND_LINE })),
   ]) {
@@ -43,14 +43,16 @@ export function mergeSources(
 
 function fileEntries(
   { file, environment, readFile }: Required<ConfigSources>,
-  problems: string[],
+  { problems, warnings }: Diagnostics,
 ): ConfigEntry[] {
   const path = file ?? (environment.SLUICE_CONFIG || mountedConfigFile(environment, readFile))
   if (path === undefined) return []
   try {
     const bytes = readFile(path)
     if (bytes === null) throw new Error('no such file')
-    return parseProperties(decodeProperties(bytes)).map(({ key, value, line }) => ({
+    const properties = parseProperties(decodeProperties(bytes))
+    if (properties.length === 0) warnings.push(`file ${path} contains no properties`)
+    return properties.map(({ key, value, line }) => ({
       name: key,
       value,
       origin: `${path}:${line}`,

@@ -2,6 +2,7 @@
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { relaxesFlushing } from '../configs/relaxed-flushing.ts'
 import { numberValue } from '../configs/typed-value.ts'
+import { dynamicBrokerConfigWarning, topicConfigWarning } from '../configs/unsupported-configs.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
 import type { MetadataImage } from './image.ts'
 import { isInternalTopic } from './topic-name.ts'
@@ -15,7 +16,12 @@ const LISTED_TOPICS_MAX = 5
 
 /** Warnings about the node's configs and those in the metadata. */
 export function configWarnings(image: MetadataImage, node: ConfiguredNode): string[] {
-  return [...overriddenStatics(image, node), ...lowMinIsr(image, node), ...relaxedFlushing(image, node)]
+  return [
+    ...overriddenStatics(image, node),
+    ...unsupportedDynamics(image),
+    ...lowMinIsr(image, node),
+    ...relaxedFlushing(image, node),
+  ]
 }
 
 /** Warns of topics with a single replica, which were typically created before the cluster had three brokers. */
@@ -48,6 +54,27 @@ function* overriddenStatics(image: MetadataImage, node: ConfiguredNode): Generat
     yield `Static config ${name} has no effect: a different value stored in the cluster overrides it. ` +
       `To apply it, run: sluice config alter ${resource} -t broker ${change}`
   }
+}
+
+function* unsupportedDynamics(image: MetadataImage): Generator<string> {
+  const topicsByWarning = new Map<string, string[]>()
+  for (const { resource, values } of image.configs.values()) {
+    for (const [name, value] of values) {
+      if (resource.type === configResourceType.broker) {
+        const warning = dynamicBrokerConfigWarning(name, value)
+        if (warning === null) continue
+        yield `Dynamic config ${warning}. To remove it, run: sluice config alter ${resource.name || '""'} -t broker --unset ${name}`
+      } else if (resource.type === configResourceType.topic) {
+        const warning = topicConfigWarning(name, value)
+        if (warning === null) continue
+        const topics = topicsByWarning.get(warning) ?? []
+        topics.push(resource.name)
+        topicsByWarning.set(warning, topics)
+      }
+    }
+  }
+  for (const [warning, topics] of topicsByWarning)
+    yield `Topic config ${warning}. Unset it on ${listTopics(topics)}`
 }
 
 function* lowMinIsr(image: MetadataImage, node: NodeFacts): Generator<string> {

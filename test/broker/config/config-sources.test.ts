@@ -43,6 +43,10 @@ describe('properties files', () => {
     expect(refusal({ properties })).toContain(cause)
   })
 
+  it('warns about an empty file', () => {
+    expect(accepted({ properties: '' }).warnings).toEqual(['file server.properties contains no properties'])
+  })
+
   it('keeps an oddly named directory that holds data', () => {
     expect(accepted({ properties: 'log.dirs=~/a', files: formatted('~/a') }).config.logDirectories).toEqual([
       '~/a',
