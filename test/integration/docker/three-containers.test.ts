@@ -4,15 +4,10 @@
  */
 import type { Kafka } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { kafkaOf, readTopic } from '../cluster/kafkajs-client.ts'
-import { until } from '../faults/script.ts'
+import { kafkaOf, readTopic } from '../../cluster/kafkajs-client.ts'
+import { until } from '../../faults/script.ts'
 import { ContainerCluster, type NodeId } from './container-cluster.ts'
-import { whyNoEngine } from './docker-engine.ts'
-
-const BUILD_TIMEOUT_MS = 240_000
-const noEngine = await whyNoEngine()
-if (noEngine !== null)
-  console.log(`the tests in containers are skipped, no Docker engine answers: ${noEngine}`)
+import { BUILD_TIMEOUT_MS, hasDocker } from './docker-engine.ts'
 
 /** Every partition of the topic has three replicas in sync. */
 function whole(kafka: Kafka, topic: string): Promise<true> {
@@ -74,7 +69,7 @@ async function valuesOf(kafka: Kafka, topic: string, count: number): Promise<(st
 
 const numbersTo = (count: number): string[] => Array.from({ length: count }, (_, index) => String(index))
 
-describe.skipIf(noEngine !== null)('three nodes in containers', () => {
+describe.skipIf(!hasDocker)('three nodes in containers', () => {
   let cluster: ContainerCluster
 
   beforeAll(async () => {

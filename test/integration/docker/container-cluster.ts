@@ -13,10 +13,10 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers'
-import { freePort } from '../cluster/free-port.ts'
+import { freePort } from '../../cluster/free-port.ts'
+import { buildImage, IMAGE } from './docker-engine.ts'
 
-const ROOT = resolve(import.meta.dirname, '../..')
-const IMAGE = 'sluice-under-test'
+const ROOT = resolve(import.meta.dirname, '../../..')
 const NODES = [1, 2, 3] as const
 const INSIDE_PORT = 29_092
 const START_TIMEOUT_MS = 60_000
@@ -44,7 +44,7 @@ export class ContainerCluster {
 
   /** Builds the image and starts three healthy nodes. */
   static async start(): Promise<ContainerCluster> {
-    await GenericContainer.fromDockerfile(ROOT).build(IMAGE, { deleteOnExit: false })
+    await buildImage()
     const network = await new Network().start()
     const ports = await Promise.all(NODES.map(freePort))
     const started = await Promise.all(

@@ -1,0 +1,22 @@
+/** Detects a Docker engine and builds the image under test. */
+import { resolve } from 'node:path'
+import { docker } from './docker-cli.ts'
+
+// The tests remove their own containers, and the reaper's image would need a registry.
+process.env.TESTCONTAINERS_RYUK_DISABLED = 'true'
+
+/** `@testcontainers/kafka` reads the tag as a Confluent version, and uses KRaft from 8.0.0 on. */
+export const IMAGE = 'sluice-under-test:8.0.0'
+export const BUILD_TIMEOUT_MS = 480_000
+
+export const hasDocker: boolean = await docker('info').then(
+  () => true,
+  (error: Error) => {
+    console.warn(`Skipping the container tests, because no Docker engine responds: ${error.message}`)
+    return false
+  },
+)
+
+export async function buildImage(): Promise<void> {
+  await docker('build', '--quiet', '--tag', IMAGE, resolve(import.meta.dirname, '../../..'))
+}
