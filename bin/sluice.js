@@ -1,16 +1,20 @@
 #!/usr/bin/env node
-// The door of `sluice`: refuses a Node that is too old in one clear line, then opens the built program.
-// Written for any Node, so it must not use newer syntax before the check.
-const parts = process.versions.node.split('.').map(Number)
-if (parts[0] < 22 || (parts[0] === 22 && parts[1] < 18)) {
-  process.stderr.write(
-    `sluice needs Node.js 22.18 or newer; this is ${process.version}. Run it with \`npx sluice\` or \`npm start\`, which bring their own, or upgrade Node.js.\n`,
-  )
+// Checks the Node.js version, then loads the build. Old versions must be able to parse this file.
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 20 || (major === 20 && minor < 19))
+  fail(`Node.js 20.19 or later is required; this is ${process.version}.`)
+
+// Syncs and cold reads run in libuv's pool. With its default of four threads, one slow disk blocks the others.
+process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'
+
+void Promise.all([import('node:fs'), import('node:module')]).then(([fs, { enableCompileCache }]) => {
+  const main = new URL('../dist/main.js', import.meta.url)
+  if (!fs.existsSync(main)) fail('dist/main.js is missing. Run `npm ci` in the checkout to build it.')
+  if (enableCompileCache) enableCompileCache()
+  return import(main.href)
+})
+
+function fail(message) {
+  process.stderr.write(`sluice: ${message}\n`)
   process.exit(1)
 }
-// Flushes to disk and cold reads wait in libuv's pool; four threads would let one slow disk hold up all.
-process.env.UV_THREADPOOL_SIZE ??= '16'
-void import('node:module').then(({ enableCompileCache }) => {
-  enableCompileCache?.()
-  return import('../dist/main.js')
-})

@@ -294,10 +294,11 @@ class Node implements Broker {
     const settings = this.#settings
     const { listeners, interBrokerListener } = this.#config
     const affordable = Math.floor(this.#world.descriptorsMax * limits.descriptorsForConnectionsShare)
+    const configuredOr = (name: string, fallback: number): number =>
+      settings.isConfigured(name) ? settings.number(name) : fallback
     return {
-      connectionsMax: () => Math.min(limits.connectionsMax, affordable, settings.number('max.connections')),
-      connectionsPerAddressMax: () =>
-        Math.min(limits.connectionsPerAddressMax, settings.number('max.connections.per.ip')),
+      connectionsMax: () => configuredOr('max.connections', Math.min(limits.connectionsMax, affordable)),
+      connectionsPerAddressMax: () => settings.number('max.connections.per.ip'),
       isForBrokers: (name: string) => listeners.length > 1 && name === interBrokerListener,
       idleMsMax: () => settings.number('connections.max.idle.ms'),
       frameSizeBytesMax: () => settings.number('socket.request.max.bytes'),

@@ -3,6 +3,7 @@ import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
 import { RealWorld } from './real-world.ts'
 import type { TestCluster } from './test-cluster.ts'
+import { validateOptions } from './validate-options.ts'
 
 export interface StartOptions extends TestClusterOptions {
   /** In memory, unless told. */
@@ -30,6 +31,7 @@ class RealCluster extends ControlledCluster implements StartedCluster {
 
 /** Resolves when all nodes serve, and what was asked for is there. Rejects with an error for people when they cannot. */
 export async function startCluster(options: StartOptions = {}): Promise<StartedCluster> {
+  validateOptions(options)
   const world = new RealWorld(options, options.storage ?? 'memory')
   try {
     await world.start(options)

@@ -18,6 +18,7 @@ import { FaultRules } from './fault-rules.ts'
 import { faultyHandlers } from './faulty-handlers.ts'
 import { hasInitialData, makeInitialData } from './initial-data.ts'
 import type { TestCluster } from './test-cluster.ts'
+import { validateOptions } from './validate-options.ts'
 import { VirtualNode } from './virtual-node.ts'
 
 /** A cluster in virtual time. */
@@ -108,6 +109,7 @@ class VirtualCluster extends ControlledCluster implements SimulatedCluster {
 
 /** As `startCluster`, without sockets; `seed` is 1 unless told. */
 export async function startSimulation(options: TestClusterOptions = {}): Promise<SimulatedCluster> {
+  validateOptions(options)
   const world = new VirtualWorld(options)
   await world.simulation.start()
   if (hasInitialData(options))

@@ -21,10 +21,8 @@ export const limits = {
   unsentBytesPerConnectionPause: 4 * MiB,
   /** A connection whose peer takes no byte for this long while we have some to send is closed. */
   sendStallMs: 60_000,
-  /** Open client connections in all; `max.connections`. */
+  /** Open client connections in all, unless `max.connections` is set. */
   connectionsMax: 10_000,
-  /** Open client connections from one address; `max.connections.per.ip`. */
-  connectionsPerAddressMax: 10_000,
   /** Share of the file descriptors that connections may have; the rest is for segment files (Node tells nobody of a connection that it could not accept). */
   descriptorsForConnectionsShare: 0.5,
   /** Share that open segment files may have; syncs of directories and small files need some, too. */

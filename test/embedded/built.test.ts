@@ -62,6 +62,32 @@ console.log(JSON.stringify({ startMs, sent, before, after: process.getActiveReso
     expect(told.startMs).toBeLessThan(5_000)
   })
 
+  it.each(['require', 'await import'])(
+    'loads with %s and neither needs nor adds ES2024 globals',
+    async (load) => {
+      const file = write(
+        'es2023.cjs',
+        `delete Map.groupBy
+delete Object.groupBy
+delete Promise.withResolvers
+async function main() {
+  const { startCluster } = ${load}('sluice/testing')
+  const cluster = await startCluster({ nodes: 3, topics: ['t'], records: { t: ['a'] } })
+  await cluster.restart(2)
+  await cluster.close()
+  console.log([Map.groupBy, Object.groupBy, Promise.withResolvers].map(String).join())
+}
+main()
+`,
+      )
+      const { stdout } = await promisify(execFile)(process.execPath, [
+        '--no-experimental-require-module',
+        file,
+      ])
+      expect(stdout).toBe('undefined,undefined,undefined\n')
+    },
+  )
+
   it('works under node:test', async () => {
     const file = write(
       'counts.test.js',

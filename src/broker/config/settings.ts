@@ -65,6 +65,11 @@ export class Settings {
     return value
   }
 
+  /** Whether the value was set, statically or dynamically, rather than defaulted. */
+  isConfigured(name: string): boolean {
+    return this.#resolved(name).source !== configSource.default
+  }
+
   boolean(name: string): boolean {
     return booleanValue(this.#resolved(name))
   }

@@ -1,21 +1,33 @@
-/** How many files and sockets the system lets this process have open; what Linux says, or a number that every system allows. */
-import { readFileSync } from 'node:fs'
+/** The limit on open files and sockets of this process. */
+import childProcess from 'node:child_process'
+import fs from 'node:fs'
 
-const UNKNOWN_SYSTEM_MAX = 1_024
+const UNKNOWN_LIMIT = 1_024
+/** Stands for "unlimited". Node.js raises its own soft limit no further. */
+const HIGHEST_LIMIT = 2 ** 20
 
-let known: number | null = null
+let cached: number | null = null
 
-/** Asked of the system once: a start has no time to ask again, and nobody raises it afterwards. */
 export function descriptorsMax(): number {
-  known ??= askedOfSystem()
-  return known
+  cached ??= readLimit(fromProc) ?? readLimit(fromShell) ?? UNKNOWN_LIMIT
+  return cached
 }
 
-function askedOfSystem(): number {
+function fromProc(): string | undefined {
+  return /^Max open files\s+(\S+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8'))?.[1]
+}
+
+/** For systems without /proc, such as macOS. The shell inherits this process's limit. */
+function fromShell(): string {
+  return childProcess.execFileSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8', stdio: 'pipe' }).trim()
+}
+
+function readLimit(source: () => string | undefined): number | null {
   try {
-    const found = /^Max open files\s+(\d+|unlimited)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
-    return found === undefined || found === 'unlimited' ? UNKNOWN_SYSTEM_MAX : Number(found)
+    const text = source()
+    if (text === 'unlimited') return HIGHEST_LIMIT
+    return Number(text) > 0 ? Number(text) : null
   } catch {
-    return UNKNOWN_SYSTEM_MAX
+    return null
   }
 }

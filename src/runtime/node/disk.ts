@@ -15,6 +15,8 @@ import {
   type FileStatus,
   type OpenMode,
 } from '../disk.ts'
+import { type Log, silentLog } from '../log.ts'
+import { systemErrorCode } from '../system-error.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'
 
@@ -46,7 +48,7 @@ function isKnownCode(code: string): code is DiskErrorCode {
 function diskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error
   const message = error instanceof Error ? error.message : String(error)
-  const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+  const code = systemErrorCode(error)
   return new DiskError(isKnownCode(code) ? code : 'EOTHER', path, message)
 }
 
@@ -255,7 +257,10 @@ function makeDirectory(path: string): void {
 }
 
 /** The disk of this machine. */
-export function createNodeDisk(): Disk {
+export function createNodeDisk(log: Log = silentLog): Disk {
+  // Crash safety depends on syncing directories and on renaming over open files.
+  if (process.platform === 'win32')
+    throw new Error('Storing data on Windows is not supported. Run the broker in WSL 2 or in Docker.')
   const removal = new FileRemoval()
   return {
     open: (path, mode) =>
@@ -268,7 +273,7 @@ export function createNodeDisk(): Disk {
     removeDirectory: (path) => attempt(path, () => removal.remove(path, { recursive: true })),
     syncDirectory,
     syncDirectorySync: (path) => attempt(path, () => syncDirectorySync(path)),
-    lock: (path) => attempt(path, () => lockDirectory(path)),
+    lock: (path) => attempt(path, () => lockDirectory(path, log)),
     space(path) {
       return attempt(path, () => {
         const space = fs.statfsSync(path)

@@ -1,56 +1,90 @@
 /**
- * A lock that the kernel keeps, and ends with the process: it holds between containers too, where a pid says nothing.
+ * Exclusive file locks that the kernel releases when the process dies. Unlike a pid file, they work across containers.
  *
- * Node has no flock of its own, but SQLite comes with it and locks its file with fcntl. The database stays empty.
+ * Node.js has no file locking, so this uses a native add-on. Where the add-on has no build (musl), the directory lock
+ * falls back to the fcntl lock of an empty SQLite database. The two kinds of lock exclude each other.
+ * The add-on's version is pinned, because 1.6.0 crashes Node.js 20 on load.
  */
 import { randomUUID } from 'node:crypto'
 import fs from 'node:fs'
+import { createRequire } from 'node:module'
 import type { DatabaseSync } from 'node:sqlite'
 
 const LOCK_DATABASE = '.lock.db'
-/** Two that come at the same moment get in each other's way for less than this. */
+/** SQLite locks in steps, so two processes that start together can briefly block each other. */
 const BUSY_MS = 100
-/** The low byte of SQLite's code: another connection has the lock. */
 const SQLITE_BUSY = 5
 
-export interface KernelLock {
-  release(): void
-}
+export type KernelLock =
+  | { readonly status: 'locked'; release(): void }
+  | { readonly status: 'busy' }
+  | { readonly status: 'unavailable'; readonly reason: string }
 
-/** Where the file system or Node has no such locks, nobody is kept out by them. */
-const noLock: KernelLock = { release() {} }
+type LockMethod = (path: string) => KernelLock
 
-/** Takes the lock of `directory`; null when a live process has it. */
-export function lockByKernel(directory: string): KernelLock | null {
+/** Locks `directory` against other Sluice processes, with the first method that works there. */
+export function lockByKernel(
+  directory: string,
+  methods: readonly LockMethod[] = [lockFile, lockDatabase],
+): KernelLock {
   const path = `${directory}/${LOCK_DATABASE}`
-  return lockFile(path) ?? (hasLocks(path) ? null : noLock)
+  const reasons: string[] = []
+  for (const method of methods) {
+    const lock = method(path)
+    if (lock.status === 'locked' || (lock.status === 'busy' && supportsLocks(method, path))) return lock
+    reasons.push(lock.status === 'busy' ? 'the file system does not support locks' : lock.reason)
+  }
+  return { status: 'unavailable', reason: [...new Set(reasons)].join('; ') }
 }
 
-/** SMB, and NFS without its lock daemon, call every file busy: also one that nobody else knows. */
-function hasLocks(path: string): boolean {
-  const ownPath = `${path}.${randomUUID()}`
-  const lock = lockFile(ownPath)
-  lock?.release()
-  fs.rmSync(ownPath, { force: true })
-  return lock !== null
+/** SMB, and NFS without its lock daemon, report every file as busy, even a new one. */
+function supportsLocks(method: LockMethod, path: string): boolean {
+  const probePath = `${path}.${randomUUID()}`
+  const lock = method(probePath)
+  releaseKernelLock(lock)
+  fs.rmSync(probePath, { force: true })
+  return lock.status !== 'busy'
 }
 
-function lockFile(path: string): KernelLock | null {
-  let database: DatabaseSync | null = null
+export function releaseKernelLock(lock: KernelLock): void {
+  if (lock.status === 'locked') lock.release()
+}
+
+/** The lock belongs to its descriptor, so it survives when the process opens and closes the file elsewhere. */
+export function lockFile(path: string, flags: 'a' | 'r+' = 'a'): KernelLock {
   try {
-    // Only now: not every Node has it, and 22 warns of it, also those who import us and need no lock.
-    const sqlite = process.getBuiltinModule('node:sqlite')
-    const held = new sqlite.DatabaseSync(path)
-    database = held
-    held.exec(`PRAGMA busy_timeout=${BUSY_MS}; PRAGMA journal_mode=MEMORY; BEGIN EXCLUSIVE`)
-    return { release: () => held.close() }
+    const addon: { tryLock(descriptor: number): boolean } = createRequire(import.meta.url)(
+      'fs-native-extensions',
+    )
+    const descriptor = fs.openSync(path, flags)
+    let isLocked = false
+    try {
+      isLocked = addon.tryLock(descriptor)
+    } finally {
+      if (!isLocked) fs.closeSync(descriptor)
+    }
+    return isLocked ? { status: 'locked', release: () => fs.closeSync(descriptor) } : { status: 'busy' }
   } catch (error) {
-    database?.close()
-    return isBusy(error) ? null : noLock
+    return unavailable(error)
   }
 }
 
-function isBusy(error: unknown): boolean {
-  if (!(error instanceof Error) || !('errcode' in error) || typeof error.errcode !== 'number') return false
-  return (error.errcode & 0xff) === SQLITE_BUSY
+export function lockDatabase(path: string): KernelLock {
+  // Loaded on demand: Node.js 20 lacks the module, and 22 prints a warning for it.
+  const sqlite = process.getBuiltinModule('node:sqlite')
+  if (sqlite === undefined) return unavailable('this Node.js has no node:sqlite')
+  let database: DatabaseSync | undefined
+  try {
+    database = new sqlite.DatabaseSync(path)
+    database.exec(`PRAGMA busy_timeout=${BUSY_MS}; PRAGMA journal_mode=MEMORY; BEGIN EXCLUSIVE`)
+    return { status: 'locked', release: () => database?.close() }
+  } catch (error) {
+    database?.close()
+    const { errcode = 0 } = error as { errcode?: number }
+    return (errcode & 0xff) === SQLITE_BUSY ? { status: 'busy' } : unavailable(error)
+  }
+}
+
+function unavailable(cause: unknown): KernelLock {
+  return { status: 'unavailable', reason: String(cause).replace(/\n.*/s, '') }
 }

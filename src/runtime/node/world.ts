@@ -14,7 +14,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
   return {
     clock,
     calendar: clock,
-    disk: createNodeDisk(),
+    disk: createNodeDisk(log),
     network: nodeNetwork,
     peers,
     random: nodeRandom,

@@ -1,7 +1,19 @@
-import { spawnSync } from 'node:child_process'
+import { readdirSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { lockByKernel } from '../../../src/runtime/node/kernel-lock.ts'
+import { silentLog } from '../../../src/runtime/log.ts'
+import { lockDirectory } from '../../../src/runtime/node/directory-lock.ts'
+import {
+  lockByKernel,
+  lockDatabase,
+  lockFile,
+  releaseKernelLock,
+} from '../../../src/runtime/node/kernel-lock.ts'
 import { temporaryFolder } from '../../../src/runtime/node/temporary-folder.ts'
+
+const addon: { tryLock(): boolean } = createRequire(import.meta.url)('fs-native-extensions')
+const methods = { 'add-on': lockFile, SQLite: lockDatabase }
 
 let folder: ReturnType<typeof temporaryFolder>
 beforeEach(() => {
@@ -12,23 +24,63 @@ afterEach(() => {
   folder.remove()
 })
 
-/** As SQLite tells of SMB, and of NFS without its lock daemon: every file is always busy. */
-class AlwaysBusy {
-  exec(): void {
-    throw Object.assign(new Error('database is locked'), { errcode: 5 })
-  }
-  close(): void {}
-}
-
-it('keeps nobody out where the file system has no locks', () => {
-  vi.spyOn(process, 'getBuiltinModule').mockReturnValue({ DatabaseSync: AlwaysBusy } as never)
-  expect(lockByKernel(folder.path)).not.toBeNull()
+it.each([
+  ['add-on', 'add-on'],
+  ['add-on', 'SQLite'],
+  ['SQLite', 'add-on'],
+  ['SQLite', 'SQLite'],
+] as const)('a lock by %s excludes a lock by %s until it is released', (first, second) => {
+  const held = lockByKernel(folder.path, [methods[first]])
+  expect(lockByKernel(folder.path, [methods[second]]).status).toBe('busy')
+  releaseKernelLock(held)
+  const next = lockByKernel(folder.path, [methods[second]])
+  expect(next.status).toBe('locked')
+  releaseKernelLock(next)
 })
 
-it('keeps nobody out where Node was built without SQLite', () => {
-  const source = new URL('../../../src/runtime/node/kernel-lock.ts', import.meta.url).href
-  const program = `const { lockByKernel } = await import('${source}')
-    console.log(lockByKernel(process.argv[1]) !== null)`
-  const options = ['--no-experimental-sqlite', '--input-type=module', '-e', program, folder.path]
-  expect(spawnSync(process.execPath, options, { encoding: 'utf8' }).stdout).toBe('true\n')
+it('does not load node:sqlite, which Node.js 20 lacks and 22 warns about', () => {
+  const load = vi.spyOn(process, 'getBuiltinModule')
+  releaseKernelLock(lockByKernel(folder.path))
+  expect(load).not.toHaveBeenCalled()
 })
+
+it('falls back to SQLite when the add-on fails', () => {
+  vi.spyOn(addon, 'tryLock').mockImplementation(() => {
+    throw new Error('unsupported')
+  })
+  const lock = lockByKernel(folder.path)
+  expect([lock.status, lockByKernel(folder.path).status]).toEqual(['locked', 'busy'])
+  releaseKernelLock(lock)
+})
+
+it('warns and uses the pid file alone on a file system that reports every file as busy', () => {
+  vi.spyOn(addon, 'tryLock').mockReturnValue(false)
+  vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined)
+  const warn = vi.fn()
+  const lock = lockDirectory(folder.path, { ...silentLog, warn })
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`No file lock on ${folder.path}`), {
+    reason: 'the file system does not support locks; this Node.js has no node:sqlite',
+  })
+  expect(readdirSync(folder.path).sort()).toEqual(['.lock', '.lock.db'])
+  lock?.release()
+})
+
+it('blocks the fcntl lock that Kafka takes on .lock', () => {
+  const lock = lockDirectory(folder.path, silentLog)
+  using database = new DatabaseSync(`${folder.path}/.lock`)
+  expect(() => database.exec('BEGIN EXCLUSIVE')).toThrow('database is locked')
+  lock?.release()
+})
+
+it.each(['', '99999999 - dead-broker\n'])(
+  'respects a foreign lock on a .lock that contains %j',
+  (content) => {
+    writeFileSync(`${folder.path}/.lock`, content)
+    const foreign = lockFile(`${folder.path}/.lock`)
+    expect(lockDirectory(folder.path, silentLog)).toBeNull()
+    releaseKernelLock(foreign)
+    const lock = lockDirectory(folder.path, silentLog)
+    expect(lock).not.toBeNull()
+    lock?.release()
+  },
+)

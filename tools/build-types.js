@@ -1,19 +1,16 @@
-/**
- * The declarations of `sluice/testing` in dist/types: those that its own import, and no others.
- *
- * The compiler declares everything that the sources below it import, and what the brokers are made of is nobody's business.
- */
+/** Writes the declarations of `sluice/testing` to dist/types, and removes those that its public types do not import. */
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
 
-const TYPES = resolve(import.meta.dirname, 'dist/types')
+const ROOT = resolve(import.meta.dirname, '..')
+const TYPES = resolve(ROOT, 'dist/types')
 const IMPORT = /(?:from|import\()\s*['"](\.[^'"]+)\.ts['"]/g
 
 const compiler = createRequire(import.meta.url).resolve('typescript/package.json')
 execFileSync(process.execPath, [join(dirname(compiler), 'bin/tsc'), '-p', 'tsconfig.types.json'], {
-  cwd: import.meta.dirname,
+  cwd: ROOT,
   stdio: 'inherit',
 })
 
@@ -30,3 +27,6 @@ for (const entry of readdirSync(TYPES, { recursive: true, withFileTypes: true })
   const file = join(entry.parentPath, entry.name)
   if (entry.isFile() && !needed.has(file)) rmSync(file)
 }
+
+// Both module systems can import CommonJS declarations, so one set serves `import` and `require`.
+writeFileSync(join(TYPES, 'package.json'), '{ "type": "commonjs" }\n')

@@ -1,0 +1,139 @@
+/** Validates the options of a test cluster at run time, for callers that no compiler checks. */
+import { brokerDefinitions } from '../coordination/configs/definition.ts'
+import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
+
+type Check = (value: unknown, path: string) => void
+
+/** What other Kafka libraries call our options. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['brokers', 'nodes'],
+  ['topic', 'name'],
+  ['numPartitions', 'partitions'],
+  ['replicas', 'replicationFactor'],
+  ['configEntries', 'configs'],
+  ['messages', 'records'],
+])
+const TYPO_DISTANCE_MAX = 2
+
+function expecting(expected: string, isValid: (value: unknown) => boolean): Check {
+  return (value, path) => {
+    if (isValid(value)) return
+    const actual =
+      typeof value === 'string' ? `"${value}"` : Array.isArray(value) ? 'an array' : String(value)
+    throw new TypeError(`${path} must be ${expected}, not ${actual}`)
+  }
+}
+
+const isBytes = (value: unknown): boolean => typeof value === 'string' || ArrayBuffer.isView(value)
+const string = expecting('a string', (value) => typeof value === 'string')
+const number = expecting('a number', Number.isFinite)
+const integer = expecting('an integer', Number.isInteger)
+const bytes = expecting('a string, a Buffer or null', (value) => value === null || isBytes(value))
+const array = expecting('an array', Array.isArray)
+const object = expecting('an object', (value) => Object.prototype.toString.call(value) === '[object Object]')
+
+function optional(check: Check): Check {
+  return (value, path) => {
+    if (value !== undefined) check(value, path)
+  }
+}
+
+function stringOr(check: Check): Check {
+  return (value, path) => {
+    if (typeof value !== 'string') check(value, path)
+  }
+}
+
+function arrayOf(check: Check): Check {
+  return (value, path) => {
+    array(value, path)
+    for (const [index, item] of (value as unknown[]).entries()) check(item, `${path}[${index}]`)
+  }
+}
+
+function recordOf(check: Check): Check {
+  return (value, path) => {
+    object(value, path)
+    for (const [key, item] of Object.entries(value as object)) check(item, `${path}['${key}']`)
+  }
+}
+
+function shape<T>(fields: Record<keyof T, Check>): Check {
+  const names = Object.keys(fields)
+  return (value, path) => {
+    object(value, path)
+    const given = value as Record<string, unknown>
+    const unknown = Object.keys(given).find((key) => !names.includes(key))
+    if (unknown !== undefined) {
+      const meant = names.find((name) => name === ALIASES.get(unknown)) ?? closest(unknown, names)
+      const hint = meant === undefined ? `Valid options: ${names.join(', ')}.` : `Did you mean "${meant}"?`
+      throw new TypeError(`${path}.${unknown} is not an option. ${hint}`)
+    }
+    for (const [name, check] of Object.entries<Check>(fields)) check(given[name], `${path}.${name}`)
+  }
+}
+
+const configs = recordOf(
+  expecting('a string, a number or a boolean', (value) => value !== undefined && value !== null),
+)
+
+/** Rejects misspellings only. Other unknown configs, such as a vendor's, get the broker's usual warning. */
+const brokerConfigs: Check = (value, path) => {
+  configs(value, path)
+  for (const name of Object.keys(value as object)) {
+    const meant = brokerDefinitions.has(name) ? undefined : closest(name, [...brokerDefinitions.keys()])
+    if (meant !== undefined)
+      throw new TypeError(`${path}['${name}'] is not a broker config. Did you mean "${meant}"?`)
+  }
+}
+
+const topic = shape<TopicOptions>({
+  name: string,
+  partitions: optional(integer),
+  replicationFactor: optional(integer),
+  configs: optional(configs),
+})
+
+const record = shape<InitialRecord>({
+  key: optional(bytes),
+  value: bytes,
+  headers: optional(recordOf(expecting('a string', isBytes))),
+  partition: optional(integer),
+  timestampMs: optional(number),
+})
+
+const cluster = shape<TestClusterOptions & { storage: unknown }>({
+  nodes: optional(number),
+  topics: optional(arrayOf(stringOr(topic))),
+  configs: optional(brokerConfigs),
+  records: optional(recordOf(arrayOf(stringOr(record)))),
+  seed: optional(number),
+  latency: optional(stringOr(shape({ leastMs: number, mostMs: number }))),
+  storage: optional(expecting('"memory" or "folder"', (value) => value === 'memory' || value === 'folder')),
+})
+
+/** Throws a TypeError that names the first invalid option. */
+export function validateOptions(options: unknown): void {
+  cluster(options, 'options')
+}
+
+function closest(written: string, names: readonly string[]): string | undefined {
+  const distances = names.map((name) => editDistance(written, name))
+  const least = Math.min(...distances)
+  return least <= TYPO_DISTANCE_MAX ? names[distances.indexOf(least)] : undefined
+}
+
+/** Levenshtein distance. */
+function editDistance(from: string, to: string): number {
+  let row = Array.from({ length: to.length + 1 }, (_, index) => index)
+  for (const character of from) {
+    let left = Number.POSITIVE_INFINITY
+    let diagonal = Number.POSITIVE_INFINITY
+    row = row.map((above, index) => {
+      left = Math.min(above + 1, left + 1, diagonal + (character === to[index - 1] ? 0 : 1))
+      diagonal = above
+      return left
+    })
+  }
+  return row[to.length] ?? 0
+}

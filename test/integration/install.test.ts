@@ -1,0 +1,246 @@
+/** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git and the npm registry. */
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { delimiter, dirname, join, resolve } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { temporaryFolder } from '../../src/runtime/node/temporary-folder.ts'
+import { freePort } from '../cluster/free-port.ts'
+
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
+
+const ROOT = resolve(import.meta.dirname, '../..')
+const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
+const OLDEST_NODE = '20.19.0'
+const INSTALL_MB_MAX = 40
+const LISTENING = /^listening on (\S+)\n/m
+const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
+
+const scratch = temporaryFolder('sluice-install-')
+const clone = join(scratch.path, 'clone')
+const tools = join(scratch.path, 'tools')
+const oldestNodeBin = join(tools, 'node_modules/oldest-node/bin')
+const currentNodeBin = dirname(process.execPath)
+
+/** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */
+class Shell {
+  readonly cwd: string
+  readonly #env: NodeJS.ProcessEnv
+
+  constructor(cwd: string, nodeBin: string) {
+    this.cwd = cwd
+    mkdirSync(cwd, { recursive: true })
+    const fromRunner = /^(npm_(?!config_(registry|cache|userconfig))|NODE_(ENV|OPTIONS)$|GIT_|FORCE_COLOR)/
+    const systemPath = (process.env.PATH ?? '')
+      .split(delimiter)
+      .filter((entry) => !entry.includes('node_modules'))
+    this.#env = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !fromRunner.test(name))),
+      PATH: [nodeBin, ...systemPath].join(delimiter),
+      NO_COLOR: '1',
+      npm_config_audit: 'false',
+      npm_config_prefer_offline: 'true',
+    }
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(join(this.cwd, name), text)
+  }
+
+  /** Resolves to the trimmed standard output; rejects with all output if the command fails. */
+  run(command: string): Promise<string> {
+    return new Promise((resolve, reject) => {
+      execFile(
+        'sh',
+        ['-ec', command],
+        { cwd: this.cwd, env: this.#env, timeout: 280_000 },
+        (error, stdout) =>
+          error === null ? resolve(stdout.trim()) : reject(new Error(`${error.message}\n${stdout}`)),
+      )
+    })
+  }
+
+  /** Runs a broker until the test ends. Resolves when it accepts clients. */
+  async serve(command: string): Promise<{ bootstrap: string; output: () => string }> {
+    const child = spawn('sh', ['-c', `${command} --listen 127.0.0.1:0 2>&1`], {
+      cwd: this.cwd,
+      env: this.#env,
+      detached: true,
+    })
+    const closed = once(child, 'close')
+    onTestFinished(async () => {
+      if (child.pid !== undefined && !child.stdout.readableEnded) process.kill(-child.pid, 'SIGTERM')
+      await closed
+    })
+    let output = ''
+    child.stdout.on('data', (chunk) => (output += chunk))
+    await vi.waitUntil(() => LISTENING.test(output) || child.stdout.readableEnded, { timeout: 90_000 })
+    expect(output).toMatch(LISTENING)
+    return { bootstrap: LISTENING.exec(output)?.[1] ?? '', output: () => output }
+  }
+}
+
+/** The README's command that starts with `prefix`, with the clone's path filled in. */
+function documented(prefix: string): string {
+  const line = README.split('\n').find((candidate) => candidate.startsWith(prefix))
+  if (line === undefined) throw new Error(`README.md has no command that starts with "${prefix}"`)
+  return line.replace(/\s+#.*/, '').replace('/path/to/sluice', clone)
+}
+
+function testingExample(markdown: string): string {
+  const blocks = [...markdown.matchAll(/```js\n(.*?)```/gs)].map(([, code = '']) => code)
+  return (
+    blocks.find((code) => code.includes('sluice/testing')) ?? expect.unreachable('no sluice/testing example')
+  )
+}
+
+async function expectRoundTrip(
+  shell: Shell,
+  sluice: string,
+  bootstrap: string,
+  codecs = ['none'],
+): Promise<void> {
+  const values = codecs.map((codec) => codec.repeat(100))
+  for (const [index, codec] of codecs.entries())
+    await shell.run(
+      `echo ${values[index]} | ${sluice} produce orders --compression ${codec} --bootstrap ${bootstrap}`,
+    )
+  expect(await shell.run(`${sluice} consume orders --from-beginning --bootstrap ${bootstrap}`)).toBe(
+    values.join('\n'),
+  )
+}
+
+beforeAll(async () => {
+  const platform = `${process.platform}-${process.arch}`
+  const nodePackage = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`
+  const toolShell = new Shell(tools, currentNodeBin)
+  toolShell.write('package.json', '{}')
+  await toolShell.run(
+    `npm install --ignore-scripts oldest-node@npm:${nodePackage}@${OLDEST_NODE} jest@30 typescript@5.9 @types/node@20`,
+  )
+
+  // Copies the working tree, so that uncommitted changes are tested too.
+  const untracked = new Set(['.git', 'node_modules', 'dist', 'data'].map((name) => join(ROOT, name)))
+  cpSync(ROOT, clone, { recursive: true, filter: (path) => !untracked.has(path) })
+  const shell = new Shell(clone, oldestNodeBin)
+  await shell.run(
+    'git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test',
+  )
+  await shell.run(documented('npm ci && npm pack'))
+})
+
+afterAll(() => scratch.remove())
+
+describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
+  it('serves a record with npm start, and prints no bundler output', async () => {
+    const shell = new Shell(clone, oldestNodeBin)
+    const { bootstrap, output } = await shell.serve('npm start --')
+    await expectRoundTrip(shell, 'npx --no sluice', bootstrap)
+    expect(output()).not.toMatch(/rolldown|chunk|\.js\.map/)
+  })
+
+  it('runs tests that need Node.js 24 with npm test', async () => {
+    const output = await new Shell(clone, oldestNodeBin).run(
+      'npm test -- test/runtime/es2024-fallbacks.test.ts',
+    )
+    expect(output).toMatch(/Test Files +1 passed/)
+  })
+})
+
+describe.each([
+  { version: `v${OLDEST_NODE}`, nodeBin: oldestNodeBin },
+  { version: process.version, nodeBin: currentNodeBin },
+])('on Node.js $version', ({ version, nodeBin }) => {
+  const sluice = 'node_modules/.bin/sluice'
+
+  async function install(name: string, command: string): Promise<Shell> {
+    const shell = new Shell(join(scratch.path, version, name), nodeBin)
+    shell.write('package.json', JSON.stringify({ scripts: { 'node-version': 'node -v' } }))
+    await shell.run(command)
+    return shell
+  }
+
+  async function expectWorkingInstall(shell: Shell): Promise<void> {
+    expect(await shell.run('npm run --silent node-version')).toBe(version)
+    expect(existsSync(join(shell.cwd, 'node_modules/.bin/node'))).toBe(false)
+    expect(Number.parseInt(await shell.run('du -sm node_modules'), 10)).toBeLessThanOrEqual(INSTALL_MB_MAX)
+    const { bootstrap } = await shell.serve(documented('npx --no sluice start'))
+    await expectRoundTrip(shell, sluice, bootstrap)
+    shell.write('example.mjs', testingExample(README))
+    expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
+  }
+
+  it('installs from a git URL', async () => {
+    await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))
+  })
+
+  it('installs globally', async () => {
+    const shell = await install('global', `${documented('npm install --global')} --prefix prefix`)
+    const { bootstrap } = await shell.serve('prefix/bin/sluice start')
+    await expectRoundTrip(shell, 'prefix/bin/sluice', bootstrap)
+  })
+
+  describe('installed from a tarball', () => {
+    let shell: Shell
+    beforeAll(async () => {
+      shell = await install('tarball', `${documented('npm install --save-dev /')} --engine-strict`)
+    })
+
+    it("serves a record and keeps the project's Node.js", () => expectWorkingInstall(shell))
+
+    it('replicates every codec on three nodes', async () => {
+      const ports = [await freePort(), await freePort(), await freePort()]
+      const quorum = ports.map((port, index) => `${index + 1}@127.0.0.1:${port}`).join()
+      const start = (id: number) =>
+        shell.serve(`${sluice} start --node-id ${id} --quorum ${quorum} --data-dir node-${id}`)
+      const [{ bootstrap }] = await Promise.all([start(1), start(2), start(3)])
+      const create = `${sluice} topic create orders -p 1 -r 3 -c min.insync.replicas=3 --bootstrap ${bootstrap}`
+      await vi.waitFor(() => shell.run(create), { timeout: 60_000, interval: 500 })
+      await expectRoundTrip(shell, sluice, bootstrap, CODECS)
+    })
+
+    it('locks the data directory without relying on the pid file', async () => {
+      await shell.serve(`${sluice} start --data-dir locked`)
+      const second = shell.run(`rm locked/.lock; exec ${sluice} start --data-dir locked --listen 127.0.0.1:0`)
+      await expect(second).rejects.toThrow(/another (process|broker)/i)
+    })
+
+    it('runs in jest without flags', async () => {
+      cpSync(join(ROOT, 'node_modules/kafkajs'), join(shell.cwd, 'node_modules/kafkajs'), { recursive: true })
+      shell.write('example.test.js', testingExample(readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')))
+      shell.write(
+        'on-disk.test.js',
+        `const { startCluster } = require('sluice/testing')
+        test.each(['gzip', 'snappy', 'lz4', 'zstd'])('recompresses to %s on disk and restarts', async (codec) => {
+          const topics = [{ name: 't', configs: { 'compression.type': codec } }]
+          const cluster = await startCluster({ storage: 'folder', topics, records: { t: ['a', 'b'.repeat(500000)] } })
+          await cluster.restart(1)
+          await cluster.close()
+        })`,
+      )
+      const report = await shell.run(
+        `node ${tools}/node_modules/jest/bin/jest.js --json --runInBand --testTimeout 60000`,
+      )
+      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 5, numFailedTests: 0 })
+    })
+
+    it.each([
+      ['commonjs', 'types.ts'],
+      ['node16', 'types.cts'],
+      ['node16', 'types.mts'],
+    ])('has types for --module %s in %s', async (module, file) => {
+      shell.write(
+        file,
+        `import { startCluster } from 'sluice/testing'
+        async function main() {
+          await using cluster = await startCluster({ nodes: 3 })
+          console.log(cluster.bootstrap.map((address) => address.trim()).length)
+        }
+        void main()`,
+      )
+      const options = `--strict --target es2022 --lib es2022 --typeRoots ${tools}/node_modules/@types --types node`
+      await shell.run(`node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${file}`)
+      expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('3')
+    })
+  })
+})

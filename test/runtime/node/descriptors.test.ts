@@ -1,0 +1,16 @@
+import { execFileSync } from 'node:child_process'
+import { expect, it } from 'vitest'
+
+const SOURCE = new URL('../../../src/runtime/node/descriptors.ts', import.meta.url).href
+
+it.each([
+  ['with /proc', ''],
+  ['without /proc', `fs.readFileSync = () => { throw new Error('ENOENT') }`],
+])('reads the open file limit %s', (_, setup) => {
+  const program = `import fs from 'node:fs'
+    import { descriptorsMax } from '${SOURCE}'
+    ${setup}
+    process.stdout.write(String(descriptorsMax()))`
+  const command = 'ulimit -n 777 && "$0" --input-type=module -e "$1"'
+  expect(execFileSync('sh', ['-c', command, process.execPath, program], { encoding: 'utf8' })).toBe('777')
+})

@@ -1,0 +1,6 @@
+/** Bundles src/ into dist/. Unlike rolldown's command line, it prints only warnings and errors. */
+import { build } from 'rolldown'
+import configs from '../rolldown.config.js'
+
+// In order, because the first build empties dist/.
+for (const config of configs) await build(config)
