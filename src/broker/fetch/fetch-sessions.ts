@@ -133,6 +133,9 @@ export class FetchSessions {
     if (session.usesTopicIds !== apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS)
       return { kind: 'error', errorCode: errorCode.FETCH_SESSION_TOPIC_ID_ERROR }
     const { named, forgotten } = this.#update(session, request)
+    // As in Kafka, a consumer that forgets its last partition gives up its cache slot.
+    if (replicaId === CONSUMER && session.wanted.size === 0)
+      return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs)
     session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
     session.lastUsedMs = nowMs
     return {
@@ -175,7 +178,7 @@ export class FetchSessions {
       if (known === undefined) session.wanted.set(key, wanted)
       else {
         // Under another leader epoch a follower may have put aside what it was told: it is told again.
-        if (known.currentLeaderEpoch !== wanted.currentLeaderEpoch) {
+        if (session.replicaId !== CONSUMER && known.currentLeaderEpoch !== wanted.currentLeaderEpoch) {
           known.lastHighWatermark = wanted.lastHighWatermark
           known.lastLogStartOffset = wanted.lastLogStartOffset
         }

@@ -219,6 +219,11 @@ class FetchWalk {
       this.#refuse(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
+    // The consumer has read from an epoch that this leader's log never had.
+    if (reader.kind === 'consumer' && partition.isLeader && wanted.lastFetchedEpoch > partition.leaderEpoch) {
+      this.#refuse(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
+      return
+    }
     const unfit = reader.kind === 'replica' ? reader.positioned(partition, wanted) : 0
     if (unfit !== 0) {
       this.#refuse(wanted, unfit, next)

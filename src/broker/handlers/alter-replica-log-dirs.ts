@@ -8,15 +8,20 @@ import { serve } from '../handler.ts'
 type Result = NonNullable<AlterReplicaLogDirsResponseInput['results']>[number]
 
 export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, (request, call) => {
-  const byTopic = new Map<string, { partitionIndex: number; errorCode: number }[]>()
+  const byTopic = new Map<string, Map<number, { partitionIndex: number; errorCode: number }>>()
   for (const { path, topics } of request.dirs) {
     for (const { name, partitions } of topics) {
-      const results = byTopic.get(name) ?? []
+      const results = byTopic.get(name) ?? new Map()
       byTopic.set(name, results)
       for (const partitionIndex of partitions)
-        results.push({ partitionIndex, errorCode: call.broker.moves.begin(name, partitionIndex, path) })
+        results.set(partitionIndex, {
+          partitionIndex,
+          errorCode: call.broker.moves.begin(name, partitionIndex, path),
+        })
     }
   }
-  const results = [...byTopic].map(([topicName, partitions]): Result => ({ topicName, partitions }))
+  const results = [...byTopic].map(
+    ([topicName, partitions]): Result => ({ topicName, partitions: [...partitions.values()] }),
+  )
   call.reply({ throttleTimeMs: 0, results })
 })

@@ -109,8 +109,7 @@ function lookUp(partition: Partition, asked: Asked, asking: Asking, done: (answe
     else done(found(asked, partition, record, upperOffset))
   }
   const { timestamp } = asked
-  if (!isKnown(timestamp, asking.version)) done(failure(asked, errorCode.UNSUPPORTED_VERSION))
-  else if (timestamp === LATEST)
+  if (timestamp === LATEST)
     done(latestIsUnknown ? failure(asked, unknown) : atOffset(asked, partition, upperOffset))
   else if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
     done(atOffset(asked, partition, log.logStartOffset))
@@ -145,6 +144,10 @@ function answer(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput
     topic.partitions.forEach((asked, index) => {
       if (isRepeated(topic.name, asked.partitionIndex)) {
         answers[index] = failure(asked, errorCode.INVALID_REQUEST)
+        return
+      }
+      if (!isKnown(asked.timestamp, asking.version)) {
+        answers[index] = failure(asked, errorCode.UNSUPPORTED_VERSION)
         return
       }
       const partition = call.broker.partitions.byName(topic.name, asked.partitionIndex)

@@ -37,15 +37,21 @@ function willPass({ reason }: VotersRefused): boolean {
   return reason === 'not-leader' || reason === 'change-in-progress' || reason === 'not-caught-up'
 }
 
+function validate({ clusterId, voterId }: Asked, ownClusterId: string | null): Verdict | null {
+  if (clusterId !== null && clusterId !== ownClusterId)
+    return refused(errorCode.INCONSISTENT_CLUSTER_ID, 'the request is for another cluster')
+  return voterId < 0 ? refused(errorCode.INVALID_REQUEST, `${voterId} is not a valid voter id`) : null
+}
+
 /** Changes the set to what `next` makes of it; a verdict of `next` is the answer. */
 async function change(
   { quorum }: ControllerFacts,
-  { clusterId }: Asked,
+  request: Asked,
   next: (voters: readonly QuorumReplica[]) => QuorumReplica[] | Verdict,
   waitsForLaggard: (looks: number) => Promise<boolean> = async () => false,
 ): Promise<Verdict> {
-  if (clusterId !== null && clusterId !== quorum.clusterId)
-    return refused(errorCode.INCONSISTENT_CLUSTER_ID, 'the request is for another cluster')
+  const invalid = validate(request, quorum.clusterId)
+  if (invalid !== null) return invalid
   for (let looks = 1; ; looks++) {
     const voters = next(quorum.status.voters)
     if (!Array.isArray(voters)) return voters
@@ -118,7 +124,7 @@ export const addRaftVoterCommand: CommandOf<typeof addRaftVoter> = {
   api: addRaftVoter,
   timeoutMs: ({ timeoutMs }) => timeoutMs,
   async carryOut(request, facts) {
-    const known = newVoter(facts, request)
+    const known = validate(request, facts.quorum.clusterId) ?? newVoter(facts, request)
     const unreachable = 'errorCode' in known ? known : await unreachableVoter(facts, request)
     if (unreachable !== null) return { throttleTimeMs: 0, ...unreachable }
     const withNewVoter = (voters: readonly QuorumReplica[]) => {

@@ -5,6 +5,7 @@
  * of some plug-in, so it comes back as sensitive and read-only.
  */
 import { brokerDefinition, type ConfigDefinition, configResourceType, configTypeId } from './definition.ts'
+import { canonicalText } from './parse-value.ts'
 import { type BrokerConfigLayers, configSource, type ResolvedConfig } from './resolve.ts'
 
 export interface ConfigRow {
@@ -32,7 +33,7 @@ export function describeRow(
   const hidden = definition.sensitive
   return {
     name: definition.name,
-    value: hidden ? null : resolved.value,
+    value: hidden || resolved.value === null ? null : canonicalText(definition, resolved.value),
     readOnly: resourceType === configResourceType.broker && definition.update === 'read-only',
     configSource: resolved.source,
     isSensitive: hidden,
@@ -46,7 +47,11 @@ function synonymsOf(resolved: ResolvedConfig, hidden: boolean): ConfigRow['synon
   return resolved.synonyms.map((synonym) => {
     const sensitive =
       hidden || (isBrokerSynonym(synonym.name) && brokerDefinition(synonym.name)?.sensitive === true)
-    return { name: synonym.name, value: sensitive ? null : synonym.value, source: synonym.source }
+    const value =
+      synonym.source === configSource.topic && synonym.value !== null
+        ? canonicalText(resolved.definition, synonym.value)
+        : synonym.value
+    return { name: synonym.name, value: sensitive ? null : value, source: synonym.source }
   })
 }
 

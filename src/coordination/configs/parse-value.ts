@@ -30,6 +30,21 @@ export function parseConfigValue(definition: ConfigDefinition, text: string): Pa
   return { ok: false, problem: definition.type === 'DOUBLE' ? withDecimalPoint(problem) : problem }
 }
 
+/** The value as Kafka describes it: ` TRUE` is `true`, and `1` as a double is `1.0`. Invalid text is returned as it is. */
+export function canonicalText(definition: ConfigDefinition, text: string): string {
+  const typed = parseTyped(definition.name, definition.type, text)
+  if (!typed.ok) return text
+  return definition.type === 'DOUBLE' ? formatDouble(Number(typed.value)) : String(typed.value)
+}
+
+/** Java's `Double.toString`: always a fraction, and an exponent outside [10^-3, 10^7). */
+function formatDouble(value: number): string {
+  const magnitude = Math.abs(value)
+  const isPlain = magnitude === 0 || (magnitude >= 1e-3 && magnitude < 1e7)
+  const text = isPlain ? String(value) : value.toExponential().replace(/e\+?/, 'E')
+  return text.replace(/^-?\d+(?=E|$)/, '$&.0')
+}
+
 function withDecimalPoint(problem: string): string {
   return problem.replace(/^Invalid value (-?\d+) for/, 'Invalid value $1.0 for')
 }

@@ -11,6 +11,7 @@ import {
   type ClassicGroup,
   hasAllMembersJoined,
   type Member,
+  noBytes,
   rebalanceTimeoutMs,
   selectProtocol,
   withMember,
@@ -21,7 +22,13 @@ import { cancelTimer, type GroupWork, keepGroup, renewSession, setTimer, suspend
 
 /** Asks everybody to join again. */
 export function prepareRebalance(work: GroupWork): void {
-  if (work.group.phase === 'CompletingRebalance') refuseParkedSyncs(work, errorCode.REBALANCE_IN_PROGRESS)
+  if (work.group.phase === 'CompletingRebalance') {
+    refuseParkedSyncs(work, errorCode.REBALANCE_IN_PROGRESS)
+    // The abandoned generation assigned nothing, so DescribeGroups must not show the assignments of the one before.
+    for (const member of work.group.members.values())
+      if (member.assignment.length > 0)
+        work.group = withMember(work.group, { ...member, assignment: noBytes })
+  }
   cancelTimer(work, timerKey.sync(work.group.id))
   const isInitialRebalance = work.group.phase === 'Empty'
   work.group = { ...work.group, phase: 'PreparingRebalance', isInitialRebalance, newMemberAdded: false }

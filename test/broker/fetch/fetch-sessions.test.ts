@@ -62,16 +62,17 @@ describe('FetchSessions (KIP-227)', () => {
     expect(second.forgotten.map(({ index }) => index)).toEqual([0])
   })
 
-  it('tells everything again under another leader epoch, and only then', () => {
+  it('resends offsets to a follower only when the leader epoch changes', () => {
+    const followerId = 2
     const sessions = new FetchSessions(counting(), () => 10)
-    const first = sessions.open(request(0, 0, { 0: 5 }), VERSION, 0)
+    const first = sessions.open(request(0, 0, { 0: 5 }), VERSION, 0, followerId)
     const [wanted] = first.kind === 'full' ? first.wanted : []
     if (wanted === undefined) return expect.unreachable('nothing is wanted')
     wanted.lastHighWatermark = 9n
     wanted.lastLogStartOffset = 2n
-    sessions.open(request(1, 1, { 0: 6 }), VERSION, 1)
+    sessions.open(request(1, 1, { 0: 6 }), VERSION, 1, followerId)
     expect([wanted.lastHighWatermark, wanted.lastLogStartOffset]).toEqual([9n, 2n])
-    sessions.open(request(1, 2, { 0: 6 }, [], 1), VERSION, 1)
+    sessions.open(request(1, 2, { 0: 6 }, [], 1), VERSION, 1, followerId)
     expect([wanted.lastHighWatermark, wanted.lastLogStartOffset]).toEqual([-1n, -1n])
   })
 

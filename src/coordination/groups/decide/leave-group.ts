@@ -49,7 +49,6 @@ export function decideLeaveGroup(
 function leave(work: GroupWork, { memberId, groupInstanceId }: Leaving): number {
   const { group } = work
   if (group.pendingMembers.has(memberId)) {
-    if (groupInstanceId !== null) return errorCode.UNKNOWN_MEMBER_ID
     forgetPendingMember(work, memberId)
     return 0
   }

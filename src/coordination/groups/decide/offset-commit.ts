@@ -33,13 +33,9 @@ export function decideOffsetCommit(
   const { request, token } = command
   const group = state.groups.get(request.groupId)
   const refusal = fenceCode(state, group, command)
-  if (refusal !== 0) {
-    const body = offsetCommitRefusal(request, refusal)
-    return { records: [], changes: [], replies: [{ token, api: 'offset-commit', body }], timers: [] }
-  }
   const records: GroupRecord[] = []
-  const topics = request.topics.map((topic) => committedTopic(topic, command, context, records))
-  const work = group === undefined ? undefined : workOn(group, context)
+  const topics = request.topics.map((topic) => committedTopic(topic, refusal, command, context, records))
+  const work = group === undefined || refusal !== 0 ? undefined : workOn(group, context)
   const member = group?.members.get(request.memberId)
   const isAlive = group?.phase === 'Stable' || group?.phase === 'PreparingRebalance'
   if (work !== undefined && member !== undefined && isAlive && member.joining === null) {
@@ -86,6 +82,7 @@ function fenceCode(
 /** Writes what can be written of a topic into `records`, and answers each partition. */
 function committedTopic(
   topic: RequestedTopic,
+  refusal: number,
   command: OffsetCommitCommand,
   context: GroupsContext,
   records: GroupRecord[],
@@ -94,7 +91,7 @@ function committedTopic(
   const name = byId ? context.topics.nameOf(topic.topicId) : topic.name
   const topicId = byId ? topic.topicId : (context.topics.idOf(topic.name) ?? ZERO_UUID)
   const partitions = topic.partitions.map((partition) => {
-    const code = partitionCode(name, partition, byId, context)
+    const code = partitionCode(name, partition, byId, refusal, context)
     if (code === 0 && name !== undefined) {
       records.push(offsetRecord(command.request, name, topicId, partition, context.nowMs))
     }
@@ -107,10 +104,13 @@ function partitionCode(
   name: string | undefined,
   { partitionIndex, committedMetadata }: RequestedPartition,
   byId: boolean,
+  refusal: number,
   { topics, config }: GroupsContext,
 ): number {
   if (name === undefined) return byId ? errorCode.UNKNOWN_TOPIC_ID : errorCode.UNKNOWN_TOPIC_OR_PARTITION
   if (!topics.hasPartition(name, partitionIndex)) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
+  // As in Kafka, an unknown partition is reported even when the group rejects the commit.
+  if (refusal !== 0) return refusal
   if ((committedMetadata ?? '').length > config.offsetMetadataBytesMax) {
     return errorCode.OFFSET_METADATA_TOO_LARGE
   }

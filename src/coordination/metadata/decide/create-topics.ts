@@ -277,7 +277,8 @@ function configsOfNewTopic(topic: RequestedTopic, layers: BrokerConfigLayers): T
       resolved,
       false,
     )
-    rows.push({ name, value, readOnly, configSource, isSensitive })
+    // Unlike DescribeConfigs, Kafka echoes the requested text here.
+    rows.push({ name, value: value === null ? null : resolved.value, readOnly, configSource, isSensitive })
   }
   return rows
 }

@@ -62,14 +62,14 @@ function pageOf(
   const topics: TopicBody[] = []
   let left = limit
   for (const name of names) {
+    const first = cursor?.topicName === name ? cursor.partitionIndex : 0
+    if (left === 0) {
+      return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: first } }
+    }
     const topic = view.mayDescribe(name) ? topicByName(image, name) : undefined
     if (topic === undefined) {
       topics.push(absentTopic(name, absenceCode(name, view), view.topicOperations(name)))
       continue
-    }
-    const first = cursor?.topicName === name ? cursor.partitionIndex : 0
-    if (left === 0) {
-      return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: first } }
     }
     const partitions: TopicBody['partitions'][number][] = []
     let next: number | undefined

@@ -1,0 +1,210 @@
+/**
+ * Where Sluice differs from Kafka on purpose. Each title has a row in docs/compatibility.md.
+ *
+ * Keep each match narrow: whatever it covers, the test can no longer find.
+ */
+import { ZERO_UUID } from '../../src/protocol/uuid.ts'
+import { batchLabels } from './batches.ts'
+import type { Mismatch } from './compare.ts'
+import type { GeneratedRequest } from './generate.ts'
+import { isStruct } from './wire.ts'
+
+/** A mismatch, with the request that caused it and both whole responses. */
+export interface Observation extends Mismatch, GeneratedRequest {
+  /** The APIs of the sequence's earlier requests. */
+  readonly history: readonly string[]
+  readonly responses: { readonly sluice: unknown; readonly peer: unknown }
+}
+
+export interface DeliberateDifference {
+  readonly title: string
+  readonly apis: readonly string[]
+  readonly matches: (seen: Observation) => boolean
+  /** The brokers' states may differ afterwards. */
+  readonly changesState?: boolean
+}
+
+/** Every value of the fields called `name`, at any depth. */
+function valuesOf(message: unknown, name: string): unknown[] {
+  if (Array.isArray(message)) return message.flatMap((entry) => valuesOf(entry, name))
+  if (!isStruct(message)) return []
+  return Object.entries(message).flatMap(([field, value]) =>
+    field === name ? [value] : valuesOf(value, name),
+  )
+}
+
+function hasBatch({ body }: Observation, label: RegExp): boolean {
+  return valuesOf(body, 'records').some(
+    (batch) => Buffer.isBuffer(batch) && label.test(batchLabels.get(batch) ?? ''),
+  )
+}
+
+function bothFail({ path, sluice, peer }: Observation): boolean {
+  return path.endsWith('errorCode') && sluice !== 'NONE' && peer !== 'NONE'
+}
+
+function hasDuplicate({ edge }: Observation): boolean {
+  return edge?.startsWith('duplicate') === true
+}
+
+export const deliberateDifferences: readonly DeliberateDifference[] = [
+  {
+    title: 'Malformed values',
+    apis: [
+      'Produce',
+      'Fetch',
+      'ListOffsets',
+      'JoinGroup',
+      'Metadata',
+      'CreateTopics',
+      'AlterConfigs',
+      'IncrementalAlterConfigs',
+    ],
+    matches: ({ api, edge, responses: { peer } }) =>
+      edge !== null &&
+      (valuesOf(peer, 'errorCode').includes('UNKNOWN_SERVER_ERROR') ||
+        (peer === 'no response' && api.name !== 'JoinGroup' && edge !== 'acks')),
+    changesState: true,
+  },
+  {
+    title: 'Duplicate entries',
+    apis: ['Produce', 'ListOffsets', 'DeleteRecords', 'OffsetFetch', 'DescribeGroups', 'DescribeConfigs'],
+    matches: (seen) => hasDuplicate(seen) && Array.isArray(seen.sluice),
+    changesState: true,
+  },
+  {
+    title: 'Duplicate entries',
+    apis: ['AlterPartitionReassignments', 'UpdateFeatures'],
+    matches: (seen) => hasDuplicate(seen) && seen.sluice === 'INVALID_REQUEST',
+  },
+  {
+    title: 'Two errors at once',
+    apis: ['AlterConfigs', 'IncrementalAlterConfigs', 'AlterReplicaLogDirs'],
+    matches: (seen) =>
+      bothFail(seen) && (/_TOPIC_/.test(String(seen.sluice)) || /resource(Type|Name)$/.test(seen.edge ?? '')),
+  },
+  {
+    title: 'Two errors at once',
+    apis: ['Produce'],
+    matches: (seen) => bothFail(seen) && seen.sluice === 'INVALID_REQUIRED_ACKS',
+  },
+  {
+    title: 'One invalid entry',
+    apis: ['DescribeConfigs'],
+    matches: ({ edge, peer }) => edge === 'resources.resourceType' && peer === 'INVALID_REQUEST',
+  },
+  {
+    title: 'One invalid entry',
+    apis: ['Produce'],
+    matches: (seen) => hasBatch(seen, /^unknown magic/) && seen.peer === 'CORRUPT_MESSAGE',
+    changesState: true,
+  },
+  {
+    title: 'Stricter batch checks',
+    apis: ['Produce'],
+    matches: (seen) =>
+      (seen.sluice === 'CORRUPT_MESSAGE' && hasBatch(seen, /^(truncated|trailing bytes)/)) ||
+      (seen.sluice === 'INVALID_RECORD' && hasBatch(seen, /^unused attribute/)) ||
+      (seen.sluice === 'INVALID_TIMESTAMP' && hasBatch(seen, /^log append time/)),
+    changesState: true,
+  },
+  {
+    title: 'Several batches',
+    apis: ['Produce'],
+    matches: (seen) => seen.peer === 'INVALID_RECORD' && hasBatch(seen, /^two batches/),
+    changesState: true,
+  },
+  {
+    title: 'Negative leader epochs',
+    apis: ['ListOffsets', 'OffsetForLeaderEpoch'],
+    matches: ({ peer, body }) =>
+      peer === 'FENCED_LEADER_EPOCH' &&
+      valuesOf(body, 'currentLeaderEpoch').some((epoch) => Number(epoch) < -1),
+  },
+  {
+    title: 'Deleted max timestamp',
+    apis: ['ListOffsets'],
+    matches: ({ body, sluice, history }) =>
+      Number(sluice) === -1 && valuesOf(body, 'timestamp').includes(-3n) && history.includes('DeleteRecords'),
+  },
+  {
+    title: 'Topic names mixed with ids',
+    apis: ['Metadata'],
+    matches: ({ path, edge, body }) =>
+      path === 'topics' && edge === 'topics.topicId' && valuesOf(body, 'topicId').includes(ZERO_UUID),
+    changesState: true,
+  },
+  {
+    title: 'zstd in old versions',
+    apis: ['Produce', 'Fetch'],
+    matches: ({ peer }) => peer === 'UNSUPPORTED_COMPRESSION_TYPE',
+    changesState: true,
+  },
+  {
+    title: 'Append time of a retry',
+    apis: ['Produce'],
+    matches: (seen) => seen.path.endsWith('logAppendTimeMs') && hasBatch(seen, /^epoch/),
+  },
+  {
+    title: 'Transactions',
+    apis: ['InitProducerId', 'FindCoordinator', 'Produce'],
+    matches: (seen) =>
+      (seen.sluice === 'COORDINATOR_NOT_AVAILABLE' &&
+        (seen.edge === 'transactionalId' || seen.edge === 'keyType')) ||
+      hasBatch(seen, /^transactional/),
+    changesState: true,
+  },
+  {
+    title: 'Automatic topic creation',
+    apis: ['Metadata'],
+    matches: ({ body, sluice, peer }) =>
+      body.allowAutoTopicCreation !== false && sluice === 'NONE' && peer === 'UNKNOWN_TOPIC_OR_PARTITION',
+  },
+  {
+    title: 'Fetch as an unknown replica',
+    apis: ['Fetch'],
+    matches: ({ body }) => valuesOf(body, 'replicaId').some((id) => Number(id) >= 0),
+  },
+  {
+    title: 'Empty fetch sessions',
+    apis: ['Fetch'],
+    matches: ({ path, body }) => path === 'sessionId' && valuesOf(body, 'partition').length === 0,
+  },
+  {
+    title: 'Rejected first join',
+    apis: ['JoinGroup'],
+    matches: ({ sluice, peer, responses }) =>
+      sluice === 'Dead' &&
+      peer === 'Empty' &&
+      valuesOf(responses.peer, 'errorCode').includes('INCONSISTENT_GROUP_PROTOCOL'),
+  },
+  {
+    title: 'Tied assignor vote',
+    apis: ['JoinGroup'],
+    matches: ({ path, responses }) =>
+      /^(protocolName|members.metadata)$/.test(path) &&
+      new Set(valuesOf([responses.sluice, responses.peer], 'protocolName')).size > 1 &&
+      valuesOf(responses.peer, 'metadata').length !== 1,
+  },
+  {
+    title: 'Voter changes',
+    apis: ['RemoveRaftVoter'],
+    matches: (seen) =>
+      seen.sluice === 'VOTER_NOT_FOUND' &&
+      (seen.peer === 'UNSUPPORTED_VERSION' || seen.body.voterDirectoryId === ZERO_UUID),
+  },
+  {
+    title: 'Unused response fields',
+    apis: ['AlterPartitionReassignments', 'Metadata', 'OffsetForLeaderEpoch'],
+    matches: ({ path, edge, body, responses }) =>
+      (path === 'allowReplicationFactorChange' && edge === 'topics') ||
+      (/^(brokers|controllerId|clusterAuthorizedOperations)$/.test(path) &&
+        valuesOf(responses.peer, 'errorCode').includes('INVALID_REQUEST')) ||
+      (/(leaderEpoch|endOffset)$/.test(path) &&
+        valuesOf(body, 'leaderEpoch').some((epoch) => Number(epoch) < -1)),
+  },
+]
+
+export function findDeliberate(seen: Observation): DeliberateDifference | undefined {
+  return deliberateDifferences.find(({ apis, matches }) => apis.includes(seen.api.name) && matches(seen))
+}

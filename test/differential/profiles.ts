@@ -1,0 +1,269 @@
+/**
+ * What the schemas do not say about each served API. Every served API needs an entry; `{}` is enough for one that only reads.
+ *
+ * Sequences share the brokers, so no value here may change anything outside the sequence's own topics and groups.
+ */
+import type { Api } from '../../src/protocol/schema/message.ts'
+import { ZERO_UUID } from '../../src/protocol/uuid.ts'
+import { batches } from './batches.ts'
+import {
+  type FieldTable,
+  groupIds,
+  INT32_MAX,
+  INT64_MAX,
+  keys,
+  oneOf,
+  replicaLists,
+  subscription,
+  topicId,
+  topicName,
+  topicNames,
+  UNKNOWN_BROKER,
+  UNKNOWN_UUID,
+  type ValueSource,
+} from './values.ts'
+
+export interface Profile {
+  /** Relative frequency. Defaults to 1. */
+  readonly weight?: number
+  /** State is compared after a write. A metadata write first waits until the broker has applied it. */
+  readonly writes?: 'data' | 'metadata'
+  /** The response can wait for other clients, so "no response" is a regular outcome. */
+  readonly mayBlock?: boolean
+  /** Arrays that get no duplicate element. */
+  readonly neverRepeat?: readonly string[]
+  readonly fields?: FieldTable
+  /** Response fields that depend on the installation or on timing. */
+  readonly ignore?: readonly string[]
+}
+
+const absentBroker = oneOf([UNKNOWN_BROKER], [-1, INT32_MAX])
+const voter: FieldTable = { voterId: absentBroker, voterDirectoryId: oneOf([UNKNOWN_UUID]) }
+const quorumTopic = (topicName: string, partitionIndex: number) => [
+  { topicName, partitions: [{ partitionIndex }] },
+]
+const offset = oneOf([0n, 0n, 1n, 2n])
+const deletableTopic = topicNames('b', 'c', 'd')
+
+/** The empty group id would share its offsets between sequences. */
+const privateGroup: ValueSource = (context) => ({
+  ...groupIds('g', 'h')(context),
+  edge: [context.session.name('ü €')],
+})
+
+export const profiles: Readonly<Record<string, Profile>> = {
+  Produce: {
+    weight: 10,
+    writes: 'data',
+    fields: { name: topicName, acks: oneOf([-1, 1], [0, 0, 2, -2]), records: batches },
+  },
+  Fetch: {
+    weight: 8,
+    fields: {
+      maxWaitMs: oneOf([0], [-1, 10]),
+      fetchOffset: offset,
+      partitionMaxBytes: oneOf([1_000_000]),
+      // Small session ids could belong to another client.
+      sessionId: ({ session }) => ({ ordinary: [0, session.fetchSession.id], edge: [-1, INT32_MAX] }),
+      sessionEpoch: ({ session: { fetchSession }, siblings }) => ({
+        ordinary: siblings.sessionId === 0 ? [-1, 0] : [fetchSession.epoch, fetchSession.epoch],
+      }),
+    },
+  },
+  ListOffsets: {
+    weight: 4,
+    fields: {
+      timestamp: ({ session }) => ({
+        ordinary: [-1n, -2n, -3n, 0n, BigInt(session.startMs + 5)],
+        edge: [-4n, -5n, -6n, -7n, INT64_MAX],
+      }),
+    },
+  },
+  OffsetForLeaderEpoch: {},
+  DeleteRecords: { weight: 2, writes: 'data', fields: { offset } },
+  InitProducerId: { fields: { transactionTimeoutMs: oneOf([60_000]) } },
+
+  FindCoordinator: { fields: { key: groupIds('g'), 'coordinatorKeys[]': groupIds('g', 'h') } },
+  JoinGroup: {
+    weight: 8,
+    writes: 'data',
+    mayBlock: true,
+    // After a duplicate protocol, Kafka picks another protocol or fails the join.
+    neverRepeat: ['protocols'],
+    fields: {
+      // No timer may fire during a sequence.
+      sessionTimeoutMs: oneOf([300_000]),
+      rebalanceTimeoutMs: oneOf([300_000], [INT32_MAX]),
+      name: keys(['range', 'sticky'], ['other', 'ü€']),
+      metadata: subscription,
+    },
+  },
+  SyncGroup: {
+    weight: 5,
+    writes: 'data',
+    mayBlock: true,
+    fields: { assignment: oneOf([Buffer.from('assignment')]) },
+  },
+  Heartbeat: { weight: 2 },
+  LeaveGroup: { writes: 'data' },
+  OffsetCommit: {
+    weight: 5,
+    writes: 'data',
+    fields: {
+      groupId: privateGroup,
+      generationIdOrMemberEpoch: ({ session, siblings }) => ({
+        ordinary: [siblings.groupId === session.name('g') ? session.generationId : -1],
+      }),
+      memberId: ({ session, siblings }) => ({
+        ordinary: [siblings.generationIdOrMemberEpoch === -1 ? '' : (session.memberIds.at(-1) ?? '')],
+      }),
+      retentionTimeMs: oneOf([-1n], [3_600_000n]),
+      committedOffset: offset,
+      committedMetadata: oneOf(['', 'note'], ['€'.repeat(4_096), 'x'.repeat(4_097)]),
+    },
+  },
+  OffsetFetch: { weight: 3, fields: { groupId: groupIds('g', 'h'), memberId: oneOf([null]) } },
+  OffsetDelete: { weight: 2, writes: 'data', fields: { groupId: groupIds('g', 'h') } },
+  DescribeGroups: {},
+  ListGroups: {
+    fields: {
+      'statesFilter[]': keys(['Empty', 'Stable', 'CompletingRebalance'], ['', 'EMPTY', ' stable ', 'other']),
+      'typesFilter[]': keys(['classic', 'consumer'], ['', 'CLASSIC', ' classic ', 'other']),
+    },
+  },
+  DeleteGroups: { writes: 'data' },
+
+  ApiVersions: {
+    fields: {
+      clientSoftwareName: oneOf(['client']),
+      clientSoftwareVersion: oneOf(['1.0']),
+      clusterId: oneOf([null]),
+    },
+    ignore: ['apiKeys', 'supportedFeatures', 'finalizedFeatures', 'finalizedFeaturesEpoch'],
+  },
+  Metadata: {
+    weight: 2,
+    writes: 'metadata',
+    fields: {
+      topicId: (context) => ({ ordinary: [ZERO_UUID], edge: [UNKNOWN_UUID, ...topicId(context).ordinary] }),
+    },
+  },
+  DescribeTopicPartitions: {
+    weight: 2,
+    fields: {
+      // An empty list would page through the topics of other sequences.
+      topics: ({ session }) => {
+        const named = (...suffixes: string[]) => suffixes.map((suffix) => ({ name: session.name(suffix) }))
+        return {
+          ordinary: [named('a'), named('b', 'a')],
+          edge: [named('a', 'a'), named('a', 'c'), named('not valid')],
+        }
+      },
+      responsePartitionLimit: oneOf([1, 2, 3, 2_000]),
+      cursor: ({ session }) => {
+        const at = (suffix: string, partitionIndex: number) => ({
+          topicName: session.name(suffix),
+          partitionIndex,
+        })
+        return { ordinary: [null, at('a', 1)], edge: [at('a', -1), at('a', 9), at('b', 0), at('c', 0)] }
+      },
+    },
+  },
+  CreateTopics: {
+    weight: 3,
+    writes: 'metadata',
+    fields: {
+      'topics.name': topicNames('b', 'a', 'c', 'd', 'e.f', 'e_g', 'e_f', 'i'),
+      numPartitions: oneOf([-1, 2], [-2, 0]),
+      replicationFactor: oneOf([-1, 1]),
+      assignments: ({ session }) => ({
+        ordinary: [[]],
+        edge: replicaLists(session).flatMap((brokerIds) =>
+          [[0], [1], [0, 0]].map((indexes) =>
+            indexes.map((partitionIndex) => ({ partitionIndex, brokerIds })),
+          ),
+        ),
+      }),
+    },
+  },
+  CreatePartitions: {
+    writes: 'metadata',
+    fields: {
+      count: oneOf([3, 3, 4], [-1, 0, 2]),
+      assignments: ({ session }) => ({
+        ordinary: [null],
+        edge: [[], ...replicaLists(session).map((brokerIds) => [{ brokerIds }])],
+      }),
+    },
+  },
+  DeleteTopics: {
+    writes: 'metadata',
+    fields: {
+      'topicNames[]': deletableTopic,
+      name: (context) => ({ ...deletableTopic(context), ordinary: [null, context.session.name('c')] }),
+      topicId: (context) => (context.siblings.name === null ? topicId(context) : { ordinary: [ZERO_UUID] }),
+    },
+  },
+  DescribeConfigs: { weight: 2 },
+  AlterConfigs: { weight: 2, writes: 'metadata' },
+  IncrementalAlterConfigs: {
+    weight: 3,
+    writes: 'metadata',
+    // An unknown operation makes Kafka's controller resign, which disturbs the other sequences.
+    fields: { configOperation: oneOf([0, 0, 0, 1, 2, 3], []) },
+  },
+  ListConfigResources: { fields: { 'resourceTypes[]': keys([2, 16, 32]) } },
+
+  DescribeCluster: {},
+  DescribeLogDirs: { ignore: ['totalBytes', 'usableBytes', 'partitionSize'] },
+  AlterReplicaLogDirs: {
+    writes: 'data',
+    fields: { path: ({ session }) => ({ ordinary: [session.logDir] }) },
+  },
+  ElectLeaders: { writes: 'metadata', fields: { electionType: oneOf([0, 1]) } },
+  AlterPartitionReassignments: {
+    writes: 'metadata',
+    fields: { replicas: ({ session }) => ({ ordinary: [[session.brokerId]], edge: replicaLists(session) }) },
+  },
+  ListPartitionReassignments: {},
+  DescribeQuorum: {
+    fields: {
+      topics: oneOf(
+        [quorumTopic('__cluster_metadata', 0)],
+        [[], quorumTopic('other', 0), quorumTopic('__cluster_metadata', 1)],
+      ),
+    },
+    ignore: [
+      'leaderEpoch',
+      'highWatermark',
+      'logEndOffset',
+      'replicaDirectoryId',
+      'lastFetchTimestamp',
+      'lastCaughtUpTimestamp',
+      'nodes',
+    ],
+  },
+  UnregisterBroker: { fields: { brokerId: absentBroker } },
+  UpdateFeatures: {
+    fields: {
+      // Version 0 has no validateOnly, so it must not name a real feature.
+      feature: ({ version }) => ({
+        ordinary: ['no.such.feature', version === 0 ? 'unknown' : 'metadata.version'],
+        isKey: true,
+      }),
+      maxVersionLevel: oneOf([0, 1]),
+      upgradeType: oneOf([1, 2, 3]),
+      validateOnly: oneOf([true]),
+    },
+  },
+  // Without listeners, no broker tries to reach the new voter.
+  AddRaftVoter: { fields: { ...voter, listeners: oneOf([[]]) } },
+  RemoveRaftVoter: { fields: voter },
+}
+
+export function profileOf({ name }: Api): Profile {
+  const profile = profiles[name]
+  if (profile === undefined)
+    throw new Error(`${name} is served but has no entry in test/differential/profiles.ts`)
+  return profile
+}
