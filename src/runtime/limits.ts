@@ -181,7 +181,19 @@ export const limits = {
   leadershipTransferMs: 1_000,
   /** A snapshot stays for this long after a piece of it was sent to a node. */
   snapshotSendingMs: 60_000,
-  /** Uncompressed size of one batch that the broker has to look into. */
+  /** Bytes that one request or batch may decompress in a single step on the event loop. More is streamed. */
+  inlinePayloadBytes: 512 * KiB,
+  /** Decompressed bytes that a stream processes between two looks at its time slice. */
+  payloadChunkBytes: 128 * KiB,
+  /** Batches that a broker streams at once. Each needs a thread and its codec's window. */
+  payloadStreamsMax: 4,
+  /** Decompressed size of a batch whose codec cannot stream: zstd on Node.js 20, gzip and zstd without a codec pool. */
+  bufferedPayloadBytesMax: 512 * MiB,
+  /** Records in one batch. The cleaner keeps a bit for each. */
+  recordsPerBatchMax: 2 ** 28,
+  /** Rejected records that a produce response lists for one partition. */
+  recordErrorsMax: 1_000,
+  /** Decompressed size of a batch that is decoded whole: by the client, the CLI and the readers of internal logs. */
   decompressedBatchBytesMax: 64 * MiB,
   /** A consumer that wants much at once has what came looked through again after this long. */
   fetchLookAgainMs: 10,

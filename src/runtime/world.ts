@@ -3,6 +3,7 @@
  * embedded and simulated worlds run the same broker).
  */
 import type { Clock } from './clock.ts'
+import type { CodecPool } from './codec-pool.ts'
 import type { Disk } from './disk.ts'
 import type { Log } from './log.ts'
 import type { Network } from './network.ts'
@@ -18,6 +19,8 @@ export interface World {
    */
   readonly calendar: Clock
   readonly disk: Disk
+  /** Unset in worlds that control time. They compress on the calling thread, which is deterministic. */
+  readonly codecPool?: CodecPool
   readonly network: Network
   /** To the other nodes of the cluster. */
   readonly peers: PeerNetwork

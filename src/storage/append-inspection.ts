@@ -2,9 +2,7 @@
  * Is this a sequence of batches that may be appended? Reads headers and checksums, changes nothing.
  *
  * What a client may send is Kafka's rule (LogValidator): magic 2, base offset 0, as many records as offsets,
- * no control batch, a sequence where there is a producer id. What lies inside a batch is looked at only
- * where a rule needs it (compacted topics, recompression, a lower timestamp limit); by default nothing
- * is done per record.
+ * no control batch, a sequence where there is a producer id. `append-validation.ts` checks the records.
  */
 import {
   attributes,
@@ -16,13 +14,13 @@ import {
   isCrcValid,
   MAGIC,
   magicOf,
-  maxTimestamp,
 } from '../protocol/records/batch.ts'
+import { codecOfCode } from '../protocol/records/compression.ts'
+import { hasLinkedLz4Blocks } from '../protocol/records/lz4.ts'
 import { limits } from '../runtime/limits.ts'
-import { type AppendFailure, type AppendOptions, refuse } from './append-outcome.ts'
+import { type AppendFailure, type AppendOrigin, refuse } from './append-outcome.ts'
 import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
 import type { LogConfig } from './log-config.ts'
-import { inspectRecords, mustLookInside, mustRecompress, recompressed } from './record-inspection.ts'
 import { ErrorCode } from './storage-errors.ts'
 
 export interface InspectedBatches {
@@ -35,8 +33,6 @@ export interface InspectedBatches {
 }
 
 const COMPRESSION_CODE_MAX = 4
-/** The smallest record: length, attributes, two deltas, two lengths, header count. */
-const RECORD_BYTES_MIN = 7
 
 /** Whether a whole batch of magic 2 stands at `position`; answers why not. */
 function structureFault(records: Buffer, position: number): string | null {
@@ -49,16 +45,15 @@ function structureFault(records: Buffer, position: number): string | null {
 }
 
 /** Splits what a client or a coordinator sent into batches. */
-export function inspectOwn(
+export function inspectHeaders(
   records: Buffer,
-  options: AppendOptions,
+  origin: AppendOrigin,
   config: LogConfig,
 ): InspectedBatches | AppendFailure {
   if (records.length === 0)
     return refuse(ErrorCode.INVALID_RECORD, 'an append needs at least one record batch')
   const batches: BatchFacts[] = []
   let recordsBefore = 0
-  let isRepacked = false
   for (let position = 0; position < records.length; ) {
     const fault = structureFault(records, position)
     if (fault !== null) return refuse(ErrorCode.CORRUPT_MESSAGE, fault)
@@ -71,40 +66,13 @@ export function inspectOwn(
     const facts = readBatchFacts(records, position)
     const refused =
       inspectHeader(records, facts, config) ??
-      (options.origin === 'client'
-        ? inspectClientBatch(records, facts, options, config, recordsBefore)
-        : null)
+      (origin === 'client' ? inspectClientBatch(records, facts, recordsBefore) : null)
     if (refused !== null) return refused
     batches.push(facts)
-    isRepacked ||= !facts.isControl && mustRecompress(records, position, config)
     recordsBefore += facts.recordCount
     position += facts.sizeBytes
   }
-  if (isRepacked) return repacked(records, batches, config)
   return { ok: true, records, batches, sizeBytes: records.length }
-}
-
-/** All batches of the call in a buffer of their own, those with another codec than the topic's packed anew. */
-function repacked(
-  records: Buffer,
-  batches: readonly BatchFacts[],
-  config: LogConfig,
-): InspectedBatches | AppendFailure {
-  const parts: Buffer[] = []
-  for (const { position, sizeBytes, isControl } of batches) {
-    if (isControl || !mustRecompress(records, position, config)) {
-      parts.push(records.subarray(position, position + sizeBytes))
-      continue
-    }
-    const part = recompressed(records, position, config)
-    if (!Buffer.isBuffer(part)) return part
-    if (part.length > config.maxMessageBytes) return tooLarge(part.length, config)
-    parts.push(part)
-  }
-  const whole = Buffer.concat(parts)
-  const facts: BatchFacts[] = []
-  for (let at = 0; at < whole.length; at += batchSizeBytes(whole, at)) facts.push(readBatchFacts(whole, at))
-  return { ok: true, records: whole, batches: facts, sizeBytes: whole.length }
 }
 
 function tooLarge(sizeBytes: number, config: LogConfig): AppendFailure {
@@ -133,13 +101,7 @@ function inspectHeader(records: Buffer, facts: BatchFacts, config: LogConfig): A
   return null
 }
 
-function inspectClientBatch(
-  records: Buffer,
-  facts: BatchFacts,
-  options: AppendOptions,
-  config: LogConfig,
-  recordsBefore: number,
-): AppendFailure | null {
+function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: number): AppendFailure | null {
   const { position } = facts
   if (facts.isControl) {
     return refuse(ErrorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
@@ -163,55 +125,21 @@ function inspectClientBatch(
   if ((attributes(records, position) & ~0x1f) !== 0) {
     return refuse(ErrorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
-  // A packed batch is believed its count only as far as its bytes can hold it when they are unpacked.
-  if (facts.recordCount * RECORD_BYTES_MIN > limits.decompressedBatchBytesMax) {
+  if (facts.recordCount > limits.recordsPerBatchMax) {
     return refuse(ErrorCode.INVALID_RECORD, `${facts.recordCount} records are more than a batch can hold.`)
   }
   if (
-    compressionCode(records, position) === 0 &&
-    (facts.sizeBytes - BATCH_HEADER_BYTES < facts.recordCount * RECORD_BYTES_MIN ||
-      !firstRecordFits(records, facts))
+    codecOfCode(compressionCode(records, position)) === 'lz4' &&
+    hasLinkedLz4Blocks(records.subarray(position + BATCH_HEADER_BYTES, position + facts.sizeBytes))
   ) {
-    return refuse(ErrorCode.INVALID_RECORD, `${facts.recordCount} records do not fit into the record batch.`)
+    return refuse(ErrorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
   }
-  const inside = mustLookInside(config)
-    ? inspectRecords(records, facts, options, config, recordsBefore)
-    : null
-  return inside ?? inspectTimestamps(records, facts, options, config, recordsBefore)
-}
-
-/** Whether the first record's length leads to the next record or the end: a cheap guard against noise. */
-function firstRecordFits(records: Buffer, { position, sizeBytes, recordCount }: BatchFacts): boolean {
-  const end = position + sizeBytes
-  let at = position + BATCH_HEADER_BYTES
-  let length = 0
-  for (let scale = 1; at < end && scale <= 2 ** 28; scale *= 128) {
-    const byte = records[at++] ?? 0
-    length += (byte & 0x7f) * scale
-    if (byte < 0x80) break
-  }
-  if (length % 2 !== 0) return false
-  const next = at + length / 2
-  return recordCount === 1 ? next === end : next < end
-}
-
-function inspectTimestamps(
-  records: Buffer,
-  facts: BatchFacts,
-  options: AppendOptions,
-  config: LogConfig,
-  recordsBefore: number,
-): AppendFailure | null {
   if (hasLogAppendTime(records, facts.position)) {
     return refuse(ErrorCode.INVALID_TIMESTAMP, 'Producer should not set timestamp type to LogAppendTime.', [
       { batchIndex: recordsBefore, message: 'Invalid timestamp type.' },
     ])
   }
-  if (config.timestampType === 'LogAppendTime') return null
-  const latest = maxTimestamp(records, facts.position)
-  if (latest - options.nowMs <= config.timestampAfterMaxMs) return null
-  const message = `Timestamp ${latest} of message is out of range. The timestamp should be within [${options.nowMs - config.timestampBeforeMaxMs}, ${options.nowMs + config.timestampAfterMaxMs}].`
-  return refuse(ErrorCode.INVALID_TIMESTAMP, message, [{ batchIndex: recordsBefore, message }])
+  return null
 }
 
 /**

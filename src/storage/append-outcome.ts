@@ -4,6 +4,7 @@
  * An `ok` outcome means: validated, offsets assigned, queued for the file. It does not mean written; that
  * comes through `LogListener.written`, `durable` or, taking it back, `failed`.
  */
+import type { InspectedBatches } from './append-inspection.ts'
 import type { VerificationGuard } from './transaction-verification.ts'
 
 /**
@@ -21,6 +22,8 @@ export interface AppendOptions {
   readonly leaderEpoch: number
   /** The wall clock: for LogAppendTime and the timestamp limits. */
   readonly nowMs: number
+  /** The result of the caller's validation of these records. Without it, the log validates them synchronously. */
+  readonly validated?: InspectedBatches
   /** From `beginVerification`, for transactional batches of a client (KIP-890). */
   readonly verificationGuard?: VerificationGuard | null
   /** Of a transaction marker: 2 demands a producer epoch above the current one (KIP-890). */

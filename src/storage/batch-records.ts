@@ -1,72 +1,100 @@
-/**
- * Looks into a stored or received batch: its records, unpacked within a bound, with absolute offsets and times.
- *
- * Only for those who must (compacted topics, lookups by time, compaction, recompression); the hot paths never
- * come here.
- */
+/** Synchronous access to the records of a small batch. `PayloadStreams` handles batches of any size. */
 import {
+  attributes,
   BATCH_HEADER_BYTES,
-  baseOffset,
-  baseTimestamp,
+  BATCH_OVERHEAD_BYTES,
   batchSizeBytes,
+  COMPRESSION_MASK,
   compressionCode,
-  hasLogAppendTime,
-  maxTimestamp,
-  recordCount,
+  refreshCrc,
 } from '../protocol/records/batch.ts'
-import { codecOfCode, decompress } from '../protocol/records/compression.ts'
-import { type BatchedRecord, RecordCursor } from '../protocol/records/record.ts'
-import { WireFault } from '../protocol/wire-error.ts'
+import type { CompressionFailure } from '../protocol/records/codec-failure.ts'
+import {
+  type CompressionCodec,
+  codecOfCode,
+  codeOfCodec,
+  type Decompressed,
+  decompress,
+} from '../protocol/records/compression.ts'
+import { RecordScanner, type RecordVisitor } from '../protocol/records/record-scanner.ts'
+import { splitZstdFrames } from '../protocol/records/zstd-frames.ts'
 import { limits } from '../runtime/limits.ts'
 
-export interface StoredRecord {
-  readonly offset: number
-  readonly timestampMs: number
-  readonly record: BatchedRecord
-  /** Where the record lies in the payload. */
-  readonly start: number
-  readonly end: number
+const BATCH_LENGTH = 8
+const ATTRIBUTES = 21
+/** An attempt that exceeds its limit is wasted, so it is made only if this ratio would fit. */
+const EXPECTED_COMPRESSION_RATIO = 4
+
+export type ScanResult =
+  | { readonly ok: true; readonly payloadBytes: number }
+  | { readonly ok: false; readonly failure: CompressionFailure | 'malformed'; readonly reason: string }
+
+/** The bytes of the batch at `position`. */
+export function wholeBatch(buffer: Buffer, position: number): Buffer {
+  return buffer.subarray(position, position + batchSizeBytes(buffer, position))
 }
 
-export type Payload =
-  | { readonly ok: true; readonly bytes: Buffer }
-  | { readonly ok: false; readonly error: 'corrupt' | 'too-large' | 'unknown-codec' }
-
-/** The records' bytes of the batch at `position`, unpacked. */
-export function payloadOf(buffer: Buffer, position: number): Payload {
-  const packed = buffer.subarray(position + BATCH_HEADER_BYTES, position + batchSizeBytes(buffer, position))
-  const codec = codecOfCode(compressionCode(buffer, position))
-  if (codec === null) return { ok: false, error: 'unknown-codec' }
-  return decompress(codec, packed, limits.decompressedBatchBytesMax)
+/** Null for an unknown codec. */
+export function codecOf(batch: Buffer): CompressionCodec | null {
+  // A batch that compaction emptied has no payload, whatever its attributes say.
+  return batch.length === BATCH_HEADER_BYTES ? 'none' : codecOfCode(compressionCode(batch, 0))
 }
 
-/**
- * Visits every record of the batch at `position` whose unpacked bytes are `payload`, until `visit` answers
- * false. Answers what is wrong with the batch; null when all is well.
- */
-export function visitRecords(
-  buffer: Buffer,
-  position: number,
-  payload: Buffer,
-  visit: (record: StoredRecord) => boolean,
-): string | null {
-  const base = baseOffset(buffer, position)
-  const baseTime = baseTimestamp(buffer, position)
-  // With LogAppendTime all records have the batch's time, whatever their deltas say.
-  const fixedTime = hasLogAppendTime(buffer, position) ? maxTimestamp(buffer, position) : null
-  const count = recordCount(buffer, position)
-  const cursor = new RecordCursor(payload)
-  try {
-    for (let index = 0; index < count; index++) {
-      const start = cursor.position
-      const record = cursor.next()
-      const timestampMs = fixedTime ?? baseTime + Number(record.timestampDelta)
-      const stored = { offset: base + record.offsetDelta, timestampMs, record, start, end: cursor.position }
-      if (!visit(stored)) return null
-    }
-  } catch (fault) {
-    if (fault instanceof WireFault) return fault.error.message
-    throw fault
+/** The decompressed payload of the batch at `position`, for logs that only brokers write. */
+export function payloadOf(buffer: Buffer, position: number): Decompressed {
+  const batch = wholeBatch(buffer, position)
+  const codec = codecOf(batch)
+  if (codec === null) return { ok: false, error: 'corrupt' }
+  return decompress(codec, batch.subarray(BATCH_HEADER_BYTES), limits.decompressedBatchBytesMax)
+}
+
+/** Decompresses the payload, unless it is or may well be larger than `sizeBytesMax`. */
+export function decompressInline(batch: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
+  const codec = codecOf(batch)
+  if (codec === null) return 'corrupt'
+  const payload = batch.subarray(BATCH_HEADER_BYTES)
+  if (codec !== 'none' && payload.length * EXPECTED_COMPRESSION_RATIO > sizeBytesMax) return 'too-large'
+  if (codec === 'zstd') {
+    // Each frame needs a new decoder, and the decoder for Node.js 20 cannot stop at a limit.
+    const frames = splitZstdFrames(payload) ?? []
+    if (frames.length > 1 || (frames[0]?.contentBytesMax ?? 0) > sizeBytesMax) return 'too-large'
   }
-  return cursor.atEnd ? null : `bytes after the ${count} records of a batch`
+  const result = decompress(codec, payload, sizeBytesMax)
+  return result.ok ? result.bytes : result.error
+}
+
+/** Visits the records of a batch. Returns null, without having visited any, if the batch is too large. */
+export function scanInline(batch: Buffer, visitor: RecordVisitor, sizeBytesMax: number): ScanResult | null {
+  const payload = decompressInline(batch, sizeBytesMax)
+  if (payload === 'too-large') return null
+  if (payload === 'corrupt') return scanFailure(payload)
+  const scanner = new RecordScanner(batch, visitor)
+  scanner.push(payload)
+  return scanResult(scanner)
+}
+
+/** The result of a scanner that has received its last chunk. */
+export function scanResult(scanner: RecordScanner): ScanResult {
+  const reason = scanner.finish()
+  return reason === null
+    ? { ok: true, payloadBytes: scanner.scannedBytes }
+    : { ok: false, failure: 'malformed', reason }
+}
+
+/** The result of a scan whose decompression failed. */
+export function scanFailure(failure: CompressionFailure): ScanResult {
+  const reason =
+    failure === 'too-large'
+      ? `The batch may decompress to more than ${limits.bufferedPayloadBytesMax} bytes, the limit for its codec on this broker.`
+      : 'The records of the batch cannot be decompressed.'
+  return { ok: false, failure, reason }
+}
+
+/** A new batch with the header of `batch` and a payload that is compressed with `codec`. */
+export function withPayload(batch: Buffer, codec: CompressionCodec, payload: Buffer): Buffer {
+  const result = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), payload])
+  result.writeInt16BE((attributes(batch, 0) & ~COMPRESSION_MASK) | codeOfCodec(codec), ATTRIBUTES)
+  result.writeInt32BE(result.length - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
+  refreshCrc(result, 0)
+  return result
 }

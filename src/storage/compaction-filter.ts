@@ -2,25 +2,26 @@
  * Decides what of one batch survives compaction, and builds what is left of it, in Kafka's form.
  *
  * Base offset, last offset and base sequence stay while records go; a batch that gets its first tombstone or
- * empty marker gets a delete horizon as its base timestamp (KIP-534). Pure: bytes in, bytes out.
+ * empty marker gets a delete horizon as its base timestamp (KIP-534).
  */
 import {
   attributes,
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
   baseTimestamp,
-  batchSizeBytes,
   COMPRESSION_MASK,
-  compressionCode,
   DELETE_HORIZON_BIT,
   hasDeleteHorizon,
   NO_TIMESTAMP,
   recordCount,
   refreshCrc,
 } from '../protocol/records/batch.ts'
-import { codecOfCode, compress } from '../protocol/records/compression.ts'
-import { recordSizeBytes, writeRecord } from '../protocol/records/record.ts'
-import { payloadOf, type StoredRecord, visitRecords } from './batch-records.ts'
+import { encodeRecordHead } from '../protocol/records/record.ts'
+import { RecordScanner, type ScannedRecord } from '../protocol/records/record-scanner.ts'
+import { limits } from '../runtime/limits.ts'
+import { codecOf } from './batch-records.ts'
+import { keyedVisitor } from './key-offsets.ts'
+import type { PayloadStreams } from './payload-streams.ts'
 import { writeTimestamp } from './time-index.ts'
 
 export interface BatchFate {
@@ -32,7 +33,7 @@ export interface BatchFate {
   readonly isEmptyMarker: boolean
   /** Control batches keep all their records. */
   readonly isControl: boolean
-  readonly keepsRecord: (record: StoredRecord) => boolean
+  readonly keepsRecord: (record: Readonly<ScannedRecord>, key: Buffer | null) => boolean
   /** Given to batches that need a horizon and have none. */
   readonly deleteHorizonMs: number
 }
@@ -50,33 +51,53 @@ const BASE_TIMESTAMP = 27
 const MAX_TIMESTAMP = 35
 const RECORD_COUNT = 57
 
-/** What is left of the batch at `position`. */
-export function filterBatch(buffer: Buffer, position: number, fate: BatchFate): FilteredBatch {
-  const count = recordCount(buffer, position)
+/** The records of a batch that compaction keeps. */
+class Survivors {
+  count = 0
+  hasTombstone = false
+  firstTimestampMs = NO_TIMESTAMP
+  maxTimestampMs = Number.NEGATIVE_INFINITY
+  /** One bit per record of the batch. */
+  readonly #bits: number[] = []
+
+  add({ index, timestampMs, hasValue }: Readonly<ScannedRecord>): void {
+    if (this.count++ === 0) this.firstTimestampMs = timestampMs
+    this.maxTimestampMs = Math.max(this.maxTimestampMs, timestampMs)
+    this.hasTombstone ||= !hasValue
+    this.#bits[index >>> 5] = (this.#bits[index >>> 5] ?? 0) | (1 << (index & 31))
+  }
+
+  has(index: number): boolean {
+    return ((this.#bits[index >>> 5] ?? 0) & (1 << (index & 31))) !== 0
+  }
+}
+
+/** What is left of the batch. One pass selects the records and a second copies them, so none is held in memory. */
+export async function filterBatch(
+  batch: Buffer,
+  fate: BatchFate,
+  streams: PayloadStreams,
+): Promise<FilteredBatch> {
+  const count = recordCount(batch, 0)
   if (count === 0) return { kind: fate.keepsEmpty ? 'keep' : 'drop' }
-  if (fate.discardsRecords) return fate.keepsEmpty ? emptied(buffer, position) : { kind: 'drop' }
-  const payload = payloadOf(buffer, position)
-  if (!payload.ok)
-    return { kind: 'fault', reason: `the records of a batch cannot be unpacked: ${payload.error}` }
-  const kept: StoredRecord[] = []
-  let hasTombstone = false
-  const fault = visitRecords(buffer, position, payload.bytes, (stored) => {
-    if (!fate.isControl && !fate.keepsRecord(stored)) return true
-    kept.push(stored)
-    if (!fate.isControl && stored.record.value === null) hasTombstone = true
+  if (fate.discardsRecords) return fate.keepsEmpty ? emptied(batch) : { kind: 'drop' }
+  const kept = new Survivors()
+  const select = keyedVisitor((record, key) => {
+    if (fate.isControl || fate.keepsRecord(record, key)) kept.add(record)
     return true
   })
-  if (fault !== null) return { kind: 'fault', reason: fault }
-  if (kept.length === 0) return fate.keepsEmpty ? emptied(buffer, position) : { kind: 'drop' }
-  const needsHorizon = (hasTombstone || fate.isEmptyMarker) && !hasDeleteHorizon(buffer, position)
-  if (kept.length === count && !needsHorizon) return { kind: 'keep' }
-  const horizonMs = needsHorizon ? fate.deleteHorizonMs : null
-  return { kind: 'replace', bytes: rebuilt(buffer, position, payload.bytes, kept, horizonMs) }
+  const scan = await streams.scan(batch, select)
+  if (!scan.ok) return { kind: 'fault', reason: scan.reason }
+  if (kept.count === 0) return fate.keepsEmpty ? emptied(batch) : { kind: 'drop' }
+  const hasTombstone = kept.hasTombstone && !fate.isControl
+  const needsHorizon = (hasTombstone || fate.isEmptyMarker) && !hasDeleteHorizon(batch, 0)
+  if (kept.count === count && !needsHorizon) return { kind: 'keep' }
+  return rebuild(batch, kept, needsHorizon ? fate.deleteHorizonMs : null, streams)
 }
 
 /** The header alone, without compression or times of records that are no more. */
-function emptied(buffer: Buffer, position: number): FilteredBatch {
-  const bytes = Buffer.from(buffer.subarray(position, position + BATCH_HEADER_BYTES))
+function emptied(batch: Buffer): FilteredBatch {
+  const bytes = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES))
   bytes.writeInt16BE(attributes(bytes, 0) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT), ATTRIBUTES)
   bytes.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
   writeTimestamp(bytes, NO_TIMESTAMP, BASE_TIMESTAMP)
@@ -85,54 +106,56 @@ function emptied(buffer: Buffer, position: number): FilteredBatch {
   return { kind: 'replace', bytes }
 }
 
-function rebuilt(
-  buffer: Buffer,
-  position: number,
-  payload: Buffer,
-  kept: readonly StoredRecord[],
+async function rebuild(
+  batch: Buffer,
+  kept: Survivors,
   newHorizonMs: number | null,
-): Buffer {
-  const hadHorizon = hasDeleteHorizon(buffer, position)
-  const oldBase = baseTimestamp(buffer, position)
-  const base = newHorizonMs ?? (hadHorizon ? oldBase : (kept[0]?.timestampMs ?? oldBase))
-  const records = base === oldBase ? copied(payload, kept) : rewritten(kept, base)
-  const codec = codecOfCode(compressionCode(buffer, position)) ?? 'none'
-  const body = compress(codec, records)
-  const bytes = Buffer.allocUnsafe(BATCH_HEADER_BYTES + body.length)
-  buffer.copy(bytes, 0, position, position + BATCH_HEADER_BYTES)
-  body.copy(bytes, BATCH_HEADER_BYTES)
-  let largest = Number.NEGATIVE_INFINITY
-  for (const { timestampMs } of kept) largest = Math.max(largest, timestampMs)
-  const horizonBit = newHorizonMs === null ? 0 : DELETE_HORIZON_BIT
-  bytes.writeInt16BE(attributes(buffer, position) | horizonBit, ATTRIBUTES)
-  bytes.writeInt32BE(bytes.length - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
-  writeTimestamp(bytes, base, BASE_TIMESTAMP)
-  writeTimestamp(bytes, largest, MAX_TIMESTAMP)
-  bytes.writeInt32BE(kept.length, RECORD_COUNT)
+  streams: PayloadStreams,
+): Promise<FilteredBatch> {
+  const baseMs =
+    newHorizonMs ?? (hasDeleteHorizon(batch, 0) ? baseTimestamp(batch, 0) : kept.firstTimestampMs)
+  const bytes = await streams.rewrite(batch, {
+    codec: codecOf(batch) ?? 'none',
+    level: null,
+    sizeBytes: null,
+    // The batch may outgrow max.message.bytes: deltas get longer, and its producer may have compressed harder.
+    batchBytesMax: limits.bufferedPayloadBytesMax,
+    transform: survivorCopier(batch, kept, baseMs),
+  })
+  if (typeof bytes === 'string') return { kind: 'fault', reason: `The batch cannot be rewritten: ${bytes}` }
+  if (newHorizonMs !== null) bytes.writeInt16BE(attributes(bytes, 0) | DELETE_HORIZON_BIT, ATTRIBUTES)
+  writeTimestamp(bytes, baseMs, BASE_TIMESTAMP)
+  writeTimestamp(bytes, kept.maxTimestampMs, MAX_TIMESTAMP)
+  bytes.writeInt32BE(kept.count, RECORD_COUNT)
   refreshCrc(bytes, 0)
-  return bytes
+  return { kind: 'replace', bytes }
 }
 
-/** The records as they are: their deltas still hold. */
-function copied(payload: Buffer, kept: readonly StoredRecord[]): Buffer {
-  return Buffer.concat(kept.map(({ start, end }) => payload.subarray(start, end)))
-}
-
-/** The records with times relative to another base. */
-function rewritten(kept: readonly StoredRecord[], baseMs: number): Buffer {
-  const records = kept.map(({ record, timestampMs }) => ({
-    ...record,
-    timestampDelta: BigInt(timestampMs - baseMs),
-  }))
-  let sizeBytes = 0
-  for (const record of records) sizeBytes += recordSizeBytes(record)
-  const bytes = Buffer.allocUnsafe(sizeBytes)
-  let at = 0
-  for (const record of records) at = writeRecord(bytes, at, record)
-  return bytes
-}
-
-/** Bytes of the batch at `position`. */
-export function wholeBatch(buffer: Buffer, position: number): Buffer {
-  return buffer.subarray(position, position + batchSizeBytes(buffer, position))
+/** Maps each chunk of the payload to the bytes of its surviving records, with timestamps relative to `baseMs`. */
+function survivorCopier(batch: Buffer, kept: Survivors, baseMs: number): (chunk: Buffer) => Buffer {
+  const keepsBase = baseMs === baseTimestamp(batch, 0)
+  let chunk: Buffer
+  let chunkStart = 0
+  let output: Buffer[] = []
+  /** The payload position at which the latest survivor ends, possibly in a later chunk. */
+  let copyEnd = 0
+  const scanner = new RecordScanner(batch, {
+    onRecordStart({ index, timestampMs, timestampDelta, tailStart, end }) {
+      if (!kept.has(index)) return
+      const head = encodeRecordHead(
+        BigInt(keepsBase ? timestampDelta : timestampMs - baseMs),
+        end - tailStart,
+      )
+      output.push(head, chunk.subarray(tailStart - chunkStart, end - chunkStart))
+      copyEnd = end
+    },
+    onRecord: () => true,
+  })
+  return (next) => {
+    chunk = next
+    chunkStart = scanner.scannedBytes
+    output = [chunk.subarray(0, Math.max(0, copyEnd - chunkStart))]
+    scanner.push(chunk)
+    return Buffer.concat(output)
+  }
 }

@@ -9,12 +9,12 @@ import { baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../protocol/recor
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { BatchFacts } from './batch-facts.ts'
-import { payloadOf, visitRecords } from './batch-records.ts'
+import { wholeBatch } from './batch-records.ts'
 import { cleanableSegments } from './compaction-facts.ts'
-import { type BatchFate, filterBatch, wholeBatch } from './compaction-filter.ts'
+import { type BatchFate, type FilteredBatch, filterBatch } from './compaction-filter.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
-import { KeyOffsets } from './key-offsets.ts'
+import { KeyOffsets, keyedVisitor } from './key-offsets.ts'
 import type { LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
 import { Segment } from './segment.ts'
@@ -24,7 +24,7 @@ import type { AbortedTransactionEntry } from './transaction-index.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
 /**
- * A batch is as its producer sent it, but its records cannot be read: nobody looked into it before the topic was one to compact.
+ * A batch has a valid checksum but malformed records. Earlier versions appended such batches without validating them.
  */
 export class UnreadableBatchError extends Error {
   readonly offset: number
@@ -116,14 +116,22 @@ export class Compaction {
     const dirty = segments.all.slice(Math.max(0, segments.indexOf(plan.firstDirtyOffset)))
     for (const segment of dirty) {
       if (isFull || segment.baseOffset >= plan.endOffset) break
-      const visit = (facts: BatchFacts, chunk: Buffer, at: number): boolean => {
+      const visit = async (facts: BatchFacts, chunk: Buffer, at: number): Promise<boolean> => {
         const nextOffset = facts.baseOffset + facts.lastOffsetDelta + 1
         if (facts.baseOffset >= plan.endOffset || !this.#isAlive()) return false
         if (nextOffset > plan.endOffset) return false
-        isFull = !this.#learnBatch(facts, chunk, at, plan.firstDirtyOffset, keys, transactions)
-        if (isFull) return false
-        endOffset = Math.max(endOffset, nextOffset)
-        return true
+        const overflowOffset = await this.#learnBatch(
+          facts,
+          chunk,
+          at,
+          plan.firstDirtyOffset,
+          keys,
+          transactions,
+        )
+        isFull = overflowOffset !== null
+        // Ending inside a batch lets the cleaner get past one that has more keys than the map holds.
+        endOffset = Math.max(endOffset, overflowOffset ?? nextOffset)
+        return !isFull
       }
       await streamSegment(this.#state, segment, this.#slices, visit)
       if (!this.#isAlive() || segment.isRetired) return null
@@ -131,34 +139,31 @@ export class Compaction {
     return { keys, endOffset }
   }
 
-  /** False when the keys of the batch do not all fit. */
-  #learnBatch(
+  /** Returns the offset of the first record whose key does not fit into the map, or null. */
+  async #learnBatch(
     facts: BatchFacts,
     chunk: Buffer,
     at: number,
     fromOffset: number,
     keys: KeyOffsets,
     transactions: CompactionTransactions,
-  ): boolean {
+  ): Promise<number | null> {
     const lastOffset = facts.baseOffset + facts.lastOffsetDelta
     if (facts.isControl) {
       const marker = facts.recordCount > 0 ? readTransactionMarker(chunk, at) : null
       if (marker !== null) transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
-      return true
+      return null
     }
-    if (transactions.onBatch(facts.producerId, lastOffset, facts.isTransactional)) return true
-    if (facts.recordCount === 0) return true
-    const payload = payloadOf(chunk, at)
-    if (!payload.ok)
-      throw new UnreadableBatchError(facts.baseOffset, `records cannot be unpacked: ${payload.error}`)
-    let fits = true
-    const fault = visitRecords(chunk, at, payload.bytes, ({ offset, record }) => {
-      if (record.key === null || offset < fromOffset) return true
-      fits = keys.put(record.key, offset)
-      return fits
+    if (transactions.onBatch(facts.producerId, lastOffset, facts.isTransactional)) return null
+    if (facts.recordCount === 0) return null
+    let overflowOffset: number | null = null
+    const learn = keyedVisitor(({ offset }, key) => {
+      if (key !== null && offset >= fromOffset && !keys.put(key, offset)) overflowOffset = offset
+      return overflowOffset === null
     })
-    if (fault !== null) throw new UnreadableBatchError(facts.baseOffset, fault)
-    return fits
+    const scan = await this.#state.environment.payloads.scan(wholeBatch(chunk, at), learn)
+    if (!scan.ok) throw new UnreadableBatchError(facts.baseOffset, scan.reason)
+    return overflowOffset
   }
 
   /** Second pass for one group; false when the log changed under it. */
@@ -181,9 +186,12 @@ export class Compaction {
       const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)
       transactions.onAbortKept = (entry) => cleaned.transactionIndex.append(entry)
       for (const segment of group) {
-        await streamSegment(this.#state, segment, this.#slices, (facts, chunk, at) => {
+        await streamSegment(this.#state, segment, this.#slices, async (facts, chunk, at) => {
           if (!isValid()) return false
-          return this.#cleanBatch(facts, chunk, at, latest, transactions, output)
+          const batch = wholeBatch(chunk, at)
+          const fate = this.#fateOf(facts, chunk, at, latest, transactions)
+          const filtered = await filterBatch(batch, fate, this.#state.environment.payloads)
+          return isValid() && this.#writeBatch(facts, batch, filtered, output)
         })
         if (!isValid()) return false
         this.#bytesBefore += segment.writtenBytes
@@ -214,15 +222,12 @@ export class Compaction {
     return cleaned
   }
 
-  #cleanBatch(
+  #writeBatch(
     facts: BatchFacts,
-    chunk: Buffer,
-    at: number,
-    latest: Latest,
-    transactions: CompactionTransactions,
+    batch: Buffer,
+    filtered: FilteredBatch,
     output: CleanedOutput,
   ): boolean | Promise<boolean> {
-    const filtered = filterBatch(chunk, at, this.#fateOf(facts, chunk, at, latest, transactions))
     switch (filtered.kind) {
       case 'fault':
         throw new UnreadableBatchError(facts.baseOffset, filtered.reason)
@@ -230,7 +235,7 @@ export class Compaction {
         this.#recordsDropped += facts.recordCount
         return true
       case 'keep':
-        return output.add(facts, Buffer.from(wholeBatch(chunk, at)))
+        return output.add(facts, Buffer.from(batch))
       case 'replace': {
         const maxTimestampMs = maxTimestamp(filtered.bytes, 0)
         const recordCount = filtered.bytes.readInt32BE(57)
@@ -267,10 +272,10 @@ export class Compaction {
       isEmptyMarker: isGone && facts.isControl,
       isControl: facts.isControl,
       deleteHorizonMs: this.#nowMs + this.#state.config.deleteRetentionMs,
-      keepsRecord: ({ offset, record }) => {
+      keepsRecord: ({ offset, hasValue }, key) => {
         if (offset >= latest.endOffset) return true
-        if (record.key === null || offset < latest.keys.get(record.key)) return false
-        return record.value !== null || !isPastHorizon
+        if (key === null || offset < latest.keys.get(key)) return false
+        return hasValue || !isPastHorizon
       },
     }
   }

@@ -5,6 +5,7 @@
  * a collision could as well write a tombstone for the other key. When it is full, cleaning goes only
  * as far as it got.
  */
+import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { limits } from '../runtime/limits.ts'
 
 const BYTES_PER_SLOT = 24
@@ -74,6 +75,32 @@ function hashKey(key: Buffer): void {
   hash[1] = h2 + h1
   hash[2] = h3 + h1
   hash[3] = h4 + h1
+}
+
+const KEY_BYTES_MAX = 64 * 1024
+const NO_BYTES: Buffer = Buffer.alloc(0)
+
+/**
+ * A visitor that passes each record to `visit` with its key. To bound memory, the leading blocks of a very long key
+ * are replaced by their hash, so equal keys stay equal however they were split into chunks.
+ */
+export function keyedVisitor(
+  visit: (record: Readonly<ScannedRecord>, key: Buffer | null) => boolean,
+): RecordVisitor {
+  let key = NO_BYTES
+  return {
+    onRecordStart() {
+      key = NO_BYTES
+    },
+    onKeyBytes(bytes) {
+      key = key.length === 0 ? bytes : Buffer.concat([key, bytes])
+      while (key.length > KEY_BYTES_MAX) {
+        hashKey(key.subarray(0, KEY_BYTES_MAX))
+        key = Buffer.concat([new Uint8Array(hash.buffer), key.subarray(KEY_BYTES_MAX)])
+      }
+    },
+    onRecord: (record) => visit(record, record.hasKey ? key : null),
+  }
 }
 
 export class KeyOffsets {

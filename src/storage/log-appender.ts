@@ -13,7 +13,7 @@ import {
 } from '../protocol/records/batch.ts'
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { type InspectedBatches, inspectOwn, inspectReplica } from './append-inspection.ts'
+import { type InspectedBatches, inspectReplica } from './append-inspection.ts'
 import {
   type AppendFailure,
   type AppendOptions,
@@ -21,6 +21,7 @@ import {
   type AppendSuccess,
   refuse,
 } from './append-outcome.ts'
+import { validateBlocking } from './append-validation.ts'
 import { type BatchFacts, nextOffsetOf } from './batch-facts.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import { assertOffset, type LogState } from './log-state.ts'
@@ -69,7 +70,7 @@ export class LogAppender {
   }
 
   #appendOwn(received: Buffer, options: AppendOptions): AppendOutcome {
-    const inspected = inspectOwn(received, options, this.#state.config)
+    const inspected = options.validated ?? validateBlocking(received, options, this.#state.config)
     if (!inspected.ok) return inspected
     const { records } = inspected
     const changes: ProducerChange[] = []

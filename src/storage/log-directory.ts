@@ -59,7 +59,7 @@ export class LogDirectory {
   constructor(
     path: string,
     world: DirectoryWorld,
-    pools: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends'>,
+    pools: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {
     this.path = path

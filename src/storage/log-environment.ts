@@ -8,6 +8,7 @@ import type { Log } from '../runtime/log.ts'
 import type { BufferPool } from './buffer-pool.ts'
 import type { GroupSync } from './group-sync.ts'
 import type { OpenFiles } from './open-files.ts'
+import type { PayloadStreams } from './payload-streams.ts'
 import type { RecentAppends } from './recent-appends.ts'
 import type { SyncSlots } from './sync-slots.ts'
 
@@ -18,6 +19,7 @@ export interface LogEnvironment {
   readonly files: OpenFiles
   readonly buffers: BufferPool
   readonly recentAppends: RecentAppends
+  readonly payloads: PayloadStreams
   readonly syncs: SyncSlots
   /** A full disk takes back whatever comes. */
   readonly appendsTakenBack: FloodWarnings

@@ -22,10 +22,11 @@ import type { MetaProperties } from './meta-properties.ts'
 import { isAhead } from './namesakes.ts'
 import { OpenFiles } from './open-files.ts'
 import { clearTheWay, nameCopy, wholeTopicOf } from './partition-folder.ts'
+import { PayloadStreams } from './payload-streams.ts'
 import { RecentAppends } from './recent-appends.ts'
 import { removeUnfinished } from './stale-lines.ts'
 
-export type StorageWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log'>
+export type StorageWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log' | 'codecPool'>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */
@@ -86,6 +87,7 @@ export class LogManager {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
+      payloads: new PayloadStreams(world.clock, world.codecPool),
     }
     this.#directories = options.directories.map(
       (path) => new LogDirectory(path, world, pools, (directory) => this.#directoryFailed(directory)),

@@ -20,6 +20,7 @@ import { LogSyncer } from './log-syncer.ts'
 import { LogUpkeep, type UpkeepOwner } from './log-upkeep.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
 import type { LogDamage, PartitionLog, ProducerDescription } from './partition-log.ts'
+import type { PayloadStreams } from './payload-streams.ts'
 import { lastSequenceOf } from './producer-entry.ts'
 import type {
   AbortedTransaction,
@@ -127,6 +128,9 @@ export class Log implements PartitionLog {
   }
   get config(): LogConfig {
     return this.state.config
+  }
+  get payloads(): PayloadStreams {
+    return this.state.environment.payloads
   }
   get logStartOffset(): number {
     return this.state.logStartOffset

@@ -8,6 +8,7 @@
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogListener } from './log-listener.ts'
+import type { PayloadStreams } from './payload-streams.ts'
 import type {
   AbortedTransaction,
   EpochEndOffset,
@@ -46,6 +47,7 @@ export interface PartitionLog {
   /** The log directory that holds it (`log.dirs` entry). */
   readonly directoryPath: string
   readonly config: LogConfig
+  readonly payloads: PayloadStreams
 
   readonly logStartOffset: number
   /** One past the last assigned offset; may run ahead of the file within an event-loop turn or a slow write. */

@@ -1,121 +1,78 @@
 /**
- * What a client's batch must satisfy inside, where a topic's settings ask for a look: keys on compacted
- * topics, a lower limit of timestamps, another codec than the producer's.
+ * The rules for each record of a client's batch: sequential offsets, a key on compacted topics, a timestamp in range.
  *
- * Answers Kafka's errors with the index of each refused record (KIP-467). Unpacking is bounded.
+ * Rejected records are reported by index (KIP-467).
  */
-import {
-  attributes,
-  BATCH_HEADER_BYTES,
-  BATCH_OVERHEAD_BYTES,
-  COMPRESSION_MASK,
-  compressionCode,
-  maxTimestamp,
-  NO_TIMESTAMP,
-  refreshCrc,
-} from '../protocol/records/batch.ts'
-import { codeOfCodec, compress } from '../protocol/records/compression.ts'
-import { type AppendFailure, type AppendOptions, type RecordError, refuse } from './append-outcome.ts'
+import { NO_TIMESTAMP, refreshCrc } from '../protocol/records/batch.ts'
+import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
+import { limits } from '../runtime/limits.ts'
+import { type AppendFailure, type RecordError, refuse } from './append-outcome.ts'
 import type { BatchFacts } from './batch-facts.ts'
-import { type Payload, payloadOf, visitRecords } from './batch-records.ts'
+import type { ScanResult } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
 import { ErrorCode } from './storage-errors.ts'
 import { writeTimestamp } from './time-index.ts'
 
-const ATTRIBUTES = 21
-const BATCH_LENGTH = 8
 const MAX_TIMESTAMP = 35
+const SCAN_ERROR_CODES = {
+  corrupt: ErrorCode.CORRUPT_MESSAGE,
+  malformed: ErrorCode.INVALID_RECORD,
+  'too-large': ErrorCode.MESSAGE_TOO_LARGE,
+} as const
 
-/** Whether the settings of the topic ask for a look at every record of a client's batch. */
-export function mustLookInside(config: LogConfig): boolean {
-  return config.compacts || Number.isFinite(config.timestampBeforeMaxMs)
-}
+/** Inspects one batch, whose base offset is 0. */
+export class RecordInspection implements RecordVisitor {
+  readonly #config: LogConfig
+  readonly #earliestMs: number
+  readonly #latestMs: number
+  readonly #recordsBefore: number
+  readonly #errors: RecordError[] = []
+  #hasInvalidTimestamp = false
+  #maxTimestampMs = Number.NEGATIVE_INFINITY
 
-/** Whether the topic wants another codec than the batch has. */
-export function mustRecompress(records: Buffer, position: number, config: LogConfig): boolean {
-  return (
-    config.compression !== 'producer' &&
-    compressionCode(records, position) !== codeOfCodec(config.compression)
-  )
-}
-
-function payloadFailure(payload: Payload & { readonly ok: false }): AppendFailure {
-  switch (payload.error) {
-    case 'too-large':
-      return refuse(ErrorCode.MESSAGE_TOO_LARGE, 'The record batch is too large when it is unpacked.')
-    case 'corrupt':
-      return refuse(ErrorCode.CORRUPT_MESSAGE, 'The records of the batch cannot be unpacked.')
-    case 'unknown-codec':
-      return refuse(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, 'Unknown compression type in the record batch.')
+  /** `recordsBefore` counts the records in earlier batches of the same append. */
+  constructor(config: LogConfig, nowMs: number, recordsBefore: number) {
+    const isCreateTime = config.timestampType === 'CreateTime'
+    this.#config = config
+    this.#earliestMs = isCreateTime ? nowMs - config.timestampBeforeMaxMs : Number.NEGATIVE_INFINITY
+    this.#latestMs = isCreateTime ? nowMs + config.timestampAfterMaxMs : Number.POSITIVE_INFINITY
+    this.#recordsBefore = recordsBefore
   }
-}
 
-/**
- * Checks every record of a client's batch; `recordsBefore` counts those of earlier batches of the call. Mends the
- * batch's largest timestamp if the header lied. Answers null when all is well.
- */
-export function inspectRecords(
-  records: Buffer,
-  facts: BatchFacts,
-  options: AppendOptions,
-  config: LogConfig,
-  recordsBefore: number,
-): AppendFailure | null {
-  const { position } = facts
-  const payload = payloadOf(records, position)
-  if (!payload.ok) return payloadFailure(payload)
-  const errors: RecordError[] = []
-  let hasBadTime = false
-  let index = 0
-  let largest = Number.NEGATIVE_INFINITY
-  const fault = visitRecords(records, position, payload.bytes, ({ record, timestampMs }) => {
-    const batchIndex = recordsBefore + index
-    if (record.offsetDelta !== index) {
-      errors.push({ batchIndex, message: `Inner record offset ${record.offsetDelta} is not sequential.` })
-    } else if (config.compacts && record.key === null) {
-      errors.push({ batchIndex, message: 'Compacted topic cannot accept message without key.' })
-    } else if (isOutOfTime(timestampMs, options.nowMs, config)) {
-      hasBadTime = true
-      errors.push({ batchIndex, message: `Timestamp ${timestampMs} of message is out of range.` })
-    }
-    largest = Math.max(largest, timestampMs)
-    index++
-    return true
-  })
-  if (fault !== null) return refuse(ErrorCode.INVALID_RECORD, fault)
-  if (errors.length > 0) {
-    const code = hasBadTime ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.INVALID_RECORD
-    return refuse(
-      code,
-      `One or more records have been rejected due to ${errors.length} record errors in total`,
-      errors,
+  onRecord({ index, offset, hasKey, timestampMs }: Readonly<ScannedRecord>): boolean {
+    if (timestampMs > this.#maxTimestampMs) this.#maxTimestampMs = timestampMs
+    if (offset !== index) return this.#reject(index, `Inner record offset ${offset} is not sequential.`)
+    if (!hasKey && this.#config.compacts)
+      return this.#reject(index, 'Compacted topic cannot accept message without key.')
+    if ((timestampMs >= this.#earliestMs && timestampMs <= this.#latestMs) || timestampMs === NO_TIMESTAMP)
+      return true
+    this.#hasInvalidTimestamp = true
+    return this.#reject(
+      index,
+      `Timestamp ${timestampMs} of message is out of range. The timestamp should be within [${this.#earliestMs}, ${this.#latestMs}].`,
     )
   }
-  if (largest !== maxTimestamp(records, position)) {
-    writeTimestamp(records, largest, position + MAX_TIMESTAMP)
-    refreshCrc(records, position)
-    facts.maxTimestampMs = largest
+
+  /**
+   * Returns why the scanned batch is rejected, or null. An accepted batch gets the max timestamp of its records:
+   * retention and time lookups rely on that header field, and some clients leave it at -1.
+   */
+  conclude(scan: ScanResult, batch: Buffer, facts: BatchFacts): AppendFailure | null {
+    if (!scan.ok) return refuse(SCAN_ERROR_CODES[scan.failure], scan.reason)
+    const [first] = this.#errors
+    if (first !== undefined) {
+      const code = this.#hasInvalidTimestamp ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.INVALID_RECORD
+      return refuse(code, `One or more records have been rejected. ${first.message}`, this.#errors)
+    }
+    if (facts.maxTimestampMs !== this.#maxTimestampMs) {
+      writeTimestamp(batch, this.#maxTimestampMs, MAX_TIMESTAMP)
+      refreshCrc(batch, 0)
+      facts.maxTimestampMs = this.#maxTimestampMs
+    }
+    return null
   }
-  return null
-}
 
-function isOutOfTime(timestampMs: number, nowMs: number, config: LogConfig): boolean {
-  if (config.timestampType === 'LogAppendTime' || timestampMs === NO_TIMESTAMP) return false
-  return nowMs - timestampMs > config.timestampBeforeMaxMs || timestampMs - nowMs > config.timestampAfterMaxMs
-}
-
-/** The batch at `position`, packed anew with the topic's own codec. */
-export function recompressed(records: Buffer, position: number, config: LogConfig): Buffer | AppendFailure {
-  const payload = payloadOf(records, position)
-  if (!payload.ok) return payloadFailure(payload)
-  const codec = config.compression === 'producer' ? 'none' : config.compression
-  const packed = compress(codec, payload.bytes, config.compressionLevel ?? undefined)
-  const batch = Buffer.allocUnsafe(BATCH_HEADER_BYTES + packed.length)
-  records.copy(batch, 0, position, position + BATCH_HEADER_BYTES)
-  packed.copy(batch, BATCH_HEADER_BYTES)
-  const otherBits = attributes(batch, 0) & ~COMPRESSION_MASK
-  batch.writeInt16BE(otherBits | codeOfCodec(codec), ATTRIBUTES)
-  batch.writeInt32BE(batch.length - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
-  refreshCrc(batch, 0)
-  return batch
+  #reject(index: number, message: string): boolean {
+    return this.#errors.push({ batchIndex: this.#recordsBefore + index, message }) < limits.recordErrorsMax
+  }
 }

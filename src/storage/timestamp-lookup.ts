@@ -3,9 +3,10 @@
  * index is followed that its batch does not bear out.
  */
 import { batchSizeBytes, leaderEpoch, maxTimestamp } from '../protocol/records/batch.ts'
+import type { ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { payloadOf, type StoredRecord, visitRecords } from './batch-records.ts'
+import { type ScanResult, scanInline, wholeBatch } from './batch-records.ts'
 import type { Log } from './log.ts'
 import type { LogState } from './log-state.ts'
 import type { TimestampedOffset } from './read-outcome.ts'
@@ -20,7 +21,7 @@ function search(
   log: Log,
   fromOffset: number,
   minTimestampMs: number,
-  isWanted: (record: StoredRecord) => boolean,
+  isWanted: (record: ScannedRecord) => boolean,
   done: Found,
 ): void {
   const options = {
@@ -34,40 +35,47 @@ function search(
       done(null, outcome.message)
       return
     }
-    const found = firstIn(outcome.buffers, minTimestampMs, isWanted)
-    outcome.release()
-    if (typeof found === 'string') done(null, found)
-    else if (found !== null || outcome.sizeBytes === 0) done(found, null)
-    else search(log, outcome.nextOffset, minTimestampMs, isWanted, done)
+    firstIn(log, candidateBatches(outcome.buffers, minTimestampMs), isWanted, (found, error) => {
+      outcome.release()
+      if (found !== null || error !== null || outcome.sizeBytes === 0) done(found, error)
+      else search(log, outcome.nextOffset, minTimestampMs, isWanted, done)
+    })
   })
 }
 
-/** The first wanted record in whole batches; a text tells what is wrong with one. */
+function* candidateBatches(buffers: readonly Buffer[], minTimestampMs: number): Generator<Buffer> {
+  for (const buffer of buffers)
+    for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at))
+      if (maxTimestamp(buffer, at) >= minTimestampMs) yield wholeBatch(buffer, at)
+}
+
+/** Finds the first wanted record. Calls back synchronously unless a batch has to be streamed. */
 function firstIn(
-  buffers: readonly Buffer[],
-  minTimestampMs: number,
-  isWanted: (record: StoredRecord) => boolean,
-): TimestampedOffset | string | null {
-  for (const buffer of buffers) {
-    for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at)) {
-      if (maxTimestamp(buffer, at) < minTimestampMs) continue
-      const payload = payloadOf(buffer, at)
-      if (!payload.ok) return `the records of a batch cannot be unpacked: ${payload.error}`
-      let found: TimestampedOffset | null = null
-      const fault = visitRecords(buffer, at, payload.bytes, (stored) => {
-        if (!isWanted(stored)) return true
-        found = {
-          offset: stored.offset,
-          timestampMs: stored.timestampMs,
-          leaderEpoch: leaderEpoch(buffer, at),
-        }
-        return false
-      })
-      if (fault !== null) return fault
-      if (found !== null) return found
+  log: Log,
+  batches: Iterator<Buffer>,
+  isWanted: (record: ScannedRecord) => boolean,
+  done: Found,
+): void {
+  for (let next = batches.next(); next.done !== true; next = batches.next()) {
+    const batch = next.value
+    let found: TimestampedOffset | null = null
+    const onRecord = (record: ScannedRecord): boolean => {
+      if (!isWanted(record)) return true
+      found = { offset: record.offset, timestampMs: record.timestampMs, leaderEpoch: leaderEpoch(batch, 0) }
+      return false
     }
+    const onScanned = (scan: ScanResult): void => {
+      if (!scan.ok) done(null, scan.reason)
+      else if (found !== null) done(found, null)
+      else firstIn(log, batches, isWanted, done)
+    }
+    const scan = scanInline(batch, { onRecord }, limits.inlinePayloadBytes)
+    if (scan?.ok === true && found === null) continue
+    if (scan !== null) onScanned(scan)
+    else log.payloads.scan(batch, { onRecord }).then(onScanned, (error: unknown) => done(null, String(error)))
+    return
   }
-  return null
+  done(null, null)
 }
 
 /** Before it nothing is as young as that; null where only the whole segment tells. */
@@ -100,7 +108,7 @@ export function findTimestamp(log: Log, timestampMs: number, done: Found): void 
     const near = placeNear(state, segment, timestampMs)
     return Math.max(logStartOffset, near?.offset ?? segment.baseOffset)
   })
-  const isWanted = (record: StoredRecord): boolean =>
+  const isWanted = (record: ScannedRecord): boolean =>
     record.timestampMs >= timestampMs && record.offset >= logStartOffset
   if ('failure' in begun) done(null, begun.failure)
   else if (begun.place === null) done(null, null)

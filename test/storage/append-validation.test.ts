@@ -1,8 +1,9 @@
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { refreshCrc } from '../../src/protocol/records/batch.ts'
-import { payloadOf, visitRecords } from '../../src/storage/batch-records.ts'
+import { payloadOf } from '../../src/storage/batch-records.ts'
 import { sizedBatch, testBatch, wrapBatch } from './support/batches.ts'
+import { visitRecords } from './support/visit-records.ts'
 import { TestWorld } from './support/world.ts'
 
 const NOW = 1_700_000_000_000

@@ -19,6 +19,8 @@ function append(world: ManagedWorld, log: Log, records: readonly TestRecord[]): 
 }
 
 async function clean(world: ManagedWorld, log: Log): Promise<void> {
+  // The cleaner skips a log whose epoch file a periodic checkpoint is writing.
+  while (log.state.epochFile.isWriting) world.clock.advance(1)
   const directory = world.manager.directoryOf(log)
   const plan = log.upkeep.planCleaning(directory?.cleanerOffsets.get('t-0') ?? null)
   if (plan === null) return expect.unreachable()

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { refreshCrc } from '../../src/protocol/records/batch.ts'
+import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { type BatchFate, filterBatch } from '../../src/storage/compaction-filter.ts'
+import { PayloadStreams } from '../../src/storage/payload-streams.ts'
 import { testBatch } from './support/batches.ts'
 
 interface Vector {
@@ -40,6 +42,9 @@ function original(): Buffer {
   return bytes
 }
 
+const streams = new PayloadStreams(createNodeClock(), undefined)
+const filter = (batch: Buffer, batchFate: BatchFate) => filterBatch(batch, batchFate, streams)
+
 function fate(change: Partial<BatchFate>): BatchFate {
   return {
     discardsRecords: false,
@@ -53,7 +58,7 @@ function fate(change: Partial<BatchFate>): BatchFate {
 }
 
 describe('what compaction leaves of a batch', () => {
-  it('is byte for byte what Kafka leaves: gaps, a lost last record, nothing but the header', () => {
+  it('is byte for byte what Kafka leaves: gaps, a lost last record, nothing but the header', async () => {
     const keeping = (...offsets: number[]): BatchFate =>
       fate({ keepsEmpty: true, keepsRecord: ({ offset }) => offsets.includes(offset), deleteHorizonMs: 0 })
     const results: ReadonlyArray<readonly [string, BatchFate]> = [
@@ -62,14 +67,14 @@ describe('what compaction leaves of a batch', () => {
       ['compacted-all-removed-but-retained', keeping()],
     ]
     for (const [name, wish] of results) {
-      const filtered = filterBatch(original(), 0, wish)
+      const filtered = await filter(original(), wish)
       expect(filtered.kind, name).toBe('replace')
       if (filtered.kind === 'replace')
         expect(filtered.bytes.toString('hex'), name).toBe(kafkas(name).toString('hex'))
     }
   })
 
-  it('gives a batch with a tombstone its delete horizon, as Kafka does, and leaves the next pass nothing to do', () => {
+  it('gives a batch with a tombstone its delete horizon, as Kafka does, and leaves the next pass nothing to do', async () => {
     const theirs = kafkas('compacted-tombstone-horizon')
     const before = testBatch({
       baseOffset: 600,
@@ -80,12 +85,12 @@ describe('what compaction leaves of a batch', () => {
         { key: 'c', value: 'gone', timestampDelta: 10 },
       ],
     })
-    const first = filterBatch(before, 0, fate({ keepsRecord: ({ offset }) => offset < 602 }))
+    const first = await filter(before, fate({ keepsRecord: ({ offset }) => offset < 602 }))
     if (first.kind !== 'replace') throw new Error(first.kind)
     expect(first.bytes.toString('hex')).toBe(theirs.toString('hex'))
-    const again = filterBatch(theirs, 0, fate({}))
+    const again = await filter(theirs, fate({}))
     expect(again.kind).toBe('keep')
-    const dropped = filterBatch(theirs, 0, fate({ keepsRecord: ({ record }) => record.value !== null }))
+    const dropped = await filter(theirs, fate({ keepsRecord: ({ hasValue }) => hasValue }))
     expect(dropped.kind).toBe('replace')
     if (dropped.kind !== 'replace') return
     // The horizon stays as the base timestamp although no tombstone is left.
@@ -93,30 +98,26 @@ describe('what compaction leaves of a batch', () => {
     expect(dropped.bytes.readInt32BE(57)).toBe(1)
   })
 
-  it('drops what has no record left and no reason to stay', () => {
-    expect(filterBatch(original(), 0, fate({ keepsRecord: () => false })).kind).toBe('drop')
-    expect(filterBatch(original(), 0, fate({ discardsRecords: true })).kind).toBe('drop')
+  it('drops what has no record left and no reason to stay', async () => {
+    expect((await filter(original(), fate({ keepsRecord: () => false }))).kind).toBe('drop')
+    expect((await filter(original(), fate({ discardsRecords: true }))).kind).toBe('drop')
     const empty = kafkas('compacted-all-removed-but-retained')
-    expect(filterBatch(empty, 0, fate({})).kind).toBe('drop')
-    expect(filterBatch(empty, 0, fate({ keepsEmpty: true })).kind).toBe('keep')
+    expect((await filter(empty, fate({}))).kind).toBe('drop')
+    expect((await filter(empty, fate({ keepsEmpty: true }))).kind).toBe('keep')
   })
 
-  it('keeps the codec, whichever it is', () => {
+  it('keeps the codec, whichever it is', async () => {
     for (const codec of ['gzip', 'lz4']) {
       const packed = vectors.find(
         (vector) => vector.api === 'compacted-gaps' && vector.batches[0]?.codec === codec,
       )
       if (packed === undefined) throw new Error(`no ${codec} vector`)
       const batch = Buffer.from(packed.hex, 'hex')
-      const filtered = filterBatch(batch, 0, fate({ keepsRecord: ({ offset }) => offset === 503 }))
+      const filtered = await filter(batch, fate({ keepsRecord: ({ offset }) => offset === 503 }))
       if (filtered.kind !== 'replace') throw new Error(`${codec}: ${filtered.kind}`)
       expect(filtered.bytes.readInt16BE(21)).toBe(batch.readInt16BE(21))
       const seen: number[] = []
-      const again = filterBatch(
-        filtered.bytes,
-        0,
-        fate({ keepsRecord: ({ offset }) => seen.push(offset) > 0 }),
-      )
+      const again = await filter(filtered.bytes, fate({ keepsRecord: ({ offset }) => seen.push(offset) > 0 }))
       expect(again.kind).toBe('keep')
       expect(seen).toEqual([503])
     }

@@ -184,14 +184,15 @@ describe('compaction', () => {
     world.kill()
   })
 
-  it('serves on a log that it cannot clean, for what producers had packed was never looked at', async () => {
+  it('keeps serving a log with a malformed batch that an older leader accepted', async () => {
     const world = new ManagedWorld({ ...CONFIG, compacts: false })
     await world.start()
     const log = world.create()
     const append = (batch: Buffer): boolean =>
       log.append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 1 }).ok
     const gzip = 1
-    expect(append(wrapBatch({ attributes: gzip }, Buffer.from('no such thing'), 1, 0))).toBe(true)
+    const malformed = wrapBatch({ attributes: gzip, leaderEpoch: 0 }, Buffer.from('no such thing'), 1, 0)
+    expect(log.append(malformed, { origin: 'replica', leaderEpoch: 0, nowMs: 1 }).ok).toBe(true)
     expect(append(testBatch())).toBe(true)
     log.roll(world.clock.nowMs)
     settle(world, log)

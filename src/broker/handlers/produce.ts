@@ -1,8 +1,8 @@
 /**
  * Produce (0), versions 3–13, advertised from 0 because librdkafka looks for it there (KAFKA-18659).
  *
- * Batches go to their logs as received. acks=0 is never answered; acks=1 is answered when written, acks=all
- * when the high watermark has passed the records, both without a promise per request. Several batches of one
+ * Batches are validated and appended at once, without a promise, unless they are expensive to decompress or recompress.
+ * acks=0 gets no response; acks=1 waits for the leader's log, acks=all for the high watermark. Several batches of one
  * partition in one request are appended together. Refused here: unknown acks (21), transactional
  * records without a transactional id (53), topics that the cluster itself writes (17).
  */
@@ -10,9 +10,17 @@ import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, isTransactional } from '../../protocol/records/batch.ts'
+import { limits } from '../../runtime/limits.ts'
+import { inspectHeaders } from '../../storage/append-inspection.ts'
 import type { AppendOutcome } from '../../storage/append-outcome.ts'
+import {
+  type InlineBudget,
+  type Validation,
+  validateInline,
+  validateStreaming,
+} from '../../storage/append-validation.ts'
 import { CurrentLeaders } from '../current-leaders.ts'
-import { type Call, serve } from '../handler.ts'
+import { type Call, goOnLater, serve } from '../handler.ts'
 import { codeForVersion } from '../older-codes.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -45,6 +53,9 @@ class ProduceInFlight {
   readonly #call: Call<ProduceResponseInput>
   readonly #acks: number
   readonly #parts: Part[] = []
+  readonly #budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
+  /** Appends that wait for their validation or for earlier appends. */
+  readonly deferredAppends: Promise<void>[] = []
   #unsettled = 1
   #keptSlices = 1
   readonly #releaseFrame: () => void
@@ -83,12 +94,51 @@ class ProduceInFlight {
       part.message = `Cannot append to internal topic ${partition.topic}`
       return
     }
+    if (this.#isWritable(part, partition)) this.#validate(part, partition, records ?? Buffer.alloc(0))
+  }
+
+  #isWritable(part: Part, partition: Partition): boolean {
     part.errorCode = partition.leaderError(-1) || (this.#acks === ACKS_ALL ? partition.acksAllError : 0)
-    if (part.errorCode !== 0) return
+    return part.errorCode === 0
+  }
+
+  #validate(part: Part, partition: Partition, records: Buffer): void {
+    const { broker, connection } = this.#call
+    const { appendOrder } = broker.partitions
+    const { config, payloads } = partition.log
+    const nowMs = broker.world.clock.wallMs()
+    const headers = inspectHeaders(records, 'client', config)
+    if (!headers.ok) {
+      this.#note(part, partition, headers)
+      return
+    }
+    const validation = appendOrder.isIdle(connection, partition)
+      ? validateInline(headers, config, nowMs, this.#budget)
+      : null
+    if (validation !== null) {
+      this.#appendValidated(part, partition, records, validation)
+      return
+    }
     this.#keptSlices++
-    const outcome = partition.append(records ?? Buffer.alloc(0), {
+    const appended = appendOrder.enqueue(connection, partition, async () => {
+      if (!this.#isWritable(part, partition)) return
+      const streamed = await validateStreaming(headers, config, nowMs, payloads)
+      // The leadership or the ISR may have changed meanwhile.
+      if (this.#isWritable(part, partition)) this.#appendValidated(part, partition, records, streamed)
+    })
+    this.deferredAppends.push(appended.finally(() => this.#sliceReleased()))
+  }
+
+  #appendValidated(part: Part, partition: Partition, records: Buffer, validated: Validation): void {
+    if (!validated.ok) {
+      this.#note(part, partition, validated)
+      return
+    }
+    this.#keptSlices++
+    const outcome = partition.append(records, {
+      validated,
       origin: 'client',
-      nowMs: broker.world.clock.wallMs(),
+      nowMs: this.#call.broker.world.clock.wallMs(),
       released: () => this.#sliceReleased(),
       memory: this.#call.memory,
     })
@@ -258,7 +308,8 @@ export const produceHandler = serve(
     } finally {
       inFlight.tried()
     }
-    inFlight.begun(request.timeoutMs)
+    if (inFlight.deferredAppends.length === 0) inFlight.begun(request.timeoutMs)
+    else goOnLater(call, Promise.all(inFlight.deferredAppends), () => inFlight.begun(request.timeoutMs))
   },
   { advertised: { min: 0, max: produce.versions.max } },
 )

@@ -15,6 +15,7 @@ import type { AppendSuccess } from '../../storage/append-outcome.ts'
 import type { LogConfig } from '../../storage/log-config.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
 import { LeaderReplication } from '../replication/leader-replication.ts'
+import { AppendOrder } from './append-order.ts'
 import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
 import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
@@ -68,6 +69,7 @@ interface HostedTopic {
 }
 
 export class PartitionRegistry {
+  readonly appendOrder: AppendOrder = new AppendOrder()
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #store: LogStore

@@ -1,112 +1,125 @@
 /**
- * LZ4 frames as Kafka's clients write them: read here, written by the native package.
+ * LZ4 frames as Kafka's clients write them, read and written one block at a time.
  *
- * What the blocks unpack to is measured before any memory is taken for it. Message sets of magic 0 carry a header
- * checksum over the frame's magic too, a bug of the first Java client that others copied (KIP-57); on request it is
- * accepted. Content and block checksums are checked where a frame has them.
+ * A block is measured before memory is allocated for it. Message sets of magic 0 include the frame's magic in the
+ * header checksum (KIP-57); that is accepted on request. Content and block checksums are verified when present.
  */
-import { compressFrameSync } from 'lz4-napi'
+import { compressSync } from 'lz4-napi'
+import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeLz4Block, lz4BlockSizeBytes } from './lz4-block.ts'
-import { xxhash32 } from './xxhash32.ts'
+import { Xxhash32, xxhash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
 const UNCOMPRESSED_BLOCK = 0x80000000
+const INDEPENDENT_BLOCKS = 0x20
+const BLOCK_CHECKSUMS = 0x10
+const CONTENT_SIZE = 0x08
+const CONTENT_CHECKSUM = 0x04
+const HISTORY_BYTES = 64 * 1024
+const WRITTEN_BLOCK_BYTES = 64 * 1024
+const EMPTY: Buffer = Buffer.alloc(0)
 
-/** What a frame's header says, and where its blocks lie. */
-interface Frame {
-  readonly blocks: readonly { readonly start: number; readonly end: number; readonly isPlain: boolean }[]
-  readonly sizeBytes: number
-  readonly areBlocksIndependent: boolean
-  /** Checksum of the content, null when the frame has none. */
-  readonly contentChecksum: number | null
+/** Declares independent blocks of 64 KiB, like Kafka's client. Consumers size their buffers by it. */
+export const LZ4_HEADER: Buffer = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
+export const LZ4_END_MARK: Buffer = Buffer.alloc(4)
+
+/** Compresses into one frame. */
+export function compressLz4(bytes: Buffer): Buffer {
+  return Buffer.concat([LZ4_HEADER, ...encodeLz4Blocks(bytes), LZ4_END_MARK])
 }
 
-export type Lz4Failure = 'corrupt' | 'too-large'
+/** Yields the part of a frame that holds `bytes`. */
+export function* encodeLz4Blocks(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; at < bytes.length; at += WRITTEN_BLOCK_BYTES) {
+    const plain = bytes.subarray(at, at + WRITTEN_BLOCK_BYTES)
+    // The package prefixes the block with its decompressed size.
+    const compressed = compressSync(plain).subarray(4)
+    const hasShrunk = compressed.length < plain.length
+    const header = Buffer.allocUnsafe(4)
+    header.writeUInt32LE(hasShrunk ? compressed.length : UNCOMPRESSED_BLOCK + plain.length)
+    yield header
+    yield hasShrunk ? compressed : plain
+  }
+}
 
-/** Unpacks a frame of at most `sizeBytesMax` bytes; the answer says what is wrong when it is not one. */
+/** Whether the frame's blocks may refer to earlier ones. Kafka's Java client cannot read such a frame. */
+export function hasLinkedLz4Blocks(bytes: Buffer): boolean {
+  return bytes.length > 4 && ((bytes[4] as number) & INDEPENDENT_BLOCKS) === 0
+}
+
+/** Decompresses a frame to at most `sizeBytesMax` bytes. */
 export function decompressLz4(
   bytes: Buffer,
   sizeBytesMax: number,
   hasMagic0Checksum = false,
-): Buffer | Lz4Failure {
-  const frame = readFrame(bytes, sizeBytesMax, hasMagic0Checksum)
-  if (typeof frame === 'string') return frame
-  const target = Buffer.allocUnsafeSlow(frame.sizeBytes)
-  let position = 0
-  for (const { start, end, isPlain } of frame.blocks) {
-    if (isPlain) position += bytes.copy(target, position, start, end)
-    else {
-      const windowStart = frame.areBlocksIndependent ? position : 0
-      position = decodeLz4Block(bytes, start, end, target, position, windowStart)
-      if (position < 0) return 'corrupt'
-    }
-  }
-  if (position !== frame.sizeBytes) return 'corrupt'
-  if (frame.contentChecksum !== null && frame.contentChecksum !== xxhash32(target, 0, position))
-    return 'corrupt'
-  return target
+): Buffer | CompressionFailure {
+  return catchCodecFailure(() => {
+    const blocks = [...decodeLz4Blocks(bytes, sizeBytesMax, hasMagic0Checksum)]
+    return blocks.length === 1 ? (blocks[0] as Buffer) : Buffer.concat(blocks)
+  })
 }
 
-/** Packs bytes into one frame of independent blocks of 64 KiB, the way Kafka's own client does. */
-export function compressLz4(bytes: Buffer): Buffer {
-  return compressFrameSync(bytes)
-}
-
-function readFrame(bytes: Buffer, sizeBytesMax: number, hasMagic0Checksum: boolean): Frame | Lz4Failure {
-  if (bytes.length < 7 || bytes.readUInt32LE(0) !== FRAME_MAGIC) return 'corrupt'
-  const flags = bytes[4] as number
-  // Version 1; a dictionary would have to come from elsewhere.
-  if (flags >>> 6 !== 1 || (flags & 0x03) !== 0) return 'corrupt'
-  const blockCode = ((bytes[5] as number) >>> 4) & 0x07
-  if (blockCode < 4) return 'corrupt'
-  const blockSizeBytesMax = 1 << (2 * blockCode + 8)
-  const hasContentSize = (flags & 0x08) !== 0
-  const checksumAt = hasContentSize ? 14 : 6
-  if (checksumAt >= bytes.length) return 'corrupt'
-  if (!isHeaderChecksumRight(bytes, checksumAt, hasMagic0Checksum)) return 'corrupt'
-  const blocks = readBlocks(bytes, checksumAt + 1, (flags & 0x10) !== 0, blockSizeBytesMax, sizeBytesMax)
-  if (typeof blocks === 'string') return blocks
-  if (hasContentSize && bytes.readBigUInt64LE(6) !== BigInt(blocks.sizeBytes)) return 'corrupt'
-  const hasContentChecksum = (flags & 0x04) !== 0
-  if (hasContentChecksum && bytes.length - blocks.end < 4) return 'corrupt'
-  return {
-    blocks: blocks.blocks,
-    sizeBytes: blocks.sizeBytes,
-    areBlocksIndependent: (flags & 0x20) !== 0,
-    contentChecksum: hasContentChecksum ? bytes.readUInt32LE(blocks.end) : null,
-  }
-}
-
-function isHeaderChecksumRight(bytes: Buffer, checksumAt: number, hasMagic0Checksum: boolean): boolean {
-  const told = bytes[checksumAt] as number
-  if (((xxhash32(bytes, 4, checksumAt) >>> 8) & 0xff) === told) return true
-  return hasMagic0Checksum && ((xxhash32(bytes, 0, checksumAt) >>> 8) & 0xff) === told
-}
-
-/** Finds the blocks up to the end mark and adds up what they unpack to. */
-function readBlocks(
+/** Yields the content of each block, which is at most 4 MiB. Throws `CodecError`. */
+export function* decodeLz4Blocks(
   bytes: Buffer,
-  position: number,
-  haveChecksums: boolean,
-  blockSizeBytesMax: number,
-  sizeBytesMax: number,
-): { blocks: Frame['blocks']; sizeBytes: number; end: number } | Lz4Failure {
-  const blocks: { start: number; end: number; isPlain: boolean }[] = []
+  sizeBytesMax: number = Number.POSITIVE_INFINITY,
+  hasMagic0Checksum = false,
+): Generator<Buffer> {
+  const { flags, blockBytesMax, headerBytes } = readHeader(bytes, hasMagic0Checksum)
+  const contentHash = flags & CONTENT_CHECKSUM ? new Xxhash32() : null
+  let history = EMPTY
   let sizeBytes = 0
-  let at = position
-  while (bytes.length - at >= 4) {
-    const word = bytes.readUInt32LE(at)
-    const start = at + 4
-    if (word === 0) return { blocks, sizeBytes, end: start }
+  let at = headerBytes
+  for (let word = readWord(bytes, at); word !== 0; word = readWord(bytes, at)) {
     const isPlain = word >= UNCOMPRESSED_BLOCK
-    const end = start + (isPlain ? word - UNCOMPRESSED_BLOCK : word)
-    at = haveChecksums ? end + 4 : end
-    if (at > bytes.length) return 'corrupt'
-    const blockSizeBytes = isPlain ? end - start : lz4BlockSizeBytes(bytes, start, end)
-    if (blockSizeBytes < 0 || blockSizeBytes > blockSizeBytesMax) return 'corrupt'
-    if ((sizeBytes += blockSizeBytes) > sizeBytesMax) return 'too-large'
-    if (haveChecksums && bytes.readUInt32LE(end) !== xxhash32(bytes, start, end)) return 'corrupt'
-    if (blockSizeBytes > 0) blocks.push({ start, end, isPlain })
+    const start = at + 4
+    const end = start + (word % UNCOMPRESSED_BLOCK)
+    ensure(end <= bytes.length && end - start <= blockBytesMax)
+    if (flags & BLOCK_CHECKSUMS) ensure(readWord(bytes, end) === xxhash32(bytes, start, end))
+    at = flags & BLOCK_CHECKSUMS ? end + 4 : end
+    const contentBytes = isPlain ? end - start : lz4BlockSizeBytes(bytes, start, end)
+    ensure(contentBytes >= 0 && contentBytes <= blockBytesMax)
+    sizeBytes += contentBytes
+    if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
+    const block = bytes.subarray(start, end)
+    const content = isPlain ? block : decodeBlock(block, contentBytes, history)
+    if (!(flags & INDEPENDENT_BLOCKS)) history = Buffer.concat([history, content]).subarray(-HISTORY_BYTES)
+    contentHash?.update(content)
+    yield content
   }
-  return 'corrupt'
+  if (flags & CONTENT_SIZE) ensure(bytes.readBigUInt64LE(6) === BigInt(sizeBytes))
+  if (contentHash !== null) ensure(readWord(bytes, at + 4) === contentHash.digest())
+}
+
+function decodeBlock(block: Buffer, contentBytes: number, history: Buffer): Buffer {
+  const target = Buffer.allocUnsafe(history.length + contentBytes)
+  history.copy(target)
+  ensure(decodeLz4Block(block, 0, block.length, target, history.length, 0) === target.length)
+  // Copied, so that a small block does not keep its history in memory.
+  return history.length === 0 ? target : Buffer.from(target.subarray(history.length))
+}
+
+function readHeader(
+  bytes: Buffer,
+  hasMagic0Checksum: boolean,
+): { flags: number; blockBytesMax: number; headerBytes: number } {
+  ensure(bytes.length >= LZ4_HEADER.length && readWord(bytes, 0) === FRAME_MAGIC)
+  const flags = bytes[4] as number
+  const blockCode = ((bytes[5] as number) >>> 4) & 0x07
+  const checksumAt = flags & CONTENT_SIZE ? 14 : 6
+  // Version 1, without a dictionary.
+  ensure(flags >>> 6 === 1 && (flags & 0x03) === 0 && blockCode >= 4 && checksumAt < bytes.length)
+  const matchesFrom = (start: number): boolean =>
+    ((xxhash32(bytes, start, checksumAt) >>> 8) & 0xff) === bytes[checksumAt]
+  ensure(matchesFrom(4) || (hasMagic0Checksum && matchesFrom(0)))
+  return { flags, blockBytesMax: 1 << (2 * blockCode + 8), headerBytes: checksumAt + 1 }
+}
+
+function readWord(bytes: Buffer, at: number): number {
+  ensure(at + 4 <= bytes.length)
+  return bytes.readUInt32LE(at)
+}
+
+function ensure(isValid: boolean): void {
+  if (!isValid) throw new CodecError('corrupt')
 }

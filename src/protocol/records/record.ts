@@ -160,6 +160,16 @@ export function writeRecord(target: Buffer, position: number, record: BatchedRec
   return at
 }
 
+/** The length, attributes and timestamp delta of a record whose remaining fields take `tailBytes`. */
+export function encodeRecordHead(timestampDelta: bigint, tailBytes: number): Buffer {
+  const body = 1 + varlongBytes(timestampDelta) + tailBytes
+  const head = Buffer.allocUnsafe(varintBytes(body) + body - tailBytes)
+  const at = writeVarint(head, 0, body)
+  head[at] = 0
+  writeVarlong(head, at + 1, timestampDelta)
+  return head
+}
+
 function writeVarint(target: Buffer, position: number, value: number): number {
   let at = position
   let rest = zigzag(value) >>> 0

@@ -3,6 +3,7 @@ import type { Log } from '../log.ts'
 import type { PeerNetwork } from '../peers.ts'
 import type { World } from '../world.ts'
 import { createNodeClock } from './clock.ts'
+import { nodeCodecPool } from './codec-pool.ts'
 import { descriptorsMax } from './descriptors.ts'
 import { createNodeDisk } from './disk.ts'
 import { nodeNetwork } from './network.ts'
@@ -15,6 +16,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     clock,
     calendar: clock,
     disk: createNodeDisk(log),
+    codecPool: nodeCodecPool,
     network: nodeNetwork,
     peers,
     random: nodeRandom,

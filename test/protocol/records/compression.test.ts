@@ -1,9 +1,10 @@
 /** Packing and unpacking of record batches, and what hostile bytes can make the unpacking cost. */
 import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
-import { compressFrameSync } from 'lz4-napi'
+import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import { describe, expect, test } from 'vitest'
 import {
@@ -107,4 +108,11 @@ describe('a decompression bomb of one MiB costs at most its bound and 8 MiB', ()
     expect(told.grownBytes).toBeLessThanOrEqual(boundBytes + 8 * MiB)
     expect(told.elapsedMs).toBeLessThan(1000)
   })
+})
+
+test('lz4 frames declare blocks of 64 KiB whatever their size, and another decoder reads them', () => {
+  const bytes = Buffer.concat([Buffer.alloc(200_000, 'text'), randomBytes(200_000)])
+  const frame = compress('lz4', bytes)
+  expect(frame[5]).toBe(0x40)
+  expect(decompressFrameSync(frame).equals(bytes)).toBe(true)
 })

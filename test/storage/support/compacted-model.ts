@@ -1,11 +1,13 @@
 /**
  * A log as a consumer sees it, and a simple model of what it should see: for compaction tests.
  */
-import { payloadOf, visitRecords } from '../../../src/storage/batch-records.ts'
+
+import { payloadOf } from '../../../src/storage/batch-records.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { readTransactionMarker } from '../../../src/storage/transaction-marker-record.ts'
 import { markerBatch, testBatch } from './batches.ts'
 import type { ManagedWorld } from './managed-world.ts'
+import { visitRecords } from './visit-records.ts'
 
 export interface ModelRecord {
   readonly offset: number

@@ -15,6 +15,7 @@ import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-confi
 import type { LogEnvironment } from '../../../src/storage/log-environment.ts'
 import { createLog, type OpenFacts, openLog } from '../../../src/storage/log-open.ts'
 import { OpenFiles } from '../../../src/storage/open-files.ts'
+import { PayloadStreams } from '../../../src/storage/payload-streams.ts'
 import type { LogSlice, ReadOptions, ReadOutcome } from '../../../src/storage/read-outcome.ts'
 import { RecentAppends } from '../../../src/storage/recent-appends.ts'
 import { SyncSlots } from '../../../src/storage/sync-slots.ts'
@@ -109,6 +110,7 @@ export class TestWorld {
       events: silentLog,
       files: new OpenFiles(this.disk, 100),
       recentAppends: new RecentAppends(),
+      payloads: new PayloadStreams(this.clock, undefined),
       buffers: new BufferPool(),
       appendsTakenBack: new FloodWarnings(this.clock, silentLog, 'append taken back'),
       syncs: new SyncSlots(limits.syncsPerDirectoryMax),

@@ -1,0 +1,30 @@
+/**
+ * Keeps appends in order while some of them wait for asynchronous validation.
+ *
+ * An append waits first for the earlier appends of its connection, then for those of its partition. It joins the
+ * partition's queue only after the first wait, so a slow connection delays at most one partition at a time.
+ */
+export class AppendOrder {
+  /** The last queued append of each connection and partition. These promises never reject. */
+  readonly #tails = new Map<object, Promise<void>>()
+
+  /** Whether an append may run at once. */
+  isIdle(connection: object, partition: object): boolean {
+    return this.#tails.size === 0 || !(this.#tails.has(connection) || this.#tails.has(partition))
+  }
+
+  /** Runs `append` in its turn, and settles as it does. */
+  enqueue(connection: object, partition: object, append: () => Promise<void>): Promise<void> {
+    return this.#runAfterTail(connection, () => this.#runAfterTail(partition, append))
+  }
+
+  #runAfterTail(key: object, task: () => Promise<void>): Promise<void> {
+    const result = this.#tails.get(key)?.then(task) ?? task()
+    const leave = (): void => {
+      if (this.#tails.get(key) === tail) this.#tails.delete(key)
+    }
+    const tail = result.then(leave, leave)
+    this.#tails.set(key, tail)
+    return result
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * Parses the records of a batch from chunks of its decompressed payload, in constant memory.
+ *
+ * A record is a sequence of varints, some of which are followed by that many bytes. The scanner decodes the varints and
+ * skips the bytes, so a chunk may end anywhere and no record is ever buffered. It allocates nothing per record.
+ */
+import { baseOffset, baseTimestamp, hasLogAppendTime, maxTimestamp, recordCount } from './batch.ts'
+
+/** The scanner reuses this object: it is valid only during the visitor's call. */
+export interface ScannedRecord {
+  /** Position among the batch's records. */
+  index: number
+  offset: number
+  timestampMs: number
+  timestampDelta: number
+  hasKey: boolean
+  hasValue: boolean
+  /** Payload positions of the first byte after the timestamp delta, and of the first byte after the record. */
+  tailStart: number
+  end: number
+}
+
+export interface RecordVisitor {
+  /** Called when the record's index, timestamp and positions are known. */
+  onRecordStart?(record: Readonly<ScannedRecord>): void
+  /** Called for each piece of a key, in order. */
+  onKeyBytes?(bytes: Buffer): void
+  /** Called for each complete record. Returning false ends the scan. */
+  onRecord(record: Readonly<ScannedRecord>): boolean
+}
+
+const LENGTH = 0
+const TIMESTAMP_DELTA = 1
+const OFFSET_DELTA = 2
+const KEY_LENGTH = 3
+const VALUE_LENGTH = 4
+const HEADER_COUNT = 5
+const HEADER_KEY_LENGTH = 6
+const HEADER_VALUE_LENGTH = 7
+const RECORD_END = 8
+
+const ATTRIBUTES_BYTES = 1
+const INT32_MAX = 2 ** 31 - 1
+/** The weights of the fifth byte of a varint and of the tenth byte of a varlong, without the zigzag sign bit. */
+const VARINT_WEIGHT_MAX = 2 ** 27
+const VARLONG_WEIGHT_MAX = 2 ** 62
+
+export class RecordScanner {
+  readonly #visitor: RecordVisitor
+  readonly #count: number
+  readonly #baseOffset: number
+  readonly #baseTimestampMs: number
+  readonly #logAppendTimeMs: number | null
+  readonly #record: ScannedRecord = {
+    index: 0,
+    offset: 0,
+    timestampMs: 0,
+    timestampDelta: 0,
+    hasKey: false,
+    hasValue: false,
+    tailStart: 0,
+    end: 0,
+  }
+  #scannedBytes = 0
+  /** The next field, which starts after `#skipBytes`. */
+  #field = LENGTH
+  #skipBytes = 0
+  #headersLeft = 0
+  /** The varint being decoded. The weight of its next byte is 0 before its first byte. */
+  #weight = 0
+  #magnitude = 0
+  #isNegative = false
+  #isStopped = false
+  #fault: string | null = null
+
+  /** Reads only the header of `batch`. */
+  constructor(batch: Buffer, visitor: RecordVisitor) {
+    this.#visitor = visitor
+    this.#count = recordCount(batch, 0)
+    this.#baseOffset = baseOffset(batch, 0)
+    this.#baseTimestampMs = baseTimestamp(batch, 0)
+    this.#logAppendTimeMs = hasLogAppendTime(batch, 0) ? maxTimestamp(batch, 0) : null
+  }
+
+  /** The total size of the chunks pushed so far. */
+  get scannedBytes(): number {
+    return this.#scannedBytes
+  }
+
+  /** Scans the next chunk. Returns false once a record is malformed or the visitor has ended the scan. */
+  push(chunk: Buffer): boolean {
+    const { length } = chunk
+    let at = 0
+    while (at < length && !this.#isStopped) {
+      if (this.#skipBytes > 0) {
+        const skipped = Math.min(this.#skipBytes, length - at)
+        if (this.#field === VALUE_LENGTH) this.#visitor.onKeyBytes?.(chunk.subarray(at, at + skipped))
+        this.#skipBytes -= skipped
+        at += skipped
+      } else if (this.#addVarintByte(chunk[at++] as number)) {
+        this.#onField(this.#isNegative ? -1 - this.#magnitude : this.#magnitude, this.#scannedBytes + at)
+      }
+      if (this.#field === RECORD_END && this.#skipBytes === 0) this.#endRecord(this.#scannedBytes + at)
+    }
+    this.#scannedBytes += length
+    return !this.#isStopped
+  }
+
+  /** To be called after the last chunk. Returns why the records are malformed, or null. */
+  finish(): string | null {
+    if (this.#isStopped) return this.#fault
+    if (this.#field !== LENGTH || this.#weight !== 0) return `Record ${this.#record.index} is truncated.`
+    if (this.#record.index === this.#count) return null
+    return `The batch declares ${this.#count} records but contains ${this.#record.index}.`
+  }
+
+  /** Returns true if the byte completes the varint. */
+  #addVarintByte(byte: number): boolean {
+    const weight = this.#weight
+    if (weight === 0) {
+      this.#isNegative = (byte & 1) === 1
+      this.#magnitude = (byte & 0x7f) >>> 1
+    } else this.#magnitude += (byte & 0x7f) * weight
+    if (byte < 0x80) {
+      this.#weight = 0
+      return true
+    }
+    if (weight >= (this.#field === TIMESTAMP_DELTA ? VARLONG_WEIGHT_MAX : VARINT_WEIGHT_MAX))
+      this.#fail('contains a varint that is too long')
+    this.#weight = weight === 0 ? 64 : weight * 128
+    return false
+  }
+
+  /** `position` is that of the first byte after the field. */
+  #onField(value: number, position: number): void {
+    const record = this.#record
+    switch (this.#field++) {
+      case LENGTH:
+        if (record.index >= this.#count)
+          this.#fail(`follows the ${this.#count} records that the batch declares`)
+        if (value > INT32_MAX) this.#fail(`has the length ${value}`)
+        record.end = position + value
+        this.#skipBytes = ATTRIBUTES_BYTES
+        break
+      case TIMESTAMP_DELTA:
+        record.timestampDelta = value
+        record.timestampMs = this.#logAppendTimeMs ?? this.#baseTimestampMs + value
+        record.tailStart = position
+        this.#visitor.onRecordStart?.(record)
+        break
+      case OFFSET_DELTA:
+        if (Math.abs(value) > INT32_MAX) this.#fail(`has the offset delta ${value}`)
+        record.offset = this.#baseOffset + value
+        break
+      case KEY_LENGTH:
+        record.hasKey = this.#skipNullable(value)
+        break
+      case VALUE_LENGTH:
+        record.hasValue = this.#skipNullable(value)
+        break
+      case HEADER_COUNT:
+        if (value < 0) this.#fail(`has ${value} headers`)
+        if (value === 0) this.#field = RECORD_END
+        this.#headersLeft = value
+        break
+      case HEADER_KEY_LENGTH:
+        if (!this.#skipNullable(value)) this.#fail('has a header without a key')
+        break
+      case HEADER_VALUE_LENGTH:
+        this.#skipNullable(value)
+        if (--this.#headersLeft > 0) this.#field = HEADER_KEY_LENGTH
+    }
+    if (position + this.#skipBytes > record.end) this.#fail('is longer than it declares')
+  }
+
+  /** Returns false for null. */
+  #skipNullable(length: number): boolean {
+    if (length < -1) this.#fail(`has a field of ${length} bytes`)
+    if (length > 0) this.#skipBytes = length
+    return length >= 0
+  }
+
+  #endRecord(position: number): void {
+    if (position < this.#record.end) this.#fail('is shorter than it declares')
+    this.#isStopped ||= !this.#visitor.onRecord(this.#record)
+    this.#record.index++
+    this.#field = LENGTH
+  }
+
+  #fail(problem: string): void {
+    this.#fault ??= `Record ${this.#record.index} ${problem}.`
+    this.#isStopped = true
+  }
+}
