@@ -97,7 +97,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   const isInCluster = hasPeers(config)
   if (isInCluster) compileAhead()
   const world = createNodeWorld(log, isInCluster ? await connectPeers() : noPeers)
-  const { createBroker } = await import('./broker/broker.ts')
+  const { createBroker } = await import('./broker/node/broker.ts')
   const broker = createBroker(config, world)
   terminal.stayAlive()
   let stoppingSinceMs: number | null = null

@@ -3,7 +3,7 @@
  *
  * It hears of elections from every node, and tells each once. Only the newest lines are kept.
  */
-import type { BrokerOptions } from '../broker/broker.ts'
+import type { BrokerOptions } from '../broker/node/broker.ts'
 import type { MetadataDelta } from '../coordination/metadata/delta.ts'
 import { limits } from '../runtime/limits.ts'
 

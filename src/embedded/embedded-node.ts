@@ -4,10 +4,11 @@
  * The broker is the real one, on real time. Clients reach it over loopback; the other nodes over virtual ways, so that they
  * can be cut. Killing it closes what it had open and lets nothing more of it happen; what it had written stays.
  */
-import { type Broker, type BrokerOptions, createBroker } from '../broker/broker.ts'
+
 import { loadConfig } from '../broker/config/load-config.ts'
+import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
 // A quorum loads it when it needs it; here every node does.
-import '../broker/quorum/peer-codec.ts'
+import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
 import type { Log } from '../runtime/log.ts'
 import type { Network } from '../runtime/network.ts'

@@ -6,10 +6,10 @@
  * for the others. A fetch is always carried out, without waiting, for only its session knows all that it asks for.
  */
 
-import { CurrentLeaders } from '../broker/current-leaders.ts'
-import type { Call, Handler } from '../broker/handler.ts'
+import { CurrentLeaders } from '../broker/handlers/common/current-leaders.ts'
+import type { Call, Handler } from '../broker/handlers/common/handler.ts'
+import { codeForVersion } from '../broker/handlers/common/legacy-error-codes.ts'
 import { handlers } from '../broker/handlers/index.ts'
-import { codeForVersion } from '../broker/older-codes.ts'
 import { errorMessage } from '../protocol/error-messages.ts'
 import { errorCode } from '../protocol/errors.ts'
 import type { FetchRequest } from '../protocol/messages/fetch.ts'

@@ -4,10 +4,11 @@
  * The broker is the real one. A killed process loses what was not written, a power cut what was not synced; a frozen one
  * comes back later as if nothing had happened. It decides nothing about when faults strike.
  */
-import { type Broker, type BrokerOptions, createBroker } from '../broker/broker.ts'
+
 import { loadConfig } from '../broker/config/load-config.ts'
+import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
 // A quorum loads it when it needs it: that takes real time, which no virtual one may wait for.
-import '../broker/quorum/peer-codec.ts'
+import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { Log } from '../runtime/log.ts'

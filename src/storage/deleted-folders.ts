@@ -7,12 +7,12 @@
  */
 import { type DiskError, joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
+import type { LogDirectory } from './directories/log-directory.ts'
+import type { StorageWorld } from './directories/log-manager.ts'
 import { attempt, isPassing, toDiskError } from './disk-failures.ts'
 import { disown } from './disowned-folder.ts'
 import { suffixedFolderName } from './folder-names.ts'
 import type { Log } from './log.ts'
-import type { LogDirectory } from './log-directory.ts'
-import type { StorageWorld } from './log-manager.ts'
 import { folderRenamed } from './log-state.ts'
 
 export interface FolderOwner {

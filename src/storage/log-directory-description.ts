@@ -1,8 +1,8 @@
 /** What DescribeLogDirs tells of one log directory. */
 import type { Disk } from '../runtime/disk.ts'
+import type { LogDirectory } from './directories/log-directory.ts'
 import { toDiskError } from './disk-failures.ts'
 import type { Log } from './log.ts'
-import type { LogDirectory } from './log-directory.ts'
 
 export interface ReplicaDescription {
   readonly topic: string

@@ -7,9 +7,9 @@
 import type { Clock, Timer } from '../runtime/clock.ts'
 import type { Log as EventLog } from '../runtime/log.ts'
 import type { CleaningPlan } from './compaction-plan.ts'
+import type { LogManager } from './directories/log-manager.ts'
 import { folderName } from './folder-names.ts'
 import type { Log } from './log.ts'
-import type { LogManager } from './log-manager.ts'
 import { Slices } from './segment-stream.ts'
 
 export interface MaintenanceOptions {

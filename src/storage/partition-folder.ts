@@ -1,10 +1,10 @@
 /** The folder that bears a partition's name, which only one log of a directory can have. */
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import type { Random } from '../runtime/random.ts'
+import type { LogDirectory } from './directories/log-directory.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import { FOLDER_NAME_LENGTH_MAX, type FolderName, folderName, suffixedFolderName } from './folder-names.ts'
 import type { Log } from './log.ts'
-import type { LogDirectory } from './log-directory.ts'
 import { readTopicId } from './log-files.ts'
 import { unmark } from './stale-lines.ts'
 

@@ -7,9 +7,9 @@
 
 import type { Clock } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
+import type { LogManager } from './directories/log-manager.ts'
 import { attempt, isPassing } from './disk-failures.ts'
 import type { Log } from './log.ts'
-import type { LogManager } from './log-manager.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { producersAsOf } from './producer-replay.ts'
 import { inheritProducers } from './removed-producers.ts'

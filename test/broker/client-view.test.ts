@@ -1,7 +1,7 @@
 /** What clients are told of the cluster as a whole. */
 import { expect, it } from 'vitest'
-import { clientView } from '../../src/broker/client-view.ts'
-import type { Call } from '../../src/broker/handler.ts'
+import { clientView } from '../../src/broker/handlers/common/client-view.ts'
+import type { Call } from '../../src/broker/handlers/common/handler.ts'
 import { decideBrokerHeartbeat } from '../../src/coordination/metadata/decide/broker-heartbeat.ts'
 import { describeMetadata } from '../../src/coordination/metadata/describe/describe-metadata.ts'
 import { applied, cluster, heartbeat, node } from '../coordination/metadata/support.ts'

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { createBroker } from '../../src/broker/broker.ts'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
+import { createBroker } from '../../src/broker/node/broker.ts'
 import { silentLog } from '../../src/runtime/log.ts'
 import type { Connection } from '../../src/runtime/network.ts'
 import { temporaryFolder } from '../../src/runtime/node/temporary-folder.ts'

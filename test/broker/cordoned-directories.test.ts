@@ -1,6 +1,6 @@
 /** Directories that take no new replicas: by name, all of them, and names that are none. */
 import { describe, expect, it } from 'vitest'
-import { cordonedAmong, cordonProblem } from '../../src/broker/cordoned-directories.ts'
+import { cordonedAmong, cordonProblem } from '../../src/broker/config/cordoned-directories.ts'
 
 const paths = ['/a', '/b']
 

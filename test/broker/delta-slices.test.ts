@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { deltaSlices } from '../../src/broker/delta-slices.ts'
+import { deltaSlices } from '../../src/broker/node/delta-slices.ts'
 import type { MetadataDelta } from '../../src/coordination/metadata/delta.ts'
 import {
   applied,

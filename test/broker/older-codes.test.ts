@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { codeForVersion } from '../../src/broker/older-codes.ts'
+import { codeForVersion } from '../../src/broker/handlers/common/legacy-error-codes.ts'
 
 describe('codeForVersion', () => {
   it.each([

@@ -1,8 +1,8 @@
 /** Whose a log is that lies where a topic of its name shall have one. */
 import { describe, expect, it } from 'vitest'
-import { type BrokerStorage, openStorage } from '../../src/broker/broker-storage.ts'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
 import { Settings } from '../../src/broker/config/settings.ts'
+import { type BrokerStorage, openStorage } from '../../src/broker/node/broker-storage.ts'
 import { DiskError } from '../../src/runtime/disk.ts'
 import { silentLog } from '../../src/runtime/log.ts'
 import type { World } from '../../src/runtime/world.ts'

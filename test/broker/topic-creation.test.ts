@@ -1,8 +1,8 @@
 /** Topics that the cluster makes for itself. */
 import { expect, it } from 'vitest'
 import { Settings } from '../../src/broker/config/settings.ts'
-import type { BrokerServices } from '../../src/broker/services.ts'
-import { offsetsTopic } from '../../src/broker/topic-creation.ts'
+import { offsetsTopic } from '../../src/broker/handlers/common/auto-topic-creation.ts'
+import type { BrokerServices } from '../../src/broker/handlers/common/services.ts'
 import type { MetadataImage } from '../../src/coordination/metadata/image.ts'
 import { cluster, creation, requestedTopic } from '../coordination/metadata/support.ts'
 

@@ -241,13 +241,13 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'offsets are acknowledged before they are committed',
-    file: 'src/broker/groups/group-coordinator.ts',
+    file: 'src/broker/coordinators/groups/group-coordinator.ts',
     from: '    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })\n',
     to: '    this.#partition.whenWritten({ endOffset: this.#lastEndOffset, settle })\n',
   },
   {
     name: 'a coordinator serves before it has loaded',
-    file: 'src/broker/groups/load-groups.ts',
+    file: 'src/broker/coordinators/groups/load-groups.ts',
     from: '    if (this.#offset >= this.#log.writtenOffset) {\n',
     to: '    if (this.#offset >= 0) {\n',
   },
@@ -277,7 +277,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'the marker of a clean stop stays',
-    file: 'src/storage/log-directory.ts',
+    file: 'src/storage/directories/log-directory.ts',
     from: '    if (marker !== null) disk.remove(markerPath)\n',
     to: '',
   },

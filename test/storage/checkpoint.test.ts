@@ -7,8 +7,8 @@ import {
   encodePartitionOffsets,
 } from '../../src/storage/checkpoint.ts'
 import { decodeCleanShutdown, encodeCleanShutdown } from '../../src/storage/clean-shutdown.ts'
+import { decodeMetaProperties, encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts'
 import { parseFolderName, suffixedFolderName } from '../../src/storage/folder-names.ts'
-import { decodeMetaProperties, encodeMetaProperties } from '../../src/storage/meta-properties.ts'
 import { decodePartitionMetadata, encodePartitionMetadata } from '../../src/storage/partition-metadata.ts'
 import { TestWorld } from './support/world.ts'
 

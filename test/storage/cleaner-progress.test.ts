@@ -1,7 +1,7 @@
 /** How far a log was cleaned is told of the records that were there: of those that took their place nothing is known. */
 import { expect, it } from 'vitest'
 import { replaceFileSync } from '../../src/storage/atomic-file.ts'
-import { DirectoryCheckpoints } from '../../src/storage/directory-checkpoints.ts'
+import { DirectoryCheckpoints } from '../../src/storage/directories/directory-checkpoints.ts'
 import type { Log } from '../../src/storage/log.ts'
 import { type TestRecord, testBatch } from './support/batches.ts'
 import { consume } from './support/compacted-model.ts'

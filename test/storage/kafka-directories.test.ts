@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
+import type { LogManager } from '../../src/storage/directories/log-manager.ts'
 import { folderName } from '../../src/storage/folder-names.ts'
 import type { Log } from '../../src/storage/log.ts'
-import type { LogManager } from '../../src/storage/log-manager.ts'
 import {
   batchesIn,
   createManager,

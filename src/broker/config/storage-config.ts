@@ -1,9 +1,9 @@
 /** The configs that locate and identify a node's data: `log.dirs`, `metadata.log.dir` and `cluster.id`. */
-import { decodeMetaProperties } from '../../storage/meta-properties.ts'
-import { cordonProblem } from '../cordoned-directories.ts'
+import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { ConfigEntries, ConfigEntry, Diagnostics, ReadFile } from './config-entry.ts'
 import { configList } from './config-list.ts'
+import { cordonProblem } from './cordoned-directories.ts'
 import { CLUSTER_ID_VARIABLES } from './environment.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 

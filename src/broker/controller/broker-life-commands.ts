@@ -6,7 +6,7 @@ import { defaultMinIsrRecords } from '../../coordination/metadata/replication-de
 import { allocateProducerIds } from '../../protocol/messages/allocate-producer-ids.ts'
 import { brokerHeartbeat } from '../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../protocol/messages/broker-registration.ts'
-import { tellInt64 } from '../own-int64.ts'
+import { tellInt64 } from '../../protocol/tagged-int64.ts'
 import { decided } from './command.ts'
 import { toldRelaxed } from './told-flushing.ts'
 

@@ -5,8 +5,8 @@
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import type { CurrentLeaders } from '../current-leaders.ts'
-import { codeForVersion } from '../older-codes.ts'
+import type { CurrentLeaders } from '../handlers/common/current-leaders.ts'
+import { codeForVersion } from '../handlers/common/legacy-error-codes.ts'
 import type { FetchedPart } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]

@@ -7,7 +7,7 @@
  * field of the request; without it, 0, every fetch is believed.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import { tellInt64, toldInt64 } from '../own-int64.ts'
+import { tellInt64, toldInt64 } from '../../protocol/tagged-int64.ts'
 
 export function tellOrder(order: number): readonly UnknownTaggedField[] {
   return tellInt64(order)

@@ -5,10 +5,10 @@
  * as long as it lives and looks only at those that were named, have grown, or have news. It reads nothing itself.
  */
 import { RecurringSet } from '../../runtime/recurring-set.ts'
+import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
-import type { BrokerServices } from '../services.ts'
 import type { WantedPartition } from './fetch-sessions.ts'
 import type { FetchedPart, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'

@@ -7,7 +7,7 @@
  * tag far from Kafka's. Without it, Kafka's meaning holds: everything before the fetch offset counts.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import { tellInt64, toldInt64 } from '../own-int64.ts'
+import { tellInt64, toldInt64 } from '../../protocol/tagged-int64.ts'
 
 /** The tagged fields of a partition that is fetched from `fetchOffset`; undefined when all before is persisted. */
 export function tellPersisted(

@@ -3,8 +3,9 @@
  *
  * Nobody is sent while no rack-aware selector is configured, or when the consumer tells no rack.
  */
+
+import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from '../partitions/partition.ts'
-import type { BrokerServices } from '../services.ts'
 import { nearestReplica, type ReadableReplica } from './nearest-replica.ts'
 
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/

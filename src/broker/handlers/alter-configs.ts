@@ -2,7 +2,7 @@
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from '../handler.ts'
+import { answerLater, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
 import { refusedResources } from './refused-resources.ts'
 

@@ -2,7 +2,7 @@
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { serveByController } from './common/handler.ts'
 
 export const alterPartitionReassignmentsCommand = decided(alterPartitionReassignments, {
   decide: (image, request, { node }) => decideAlterPartitionReassignments(image, request, node),

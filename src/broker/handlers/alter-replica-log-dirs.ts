@@ -3,7 +3,7 @@ import {
   type AlterReplicaLogDirsResponseInput,
   alterReplicaLogDirs,
 } from '../../protocol/messages/alter-replica-log-dirs.ts'
-import { serve } from '../handler.ts'
+import { serve } from './common/handler.ts'
 
 type Result = NonNullable<AlterReplicaLogDirsResponseInput['results']>[number]
 

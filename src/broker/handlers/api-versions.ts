@@ -9,8 +9,8 @@
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
-import { type Handler, serve } from '../handler.ts'
-import type { BrokerServices } from '../services.ts'
+import { type Handler, serve } from './common/handler.ts'
+import type { BrokerServices } from './common/services.ts'
 
 const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4

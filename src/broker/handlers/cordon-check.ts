@@ -5,8 +5,8 @@
  */
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { cordonProblem } from '../cordoned-directories.ts'
-import type { BrokerServices } from '../services.ts'
+import { cordonProblem } from '../config/cordoned-directories.ts'
+import type { BrokerServices } from './common/services.ts'
 
 interface RequestedResource {
   readonly resourceType: number

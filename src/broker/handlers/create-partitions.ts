@@ -2,7 +2,7 @@
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { serveByController } from './common/handler.ts'
 
 export const createPartitionsCommand = decided(createPartitions, {
   decide: decideCreatePartitions,

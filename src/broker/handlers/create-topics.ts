@@ -10,8 +10,8 @@ import {
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from '../handler.ts'
-import type { BrokerServices } from '../services.ts'
+import { answerLater, serve } from './common/handler.ts'
+import type { BrokerServices } from './common/services.ts'
 
 const creation = decided(createTopics, {
   decide: (image, request, { node, random, absentBrokers }) =>

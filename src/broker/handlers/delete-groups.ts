@@ -1,7 +1,7 @@
 /** DeleteGroups (42), versions 0–3: each group at its own coordinator, the results in the order asked (KIP-229). */
 import { type DeleteGroupsResponseInput, deleteGroups } from '../../protocol/messages/delete-groups.ts'
-import { replyBody } from '../groups/group-coordinators.ts'
-import { serve } from '../handler.ts'
+import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { serve } from './common/handler.ts'
 
 type Result = DeleteGroupsResponseInput['results'][number]
 

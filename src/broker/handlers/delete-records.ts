@@ -9,8 +9,8 @@ import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type DeleteRecordsResponseInput, deleteRecords } from '../../protocol/messages/delete-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { type Call, serve } from '../handler.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { type Call, serve } from './common/handler.ts'
 
 interface Answer {
   readonly partitionIndex: number

@@ -5,8 +5,8 @@
 import { decideDeleteTopics } from '../../coordination/metadata/decide/delete-topics.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
-import { codeForVersion } from '../older-codes.ts'
+import { serveByController } from './common/handler.ts'
+import { codeForVersion } from './common/legacy-error-codes.ts'
 
 export const deleteTopicsCommand = decided(deleteTopics, {
   decide: (image, request, { node }) => decideDeleteTopics(image, request, node),

@@ -1,7 +1,7 @@
 /** DescribeConfigs (32), versions 1–4: settings with value, source, synonyms and type, from the image. */
 import { describeConfigs as describe } from '../../coordination/metadata/describe/describe-configs.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
-import { serve } from '../handler.ts'
+import { serve } from './common/handler.ts'
 
 const NO_LOGGERS: ReadonlyMap<string, string> = new Map([['root', 'INFO']])
 

@@ -1,8 +1,8 @@
 /** DescribeGroups (15), versions 0–6: classic groups with their members, each from its own coordinator. */
 import { describeGroup, refusedDescription } from '../../coordination/groups/describe/describe-groups.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
-import { allOperations } from '../client-view.ts'
-import { serve } from '../handler.ts'
+import { allOperations } from './common/client-view.ts'
+import { serve } from './common/handler.ts'
 
 export const describeGroupsHandler = serve(describeGroups, (request, call) => {
   const operations = request.includeAuthorizedOperations ? allOperations.group : null

@@ -9,8 +9,8 @@ import {
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
 import type { DirectoryDescription, ReplicaDescription } from '../../storage/log-directory-description.ts'
-import { METADATA_TOPIC } from '../broker-storage.ts'
-import { serve } from '../handler.ts'
+import { METADATA_TOPIC } from '../node/broker-storage.ts'
+import { serve } from './common/handler.ts'
 
 type Result = DescribeLogDirsResponseInput['results'][number]
 type Topic = Result['topics'][number]

@@ -8,10 +8,10 @@ import {
   type DescribeQuorumResponseInput,
   describeQuorum,
 } from '../../protocol/messages/describe-quorum.ts'
-import { METADATA_TOPIC } from '../broker-storage.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { METADATA_TOPIC } from '../node/broker-storage.ts'
 import type { QuorumReplica, QuorumStatus } from '../quorum/metadata-quorum.ts'
+import { serveByController } from './common/handler.ts'
 
 const FIRST_VERSION_WITH_NODES = 2
 

@@ -2,7 +2,7 @@
 import { decideElectLeaders } from '../../coordination/metadata/decide/elect-leaders.ts'
 import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { serveByController } from './common/handler.ts'
 
 export const electLeadersCommand = decided(electLeaders, {
   decide: (image, request, { node }) => decideElectLeaders(image, request, node),

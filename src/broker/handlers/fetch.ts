@@ -10,7 +10,6 @@ import { type FetchRequest, type FetchResponseInput, fetch } from '../../protoco
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { CurrentLeaders } from '../current-leaders.ts'
 import { fetchAnswer } from '../fetch/fetch-answer.ts'
 import type { FetchContext, FetchSession, WantedPartition } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
@@ -22,8 +21,9 @@ import {
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
-import { type Call, serve } from '../handler.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
+import { CurrentLeaders } from './common/current-leaders.ts'
+import { type Call, serve } from './common/handler.ts'
 
 type OpenContext = Exclude<FetchContext, { kind: 'error' }>
 

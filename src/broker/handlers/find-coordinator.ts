@@ -14,8 +14,8 @@ import {
   type FindCoordinatorResponseInput,
   findCoordinator,
 } from '../../protocol/messages/find-coordinator.ts'
-import { clientView } from '../client-view.ts'
-import { goOnLater, serve } from '../handler.ts'
+import { clientView } from './common/client-view.ts'
+import { goOnLater, serve } from './common/handler.ts'
 
 const NOBODY = -1
 

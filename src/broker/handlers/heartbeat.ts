@@ -1,7 +1,7 @@
 /** Heartbeat (12), versions 0–4: the member lives, and hears whether a rebalance wants it. */
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
-import { replyBody } from '../groups/group-coordinators.ts'
-import { serve } from '../handler.ts'
+import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { serve } from './common/handler.ts'
 
 export const heartbeatHandler = serve(heartbeat, (request, call) => {
   call.broker.groups.request(

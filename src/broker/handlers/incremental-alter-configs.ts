@@ -5,7 +5,7 @@
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from '../handler.ts'
+import { answerLater, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
 import { refusedResources } from './refused-resources.ts'
 

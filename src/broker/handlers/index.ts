@@ -2,11 +2,12 @@
  * Every API that this broker serves: the list from which ApiVersions is derived. An API or version that does
  * not stand here is neither advertised nor answered.
  */
-import type { Handler } from '../handler.ts'
+
 import { alterConfigsHandler } from './alter-configs.ts'
 import { alterPartitionReassignmentsHandler } from './alter-partition-reassignments.ts'
 import { alterReplicaLogDirsHandler } from './alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './api-versions.ts'
+import type { Handler } from './common/handler.ts'
 import { createPartitionsHandler } from './create-partitions.ts'
 import { createTopicsHandler } from './create-topics.ts'
 import { deleteGroupsHandler } from './delete-groups.ts'

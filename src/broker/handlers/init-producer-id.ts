@@ -11,8 +11,8 @@ import {
   type InitProducerIdResponseInput,
   initProducerId,
 } from '../../protocol/messages/init-producer-id.ts'
-import { answerLater, serve } from '../handler.ts'
-import type { BrokerServices } from '../services.ts'
+import { answerLater, serve } from './common/handler.ts'
+import type { BrokerServices } from './common/services.ts'
 
 const NO_ID = -1n
 const NO_EPOCH = -1

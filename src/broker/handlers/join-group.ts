@@ -3,8 +3,8 @@
  * timers are the coordinator's.
  */
 import { joinGroup } from '../../protocol/messages/join-group.ts'
-import { replyBody } from '../groups/group-coordinators.ts'
-import { serve } from '../handler.ts'
+import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { serve } from './common/handler.ts'
 
 /** A version 4 UUID in its dashed form, as member ids end in (KIP-394). */
 function dashedUuid(bytes: Buffer): string {

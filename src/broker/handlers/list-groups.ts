@@ -2,7 +2,7 @@
 import { listGroups as list } from '../../coordination/groups/describe/list-groups.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'
-import { serve } from '../handler.ts'
+import { serve } from './common/handler.ts'
 
 export const listGroupsHandler = serve(listGroups, (request, call) => {
   const coordinators = [...call.broker.groups.all()]

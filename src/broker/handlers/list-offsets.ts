@@ -14,8 +14,8 @@ import {
   listOffsets,
 } from '../../protocol/messages/list-offsets.ts'
 import type { TimestampedOffset } from '../../storage/read-outcome.ts'
-import { type Call, serve } from '../handler.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { type Call, serve } from './common/handler.ts'
 
 type Asked = ListOffsetsRequest['topics'][number]['partitions'][number]
 type Answer = ListOffsetsResponseInput['topics'][number]['partitions'][number]

@@ -15,9 +15,9 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { clientView } from '../client-view.ts'
-import { answerLater, type Call, serve } from '../handler.ts'
-import { createMissingTopics, offsetsTopic, type WantedTopic } from '../topic-creation.ts'
+import { createMissingTopics, offsetsTopic, type WantedTopic } from './common/auto-topic-creation.ts'
+import { clientView } from './common/client-view.ts'
+import { answerLater, type Call, serve } from './common/handler.ts'
 
 /** Names that are asked for, do not exist, and may be made. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): WantedTopic[] {

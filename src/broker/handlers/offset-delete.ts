@@ -1,7 +1,7 @@
 /** OffsetDelete (47), version 0: forgets committed offsets that no member subscribes to (KIP-496). */
 import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
-import { replyBody } from '../groups/group-coordinators.ts'
-import { serve } from '../handler.ts'
+import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { serve } from './common/handler.ts'
 
 export const offsetDeleteHandler = serve(offsetDelete, (request, call) => {
   call.broker.groups.request(

@@ -13,7 +13,7 @@ import {
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
-import { type Call, serve } from '../handler.ts'
+import { type Call, serve } from './common/handler.ts'
 
 type GroupBody = ReturnType<typeof fetchOffsets>
 

@@ -7,8 +7,8 @@ import {
   type OffsetForLeaderEpochResponseInput,
   offsetForLeaderEpoch,
 } from '../../protocol/messages/offset-for-leader-epoch.ts'
-import { serve } from '../handler.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { serve } from './common/handler.ts'
 
 type Answer = OffsetForLeaderEpochResponseInput['topics'][number]['partitions'][number]
 

@@ -19,10 +19,10 @@ import {
   validateInline,
   validateStreaming,
 } from '../../storage/append-validation.ts'
-import { CurrentLeaders } from '../current-leaders.ts'
-import { type Call, goOnLater, serve } from '../handler.ts'
-import { codeForVersion } from '../older-codes.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { CurrentLeaders } from './common/current-leaders.ts'
+import { type Call, goOnLater, serve } from './common/handler.ts'
+import { codeForVersion } from './common/legacy-error-codes.ts'
 
 type TopicData = ProduceRequest['topicData'][number]
 type PartitionResponse = NonNullable<ProduceResponseInput['responses'][number]['partitionResponses']>[number]

@@ -9,9 +9,9 @@ import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { updateRaftVoter } from '../../protocol/messages/update-raft-voter.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerFacts } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
-import { VotersRefused } from '../quorum/voters-refused.ts'
+import { VotersRefused } from '../quorum/voters/voter-change-error.ts'
+import { serveByController } from './common/handler.ts'
 
 interface Verdict {
   readonly errorCode: number

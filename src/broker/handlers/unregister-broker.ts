@@ -2,7 +2,7 @@
 import { decideUnregisterBroker } from '../../coordination/metadata/decide/unregister-broker.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { serveByController } from './common/handler.ts'
 
 export const unregisterBrokerCommand = decided(unregisterBroker, {
   decide: (image, request, { node }) => decideUnregisterBroker(image, request, node),

@@ -2,7 +2,7 @@
 import { decideUpdateFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { updateFeatures } from '../../protocol/messages/update-features.ts'
 import { decided } from '../controller/command.ts'
-import { serveByController } from '../handler.ts'
+import { serveByController } from './common/handler.ts'
 
 export const updateFeaturesCommand = decided(updateFeatures, {
   decide: (image, request, { node, quorum }, _nextOffset, apiVersion) =>

@@ -9,10 +9,10 @@
 import { limits } from '../../runtime/limits.ts'
 import type { Connection } from '../../runtime/network.ts'
 import { Seats } from '../../runtime/seats.ts'
-import type { Arrival } from './arrival-room.ts'
 import type { ConnectionHost } from './connection-host.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
+import type { Arrival } from './large-request-admission.ts'
 import type { Slab } from './slab-pool.ts'
 
 function answerBytes(exchange: Exchange): number {

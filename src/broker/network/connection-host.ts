@@ -4,9 +4,9 @@
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Counter } from '../../runtime/metrics.ts'
-import type { ArrivalRoom } from './arrival-room.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { Exchange } from './exchange.ts'
+import type { ArrivalRoom } from './large-request-admission.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { SlabPool } from './slab-pool.ts'
 

@@ -6,7 +6,7 @@
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { ReplicaMove } from '../../storage/replica-move.ts'
-import type { BrokerServices } from '../services.ts'
+import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from './partition.ts'
 
 export class ReplicaMoves {

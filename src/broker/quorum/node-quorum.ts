@@ -2,10 +2,10 @@
  * This node's part of the metadata quorum, as its configuration and its disk have it.
  */
 import type { World } from '../../runtime/world.ts'
-import type { BrokerStorage } from '../broker-storage.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import { readPeerTls } from '../config/tls-material.ts'
+import type { BrokerStorage } from '../node/broker-storage.ts'
 import type { ClusterQuorum } from './metadata-quorum.ts'
 import { openRaftQuorum } from './open-raft-quorum.ts'
 

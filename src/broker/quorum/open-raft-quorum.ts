@@ -9,15 +9,15 @@ import { emptyImage } from '../../coordination/metadata/image.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftFacts } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
-import { leaderChangeBatch, type VotersAt, votersIn } from './metadata-batches.ts'
-import { metadataLogPieces } from './metadata-log-pieces.ts'
-import { noCodec, type PeerCodec } from './peer-frames.ts'
-import { readQuorumState } from './quorum-state-file.ts'
-import { epochSpans } from './raft-log.ts'
+import { leaderChangeBatch, type VotersAt, votersIn } from './log/metadata-batches.ts'
+import { metadataLogPieces } from './log/metadata-log-reader.ts'
+import { readQuorumState } from './log/quorum-state-file.ts'
+import { epochSpans } from './log/raft-log.ts'
+import { type LoadedSnapshot, loadedSnapshot } from './log/snapshot-manager.ts'
 import { RaftQuorum } from './raft-quorum.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
-import { type LoadedSnapshot, loadedSnapshot } from './snapshot-keeper.ts'
-import { VoterLog } from './voter-log.ts'
+import { noCodec, type PeerCodec } from './transport/peer-frames.ts'
+import { VoterLog } from './voters/voter-log.ts'
 
 /** A node of the quorum that has read its disk; it speaks to nobody before `start`. */
 export async function openRaftQuorum(
@@ -70,7 +70,7 @@ export async function openRaftQuorum(
 
 /** Only who speaks to others loads what that takes. */
 async function codecFor(isAlone: boolean): Promise<PeerCodec> {
-  return isAlone ? noCodec : (await import('./peer-codec.ts')).peerCodec
+  return isAlone ? noCodec : (await import('./transport/peer-codec.ts')).peerCodec
 }
 
 /** The voters that the configuration names: ids whose disks are not known. */

@@ -4,7 +4,7 @@
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftStatus, ReplicaProgress } from '../../coordination/raft/raft-node.ts'
 import type { QuorumReplica, QuorumStatus } from './metadata-quorum.ts'
-import type { ReplicaContacts } from './replica-contacts.ts'
+import type { ReplicaContacts } from './voters/replica-contacts.ts'
 
 export interface OwnView {
   readonly self: ReplicaKey

@@ -11,16 +11,22 @@ import type { EntrySpan, ReplicaKey, Voter } from '../../coordination/raft/messa
 import type { RaftMachine, RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogSlice } from '../../storage/read-outcome.ts'
-import { LargeEntries } from './large-entries.ts'
-import { checkedSpans, endOffsetOf, leaderChangeBatch, votersBatch, votersIn } from './metadata-batches.ts'
-import type { PeerLinks } from './peer-links.ts'
-import type { QuorumStateFile } from './quorum-state-file.ts'
-import type { RaftLog } from './raft-log.ts'
+import {
+  checkedSpans,
+  endOffsetOf,
+  leaderChangeBatch,
+  votersBatch,
+  votersIn,
+} from './log/metadata-batches.ts'
+import type { QuorumStateFile } from './log/quorum-state-file.ts'
+import type { RaftLog } from './log/raft-log.ts'
+import type { LoadedSnapshot, SnapshotKeeper } from './log/snapshot-manager.ts'
 import type { QuorumWorld } from './raft-quorum-options.ts'
 import type { RaftTimers } from './raft-timers.ts'
-import type { ReplicaContacts } from './replica-contacts.ts'
-import type { LoadedSnapshot, SnapshotKeeper } from './snapshot-keeper.ts'
-import type { VoterLog } from './voter-log.ts'
+import { LargeEntries } from './transport/large-entries.ts'
+import type { PeerLinks } from './transport/peer-links.ts'
+import type { ReplicaContacts } from './voters/replica-contacts.ts'
+import type { VoterLog } from './voters/voter-log.ts'
 
 export interface RaftDriverOwner {
   /** Entries below are committed. */

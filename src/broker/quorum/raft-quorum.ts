@@ -11,12 +11,13 @@ import { createRaftNode, type RaftFacts, type RaftStatus } from '../../coordinat
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
-import { ControllerCalls } from './controller-calls.ts'
-import { DialledNodes } from './dialled-nodes.ts'
-import { HandOver } from './hand-over.ts'
-import { ImageApplier } from './image-applier.ts'
 import { LeadershipTerm } from './leadership-term.ts'
-import { decisionBatch } from './metadata-batches.ts'
+import { HandOver } from './leadership-transfer.ts'
+import { ImageApplier } from './log/image-applier.ts'
+import { decisionBatch } from './log/metadata-batches.ts'
+import { QuorumStateFile } from './log/quorum-state-file.ts'
+import { RaftLog } from './log/raft-log.ts'
+import { SnapshotKeeper } from './log/snapshot-manager.ts'
 import type {
   ClusterQuorum,
   CommandHandler,
@@ -26,21 +27,20 @@ import type {
   QuorumStatus,
 } from './metadata-quorum.ts'
 import { NotController } from './not-controller.ts'
-import type { PeerCodec } from './peer-frames.ts'
-import { PeerLinks } from './peer-links.ts'
 import { Proposals } from './proposals.ts'
-import { QuorumStateFile } from './quorum-state-file.ts'
 import { describeQuorum } from './quorum-status.ts'
 import { RaftDriver, type RaftDriverOwner } from './raft-driver.ts'
-import { RaftLog } from './raft-log.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
 import { RaftTimers } from './raft-timers.ts'
-import { ReplicaContacts } from './replica-contacts.ts'
 import { ServedWaiters } from './served-waiters.ts'
-import { SnapshotKeeper } from './snapshot-keeper.ts'
-import { VoterChanges } from './voter-changes.ts'
-import type { VoterLog } from './voter-log.ts'
-import { KRAFT_VERSION } from './voter-records.ts'
+import { ControllerCalls } from './transport/controller-calls.ts'
+import { DialledNodes } from './transport/dialled-nodes.ts'
+import type { PeerCodec } from './transport/peer-frames.ts'
+import { PeerLinks } from './transport/peer-links.ts'
+import { ReplicaContacts } from './voters/replica-contacts.ts'
+import { VoterChanges } from './voters/voter-changes.ts'
+import type { VoterLog } from './voters/voter-log.ts'
+import { KRAFT_VERSION } from './voters/voter-records.ts'
 
 /** What the disk said. */
 export interface OpenedQuorum {

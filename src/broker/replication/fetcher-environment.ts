@@ -6,7 +6,7 @@
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
-import type { LeaderDoubts } from '../leader-doubts.ts'
+import type { LeaderDoubts } from './suspected-leaders.ts'
 
 export interface FetcherEnvironment {
   readonly nodeId: number

@@ -6,7 +6,7 @@
  */
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint.ts'
-import { decodeMetaProperties } from '../../storage/meta-properties.ts'
+import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { History, ReplicaSight } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { contentOf, ReplicaTrack, unharmed } from './replica-track.ts'

@@ -4,7 +4,7 @@
  * Who leads and hears late of the others waits for other brokers than the metadata log names by then. It is told by the hook
  * that worlds of tests have (`BrokerOptions.followed`), and changes nothing.
  */
-import type { BrokerOptions } from '../../broker/broker.ts'
+import type { BrokerOptions } from '../../broker/node/broker.ts'
 import type { History } from '../history.ts'
 
 export function knownBrokers(

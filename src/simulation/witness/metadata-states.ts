@@ -4,7 +4,7 @@
  * It uses the product's own decoding and `apply`, so it says what the log means, not whether that is right. A log that
  * does not begin at its beginning (a snapshot stands before it) says nothing here, and that is an error.
  */
-import { metadataRecordsOf } from '../../broker/quorum/metadata-batches.ts'
+import { metadataRecordsOf } from '../../broker/quorum/log/metadata-batches.ts'
 import { apply } from '../../coordination/metadata/apply.ts'
 import { emptyImage } from '../../coordination/metadata/image.ts'
 import { batchSizeBytes } from '../../protocol/records/batch.ts'

@@ -4,7 +4,7 @@
  * A leader counts on every member from its proposal on (KIP-497), whatever becomes of it. It changes nothing and delays
  * nothing.
  */
-import { peerCodec } from '../../broker/quorum/peer-codec.ts'
+import { peerCodec } from '../../broker/quorum/transport/peer-codec.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { alterPartition } from '../../protocol/messages/alter-partition.ts'
 import type { PeerNetwork } from '../../runtime/peers.ts'

@@ -5,7 +5,7 @@
  * It stands before the peer port of every node and hears a frame as it is sent, whether it arrives or not: a vote counts
  * once it was given away. It changes nothing and delays nothing.
  */
-import { peerCodec } from '../../broker/quorum/peer-codec.ts'
+import { peerCodec } from '../../broker/quorum/transport/peer-codec.ts'
 import { type RaftMessage, type ReplicaKey, UNKNOWN_DIRECTORY } from '../../coordination/raft/message.ts'
 import type { PeerNetwork, PeerReceiver, PeerStream } from '../../runtime/peers.ts'
 import type { History } from '../history.ts'

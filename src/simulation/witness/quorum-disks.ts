@@ -2,7 +2,7 @@
  * Reads from the disks of the quorum's nodes what they have recorded, as far as that was synced: a power cut now would leave no
  * more of a vote, and no more of the metadata log.
  */
-import { decodeQuorumState } from '../../broker/quorum/quorum-state-file.ts'
+import { decodeQuorumState } from '../../broker/quorum/log/quorum-state-file.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { endOf, type OverheardVote } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'

@@ -1,6 +1,6 @@
 /** What an idempotent producer is told that gets no id just now: every one asks for it when it starts. */
 import { expect, it } from 'vitest'
-import type { Call } from '../../../src/broker/handler.ts'
+import type { Call } from '../../../src/broker/handlers/common/handler.ts'
 import { initProducerIdHandler } from '../../../src/broker/handlers/init-producer-id.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 

@@ -1,8 +1,8 @@
 /** Moves between the directories of one broker, as administrators ask for them. */
 import { beforeEach, expect, it } from 'vitest'
+import type { BrokerServices } from '../../../src/broker/handlers/common/services.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import { ReplicaMoves } from '../../../src/broker/partitions/replica-moves.ts'
-import type { BrokerServices } from '../../../src/broker/services.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { sizedBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'

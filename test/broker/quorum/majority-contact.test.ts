@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { MajorityContact } from '../../../src/broker/quorum/majority-contact.ts'
+import { MajorityContact } from '../../../src/broker/quorum/voters/majority-contact.ts'
 import type { RaftStatus } from '../../../src/coordination/raft/raft-node.ts'
 import { TestClock } from '../../storage/support/world.ts'
 

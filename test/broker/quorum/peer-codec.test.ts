@@ -6,9 +6,9 @@ import {
   checkedSpans,
   decisionBatch,
   leaderChangeBatch,
-} from '../../../src/broker/quorum/metadata-batches.ts'
-import { peerCodec } from '../../../src/broker/quorum/peer-codec.ts'
-import { peerMessages } from '../../../src/broker/quorum/peer-messages.ts'
+} from '../../../src/broker/quorum/log/metadata-batches.ts'
+import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
+import { peerMessages } from '../../../src/broker/quorum/transport/peer-messages.ts'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
 import { setBaseOffset, setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { peerCodec } from '../../../src/broker/quorum/peer-codec.ts'
-import { PeerLinks } from '../../../src/broker/quorum/peer-links.ts'
+import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
+import { PeerLinks } from '../../../src/broker/quorum/transport/peer-links.ts'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'

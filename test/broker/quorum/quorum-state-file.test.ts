@@ -5,7 +5,7 @@ import {
   firstState,
   QuorumStateFile,
   readQuorumState,
-} from '../../../src/broker/quorum/quorum-state-file.ts'
+} from '../../../src/broker/quorum/log/quorum-state-file.ts'
 import type { DurableState } from '../../../src/coordination/raft/event.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { DIRECTORY, TestWorld } from '../../storage/support/world.ts'

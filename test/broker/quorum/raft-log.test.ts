@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { decisionBatch, leaderChangeBatch } from '../../../src/broker/quorum/metadata-batches.ts'
-import { epochSpans, RaftLog } from '../../../src/broker/quorum/raft-log.ts'
+import { decisionBatch, leaderChangeBatch } from '../../../src/broker/quorum/log/metadata-batches.ts'
+import { epochSpans, RaftLog } from '../../../src/broker/quorum/log/raft-log.ts'
 import type { QuorumWorld } from '../../../src/broker/quorum/raft-quorum-options.ts'
 import { setBaseOffset, setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
 import { silentLog } from '../../../src/runtime/log.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { leaderChangeBatch, votersBatch, votersIn } from '../../../src/broker/quorum/metadata-batches.ts'
-import { VoterLog } from '../../../src/broker/quorum/voter-log.ts'
+import { leaderChangeBatch, votersBatch, votersIn } from '../../../src/broker/quorum/log/metadata-batches.ts'
+import { VoterLog } from '../../../src/broker/quorum/voters/voter-log.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../../src/coordination/raft/message.ts'
 
 const voter = (id: number, directoryId = 'Xv3_1d6tT8Ox8oVqv5cDpA'): Voter => ({

@@ -1,10 +1,11 @@
 /** The operations of the metadata quorum's files. */
-import { openRaftQuorum } from '../../../src/broker/quorum/open-raft-quorum.ts'
+
 import {
   decodeQuorumState,
   QuorumStateFile,
   readQuorumState,
-} from '../../../src/broker/quorum/quorum-state-file.ts'
+} from '../../../src/broker/quorum/log/quorum-state-file.ts'
+import { openRaftQuorum } from '../../../src/broker/quorum/open-raft-quorum.ts'
 import {
   defaultQuorumTimeouts,
   type QuorumWorld,

@@ -10,9 +10,9 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
 import { nodeRandom } from '../../../src/runtime/node/random.ts'
+import { LogManager } from '../../../src/storage/directories/log-manager.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
-import { LogManager } from '../../../src/storage/log-manager.ts'
 
 const GOLDEN = join(import.meta.dirname, '../../golden/log-dirs')
 

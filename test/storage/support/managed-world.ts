@@ -5,9 +5,9 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import { type DiskOperation, MemoryDisk } from '../../../src/runtime/memory-disk.ts'
 import type { Random } from '../../../src/runtime/random.ts'
 import type { AppendOutcome } from '../../../src/storage/append-outcome.ts'
+import { type LoadedLogs, LogManager } from '../../../src/storage/directories/log-manager.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
-import { type LoadedLogs, LogManager } from '../../../src/storage/log-manager.ts'
 import { TestClock } from './world.ts'
 
 /** Numbers that follow from a seed alone (mulberry32). */

@@ -5,7 +5,7 @@
 import type { MetadataCommand } from '../../../../src/broker/quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../../../../src/broker/quorum/open-raft-quorum.ts'
 // A quorum loads it when it needs it: that takes real time, which no virtual one may wait for.
-import '../../../../src/broker/quorum/peer-codec.ts'
+import '../../../../src/broker/quorum/transport/peer-codec.ts'
 import type { RaftQuorum } from '../../../../src/broker/quorum/raft-quorum.ts'
 import {
   defaultQuorumTimeouts,
@@ -15,9 +15,9 @@ import {
 import type { Clock } from '../../../../src/runtime/clock.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { MemoryDisk } from '../../../../src/runtime/memory-disk.ts'
+import { LogManager } from '../../../../src/storage/directories/log-manager.ts'
 import type { Log } from '../../../../src/storage/log.ts'
 import { defaultLogConfig } from '../../../../src/storage/log-config.ts'
-import { LogManager } from '../../../../src/storage/log-manager.ts'
 import { MetadataSnapshots } from '../../../../src/storage/metadata-snapshots.ts'
 import { dice } from '../../../storage/support/managed-world.ts'
 import { TestClock } from '../../../storage/support/world.ts'

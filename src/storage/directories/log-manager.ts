@@ -1,0 +1,496 @@
+/**
+ * All logs of a broker, over all its log directories: opens, creates, deletes, moves and closes them.
+ *
+ * One failing directory takes its own partitions offline and no others. It decides nothing about which
+ * partitions should exist: the owner says, and is told what was found.
+ */
+import { type DiskError, joinPath } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import { randomUuid } from '../../runtime/random.ts'
+import type { World } from '../../runtime/world.ts'
+import { BufferPool } from '../buffer-pool.ts'
+import { DeletedFolders } from '../deleted-folders.ts'
+import { attempt, isPassing, toDiskError } from '../disk-failures.ts'
+import { type FolderName, folderName, parseFolderName, suffixedFolderName } from '../folder-names.ts'
+import { forEachSome } from '../for-each-some.ts'
+import type { Log } from '../log.ts'
+import type { LogConfig } from '../log-config.ts'
+import { type DirectoryDescription, describeDirectory } from '../log-directory-description.ts'
+import { createLog, openLog } from '../log-open.ts'
+import { isAhead } from '../namesakes.ts'
+import { OpenFiles } from '../open-files.ts'
+import { clearTheWay, nameCopy, wholeTopicOf } from '../partition-folder.ts'
+import { PayloadStreams } from '../payload-streams.ts'
+import { RecentAppends } from '../recent-appends.ts'
+import { removeUnfinished } from '../stale-lines.ts'
+import { LogDirectory } from './log-directory.ts'
+import type { MetaProperties } from './meta-properties.ts'
+
+export type StorageWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log' | 'codecPool'>
+
+export interface LogManagerOptions {
+  /** `log.dirs`, without duplicates. */
+  readonly directories: readonly string[]
+  /** Settings of a topic; asked when a log is opened or created. */
+  readonly configOf: (topic: string) => LogConfig
+  /** Segment files that may be open at once. */
+  readonly openFilesMax: number
+  /** How often high watermarks and recovery points are saved when they moved. */
+  readonly checkpointIntervalMs: number
+}
+
+export interface DirectoryOpening {
+  readonly path: string
+  /** null: not formatted yet. */
+  readonly properties: MetaProperties | null
+  /** Why the directory cannot be used; null when it can. */
+  readonly failure: string | null
+  /** The failure is another live process on the same directory: a broker must not start beside it. */
+  readonly isLocked: boolean
+}
+
+export type CreateOutcome =
+  | { readonly ok: true; readonly log: Log }
+  | {
+      readonly ok: false
+      readonly reason: 'exists' | 'no-directory' | 'disk-failed'
+      readonly message: string
+    }
+
+export interface LoadedLogs {
+  readonly logCount: number
+  /** All directories had their clean-shutdown marker. */
+  readonly wasClean: boolean
+  /** Epoch of the broker that stopped cleanly; -1 unless every directory says the same. */
+  readonly brokerEpochAtStop: number
+  /** Folders that hold a partition which another directory holds too. */
+  readonly duplicates: readonly string[]
+}
+
+export class LogManager {
+  readonly #world: StorageWorld
+  readonly #options: LogManagerOptions
+  readonly #directories: LogDirectory[]
+  readonly #logs = new Map<string, Log>()
+  readonly #directoryOf = new WeakMap<Log, LogDirectory>()
+  readonly #deletedFolders: DeletedFolders
+  #isRunning = false
+  /** Told once for each directory that fails after the start. */
+  onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
+    () => {}
+
+  constructor(world: StorageWorld, options: LogManagerOptions) {
+    this.#world = world
+    this.#options = options
+    this.#deletedFolders = new DeletedFolders(world, this)
+    const pools = {
+      files: new OpenFiles(world.disk, options.openFilesMax),
+      buffers: new BufferPool(),
+      recentAppends: new RecentAppends(),
+      payloads: new PayloadStreams(world.clock, world.codecPool),
+    }
+    this.#directories = options.directories.map(
+      (path) => new LogDirectory(path, world, pools, (directory) => this.#directoryFailed(directory)),
+    )
+  }
+
+  #directoryFailed(directory: LogDirectory): void {
+    if (!this.#isRunning) return
+    this.onDirectoryFailed({ path: directory.path, directoryId: directory.properties?.directoryId ?? null })
+  }
+
+  /** First step: locks the directories and reads their identities. */
+  openDirectories(): DirectoryOpening[] {
+    return this.#directories.map((directory) => {
+      let isLocked = false
+      try {
+        isLocked = !directory.open()
+      } catch (error) {
+        directory.fail(toDiskError(error))
+      }
+      const failure = isLocked ? 'another process uses it' : (directory.failure?.message ?? null)
+      return { path: directory.path, properties: directory.properties, failure, isLocked }
+    })
+  }
+
+  /** Gives every unformatted directory its identity; answers the directory ids of those that work. */
+  format(nodeId: number, clusterId: string): string[] {
+    for (const directory of this.#directories) {
+      if (directory.isOffline || directory.properties !== null) continue
+      try {
+        directory.format({ nodeId, clusterId, directoryId: randomUuid(this.#world.random) })
+      } catch (error) {
+        directory.fail(toDiskError(error))
+      }
+    }
+    return this.#directories.flatMap((directory) =>
+      directory.isOffline || directory.properties === null ? [] : [directory.properties.directoryId],
+    )
+  }
+
+  /** Second step: opens every log, with pauses so that the process goes on living. */
+  load(): Promise<LoadedLogs> {
+    const folders: Array<{ directory: LogDirectory; name: string }> = []
+    for (const directory of this.#directories) {
+      this.#guarded(directory, () => {
+        directory.begin()
+        for (const entry of this.#world.disk.list(directory.path)) {
+          if (entry.kind === 'directory') folders.push({ directory, name: entry.name })
+        }
+      })
+    }
+    // The name of a copy may be cut short: it is known by its original then.
+    const isCopy = ({ name }: { name: string }): number => Number(name.endsWith('-future'))
+    folders.sort((one, other) => isCopy(one) - isCopy(other))
+    const duplicates: string[] = []
+    return new Promise((resolve) => {
+      forEachSome(
+        folders,
+        1,
+        ({ directory, name }, next) => {
+          this.#loadFolder(directory, name, duplicates)
+          this.#pauseSometimes(directory, next)
+        },
+        () => resolve(this.#loaded(duplicates)),
+      )
+    })
+  }
+
+  #loaded(duplicates: readonly string[]): LoadedLogs {
+    for (const directory of this.#directories) this.#guarded(directory, () => directory.loaded())
+    this.#isRunning = true
+    this.#scheduleCheckpoint()
+    const working = this.#directories.filter((directory) => !directory.isOffline)
+    const epochs = new Set(working.map((directory) => directory.brokerEpochAtStop))
+    const [epoch] = epochs
+    return {
+      logCount: this.#logs.size,
+      wasClean: working.every((directory) => directory.wasClean),
+      brokerEpochAtStop: epochs.size === 1 ? (epoch ?? -1) : -1,
+      duplicates,
+    }
+  }
+
+  #sliceStartedMs = 0
+
+  /** A pause is a small disk call: unlike a timer it keeps the process alive until it is over. */
+  #pauseSometimes(directory: LogDirectory, next: () => void): void {
+    const { clock, disk } = this.#world
+    if (clock.monotonicMs() - this.#sliceStartedMs < limits.loadSliceMs) {
+      next()
+      return
+    }
+    disk.syncDirectory(directory.path, () => {
+      this.#sliceStartedMs = clock.monotonicMs()
+      next()
+    })
+  }
+
+  #guarded(directory: LogDirectory, work: () => void): void {
+    if (directory.isOffline) return
+    const failure = attempt(work)
+    if (failure !== null) directory.fail(failure)
+  }
+
+  #loadFolder(directory: LogDirectory, name: string, duplicates: string[]): void {
+    const parsed = parseFolderName(name)
+    const folder = joinPath(directory.path, name)
+    this.#guarded(directory, () => {
+      switch (parsed?.kind) {
+        case undefined:
+        case 'stray':
+          this.#world.log.info('folder is no partition of this broker', {
+            directory: directory.path,
+            folder: name,
+          })
+          return
+        case 'delete':
+          this.#world.disk.removeDirectory(folder)
+          return
+        case 'live':
+        case 'future':
+          this.#openFolder(directory, name, parsed, duplicates)
+      }
+    })
+  }
+
+  #openFolder(directory: LogDirectory, name: string, parsed: FolderName, duplicates: string[]): void {
+    const { path, environment } = directory
+    const { partition, kind } = parsed
+    const topic = wholeTopicOf(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
+    const key = folderName(topic, partition)
+    const identity = { topic, partition, folder: joinPath(path, name) }
+    const log = openLog(environment, identity, this.#options.configOf(topic), directory.factsOf(name))
+    if (log === null) return
+    if (kind === 'live' && this.#logs.has(key)) {
+      duplicates.push(identity.folder)
+      this.#world.log.error('partition stands in two directories', { directory: path, folder: name })
+    }
+    if (log.state.isNew && !directory.wasClean) directory.cleanerOffsets.delete(key)
+    if (kind === 'live') this.#add(directory, log)
+    else {
+      directory.futureLogs.set(key, log)
+      this.#directoryOf.set(log, directory)
+    }
+  }
+
+  #add(directory: LogDirectory, log: Log): void {
+    this.#directoryOf.set(log, directory)
+    directory.logs.set(folderName(log.topic, log.partition), log)
+    this.#offer(log)
+  }
+
+  /** Of two topics that had the name only the owner knows which one has it now. */
+  #offer(log: Log): void {
+    const key = folderName(log.topic, log.partition)
+    const known = this.#logs.get(key)
+    if (known === undefined || isAhead(log, known)) this.#logs.set(key, log)
+  }
+
+  #scheduleCheckpoint(): void {
+    this.#world.clock.schedule(this.#options.checkpointIntervalMs, () => {
+      if (!this.#isRunning) return
+      for (const directory of this.#directories) directory.checkpoint()
+      this.#scheduleCheckpoint()
+    })
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning
+  }
+
+  get directories(): readonly LogDirectory[] {
+    return this.#directories
+  }
+
+  logs(): IterableIterator<Log> {
+    return this.#logs.values()
+  }
+
+  log(topic: string, partition: number): Log | null {
+    return this.#logs.get(folderName(topic, partition)) ?? null
+  }
+
+  /** The copy that is being made of a partition in another directory. */
+  futureLog(topic: string, partition: number): Log | null {
+    const key = folderName(topic, partition)
+    for (const directory of this.#directories) {
+      const log = directory.futureLogs.get(key)
+      if (log !== undefined) return log
+    }
+    return null
+  }
+
+  directoryOf(log: Log): LogDirectory | null {
+    return this.#directoryOf.get(log) ?? null
+  }
+
+  /** Creates an empty log in the named directory, or in the one with the fewest logs. */
+  create(
+    topic: string,
+    partition: number,
+    topicId: string | null,
+    directoryId: string | null = null,
+  ): CreateOutcome {
+    if (this.log(topic, partition) !== null) {
+      return { ok: false, reason: 'exists', message: `${topic}-${partition} exists` }
+    }
+    const directory = this.#choose(directoryId)
+    if (directory === null) return { ok: false, reason: 'no-directory', message: 'no working log directory' }
+    const identity = { topic, partition, folder: joinPath(directory.path, folderName(topic, partition)) }
+    let made: string | null = null
+    try {
+      clearTheWay(this.#world, directory.path, topic, partition)
+      made = identity.folder
+      const hasNamesake = directory.staleLines.has(folderName(topic, partition))
+      const config = this.#options.configOf(topic)
+      const log = createLog(directory.environment, identity, config, topicId, 0, hasNamesake)
+      this.#add(directory, log)
+      return { ok: true, log }
+    } catch (thrown) {
+      return this.#creationFailed(directory, made, toDiskError(thrown))
+    }
+  }
+
+  /** `made`: what there is of the new folder; null where the way was not clear. */
+  #creationFailed(directory: LogDirectory, made: string | null, error: DiskError): CreateOutcome {
+    const isLeft = made !== null && !directory.isOffline
+    const failure = isLeft ? attempt(() => removeUnfinished(this.#world.disk, made)) : null
+    // Where no log can be made for want of a descriptor, none is left to remove a folder with either.
+    if (failure !== null && !isPassing(failure)) directory.fail(failure)
+    if (error.code === 'EIO' || error.code === 'EROFS') directory.fail(error)
+    return { ok: false, reason: 'disk-failed', message: error.message }
+  }
+
+  #choose(directoryId: string | null): LogDirectory | null {
+    let best: LogDirectory | null = null
+    for (const directory of this.#directories) {
+      if (directory.isOffline || directory.properties === null) continue
+      if (directoryId !== null) {
+        if (directory.properties.directoryId === directoryId) return directory
+      } else if (best === null || directory.logs.size < best.logs.size) best = directory
+    }
+    return best
+  }
+
+  /** Takes a log away at once; its files follow after `file.delete.delay.ms`. False when there is none. */
+  delete(topic: string, partition: number): boolean {
+    this.abandonFuture(topic, partition)
+    const log = this.log(topic, partition)
+    if (log === null) return false
+    this.#retire(log, 'delete')
+    return true
+  }
+
+  /**
+   * Takes a log away that no partition claims; a namesake takes its place. One that is a `stray` an operator may look at, but at
+   * no copy of it.
+   */
+  takeAway(log: Log, kind: 'delete' | 'stray'): void {
+    this.abandonFuture(log.topic, log.partition)
+    this.#retire(log, kind)
+    for (const other of this.#namesakes(log)) this.#offer(other)
+  }
+
+  /** The log is the right one of its name; what other directories hold is old, or of other topics. */
+  setNamesakesAside(log: Log): void {
+    for (const other of this.#namesakes(log)) this.#retire(other, 'stray')
+  }
+
+  #namesakes(log: Log): Log[] {
+    const key = folderName(log.topic, log.partition)
+    return this.#directories.flatMap(({ logs }) => logs.get(key) ?? []).filter((other) => other !== log)
+  }
+
+  /** Renames the folder away, so that a new partition of the same name can begin at once. */
+  #retire(log: Log, kind: 'delete' | 'stray'): void {
+    const directory = this.#directoryOf.get(log)
+    if (directory === undefined) return
+    const key = folderName(log.topic, log.partition)
+    if (directory.logs.get(key) === log) {
+      directory.logs.delete(key)
+      directory.staleLines.gone(key)
+      directory.cleanerOffsets.delete(key)
+      if (this.#logs.get(key) === log) this.#logs.delete(key)
+    }
+    if (directory.futureLogs.get(key) === log) {
+      directory.futureLogs.delete(key)
+      // Where it was to begin may be told there already.
+      directory.staleLines.gone(key)
+    }
+    log.retire()
+    this.#deletedFolders.moveAway(directory, log, kind)
+  }
+
+  /** As `#retire`, and its name does not come back after a power cut: another log goes on in its place. */
+  #retireForGood(log: Log): void {
+    this.#retire(log, 'delete')
+    const directory = this.#directoryOf.get(log)
+    if (directory === undefined || directory.isOffline) return
+    try {
+      this.#world.disk.syncDirectorySync(directory.path)
+    } catch (thrown) {
+      // For want of room or descriptors it may come back: a start that finds both takes the newer one.
+      const error = toDiskError(thrown)
+      if (!isPassing(error)) directory.fail(error)
+    }
+  }
+
+  /** Begins a copy of a partition in another directory (AlterReplicaLogDirs, KIP-113). */
+  createFuture(topic: string, partition: number, path: string): CreateOutcome {
+    const key = folderName(topic, partition)
+    const current = this.log(topic, partition)
+    const directory = this.#directories.find((candidate) => candidate.path === path)
+    if (current === null || directory === undefined || directory.isOffline) {
+      return { ok: false, reason: 'no-directory', message: `no partition ${key} or no directory ${path}` }
+    }
+    if (directory.logs.has(key) || this.futureLog(topic, partition) !== null) {
+      return { ok: false, reason: 'exists', message: `${key} is in ${path} or on its way` }
+    }
+    const uniqueId = this.#world.random.bytes(16).toString('hex')
+    const folder = joinPath(directory.path, suffixedFolderName(topic, partition, 'future', uniqueId))
+    try {
+      const identity = { topic, partition, folder }
+      const log = createLog(
+        directory.environment,
+        identity,
+        current.config,
+        current.topicId,
+        current.logStartOffset,
+      )
+      directory.futureLogs.set(key, log)
+      this.#directoryOf.set(log, directory)
+      return { ok: true, log }
+    } catch (thrown) {
+      return this.#creationFailed(directory, folder, toDiskError(thrown))
+    }
+  }
+
+  /**
+   * The copy has all that the original has: it takes the original's place, whose folder is deleted. Answers the
+   * log that the owner must use from now on; null when there was no copy, or its folder cannot be renamed now.
+   */
+  promoteFuture(topic: string, partition: number): Log | null {
+    const key = folderName(topic, partition)
+    const future = this.futureLog(topic, partition)
+    const directory = future === null ? undefined : this.#directoryOf.get(future)
+    if (future === null || directory === undefined) return null
+    const old = this.log(topic, partition)
+    if (directory.isOffline || !nameCopy(this.#world, directory, future)) return null
+    directory.futureLogs.delete(key)
+    if (old !== null) this.#retireForGood(old)
+    future.setHighWatermark(old?.highWatermark ?? future.logEndOffset)
+    this.#add(directory, future)
+    directory.environment.checkpointsChanged()
+    return future
+  }
+
+  /** Gives a copy up. */
+  abandonFuture(topic: string, partition: number): void {
+    const future = this.futureLog(topic, partition)
+    if (future !== null) this.#retire(future, 'delete')
+  }
+
+  /** For DescribeLogDirs. */
+  describe(): DirectoryDescription[] {
+    return this.#directories.map((directory) =>
+      describeDirectory(this.#world.disk, directory, (log) => this.#lagOf(log)),
+    )
+  }
+
+  /** How many offsets a copy is behind its original. */
+  #lagOf(future: Log): number {
+    return Math.max(0, (this.log(future.topic, future.partition)?.logEndOffset ?? 0) - future.logEndOffset)
+  }
+
+  /** Saves the checkpoints now. */
+  checkpoint(): Promise<void> {
+    return new Promise((resolve) => {
+      forEachSome(
+        this.#directories,
+        this.#directories.length,
+        (directory, next) => directory.checkpoint(next),
+        resolve,
+      )
+    })
+  }
+
+  /** Closes everything cleanly. */
+  stop(brokerEpoch: number): Promise<void> {
+    this.#isRunning = false
+    return new Promise((resolve) => {
+      forEachSome(
+        this.#directories,
+        this.#directories.length,
+        (directory, next) => directory.stop(brokerEpoch, next),
+        resolve,
+      )
+    })
+  }
+
+  /** Gives the locks back and leaves all else as after a crash. */
+  abandon(): void {
+    this.#isRunning = false
+    for (const directory of this.#directories) directory.release()
+  }
+}

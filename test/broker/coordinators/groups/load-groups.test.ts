@@ -1,0 +1,51 @@
+/** A coordinator's state is made of the whole log, or not at all. */
+import { expect, it } from 'vitest'
+import { type LoadedGroups, loadGroups } from '../../../../src/broker/coordinators/groups/load-groups.ts'
+import { committedOffset } from '../../../../src/coordination/groups/state.ts'
+import { buildBatch } from '../../../../src/protocol/records/builder.ts'
+import { encodeGroupRecord } from '../../../../src/protocol/stored/groups.ts'
+import { sizedBatch } from '../../../storage/support/batches.ts'
+import { ManagedWorld } from '../../../storage/support/managed-world.ts'
+
+function loaded(world: ManagedWorld): LoadedGroups | null {
+  let outcome: LoadedGroups | null = null
+  loadGroups(world.log(), world.clock, (found) => {
+    outcome = found
+  })
+  world.settle()
+  return outcome
+}
+
+it('is not made of what damage has left of it: offsets would turn back', async () => {
+  const world = new ManagedWorld()
+  await world.start()
+  world.create()
+  expect(loaded(world)).toMatchObject({ ok: true })
+  world.log().append(sizedBatch(400), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
+  await world.stop()
+  // Its length.
+  world.disk.corrupt('/data/t-0/00000000000000000000.log', 8, Buffer.alloc(4))
+  await world.start()
+  const { logEndOffset, damage } = world.log()
+  expect([logEndOffset, damage?.hidesEnd]).toEqual([0, true])
+  expect(loaded(world)).toMatchObject({ ok: false })
+})
+
+it('passes over records of kinds that Kafka has given up, or will have', async () => {
+  const world = new ManagedWorld()
+  await world.start()
+  world.create()
+  const value = { offset: 5n, metadata: '', commitTimestamp: 1n, expireTimestamp: -1n }
+  const committed = encodeGroupRecord(
+    { type: 'OffsetCommit', key: { group: 'g', topic: 'orders', partition: 0 }, value },
+    1,
+  )
+  // 18 was for the partitions of Streams groups, before they were released.
+  const left = { key: Buffer.from('0012026700', 'hex'), value: Buffer.from('00000100', 'hex') }
+  const batch = buildBatch([left, committed].map((record) => ({ ...record, timestampMs: 0 })))
+  world.log().append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 0 })
+  world.settle()
+  const outcome = loaded(world)
+  expect(outcome).toMatchObject({ ok: true })
+  expect(outcome?.ok && committedOffset(outcome.state, 'g', 'orders', 0)?.offset).toBe(5n)
+})
