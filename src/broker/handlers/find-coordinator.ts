@@ -14,6 +14,7 @@ import {
   type FindCoordinatorResponseInput,
   findCoordinator,
 } from '../../protocol/messages/find-coordinator.ts'
+import { ensureOffsetsTopic } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
 import { goOnLater, serve } from './common/handler.ts'
 
@@ -31,6 +32,6 @@ export const findCoordinatorHandler = serve(findCoordinator, (request, call) => 
       find(broker.quorum.image, request, apiVersion, clientView(call))
     broker.leaderDoubts.reply(call, answer, coordinatorsIn)
   }
-  if (request.keyType === coordinatorKind.group) goOnLater(call, broker.groups.ensureTopic(), told)
+  if (request.keyType === coordinatorKind.group) goOnLater(call, ensureOffsetsTopic(broker), told)
   else told()
 })

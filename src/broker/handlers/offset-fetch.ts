@@ -13,6 +13,7 @@ import {
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
+import { topicLookup } from '../coordinators/groups/group-coordinators.ts'
 import { type Call, serve } from './common/handler.ts'
 
 type GroupBody = ReturnType<typeof fetchOffsets>
@@ -23,7 +24,7 @@ function fetchGroup(
   call: Call<OffsetFetchResponseInput>,
   done: (body: GroupBody) => void,
 ): void {
-  const { groups } = call.broker
+  const { groups, quorum } = call.broker
   const coordinator = groups.of(asked.groupId)
   const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
   if (typeof coordinator === 'number' || unavailable !== 0) {
@@ -34,7 +35,7 @@ function fetchGroup(
   coordinator.whenCommitted((code) =>
     done(
       code === 0
-        ? fetchOffsets(state, asked, requireStable, call.apiVersion, groups.topics)
+        ? fetchOffsets(state, asked, requireStable, call.apiVersion, topicLookup(quorum.image))
         : refusedOffsets(asked, errorCode.NOT_COORDINATOR, call.apiVersion),
     ),
   )

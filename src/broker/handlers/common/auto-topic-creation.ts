@@ -4,9 +4,12 @@
  * A topic is usable when the promise is there: recorded, its logs open, its leader known. Several callers
  * that want the same topic at once get the same one.
  */
+
+import { topicByName } from '../../../coordination/metadata/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/placement.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
+import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'
 import { forwardCreateTopics } from '../create-topics.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -48,11 +51,16 @@ export async function createMissingTopics(
   return failures
 }
 
+export async function ensureOffsetsTopic(broker: BrokerServices): Promise<void> {
+  if (topicByName(broker.quorum.image, OFFSETS_TOPIC) === undefined)
+    await createMissingTopics(broker, [offsetsTopic(broker)])
+}
+
 /** `__consumer_offsets` as Kafka makes it, with as many replicas as there can be. */
 export function offsetsTopic(broker: BrokerServices): WantedTopic {
   const { settings, quorum } = broker
   return {
-    name: '__consumer_offsets',
+    name: OFFSETS_TOPIC,
     partitions: settings.number('offsets.topic.num.partitions'),
     replicationFactor: Math.min(
       settings.number('offsets.topic.replication.factor'),

@@ -1,6 +1,7 @@
 /** What a decision writes, in batches that the log takes: however many offsets go at once. */
 import { describe, expect, it } from 'vitest'
-import { groupBatches } from '../../../../src/broker/coordinators/groups/group-batches.ts'
+import { groupStateMachine } from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
+import { buildBatches } from '../../../../src/broker/coordinators/runtime/record-batches.ts'
 import { newGroup } from '../../../../src/coordination/groups/classic-group.ts'
 import { decideDeleteGroups } from '../../../../src/coordination/groups/decide/delete-groups.ts'
 import { decideExpireOffsets } from '../../../../src/coordination/groups/decide/expire-offsets.ts'
@@ -48,6 +49,12 @@ function sizesOf(batches: Buffer): { sizes: number[]; records: number } {
     records += recordCount(batches, at)
   }
   return { sizes, records }
+}
+
+const { encode } = groupStateMachine(() => expect.unreachable())
+
+function groupBatches(records: readonly GroupRecord[], nowMs: number, batchBytesMax: number): Buffer {
+  return buildBatches(records.map(encode), nowMs, batchBytesMax)
 }
 
 describe('a group with more offsets than one batch holds', () => {

@@ -1,11 +1,14 @@
 /** A coordinator whose partition cannot commit: it answers all the same, and goes on as soon as it can. */
 import { beforeEach, expect, it } from 'vitest'
-import { GroupCoordinator } from '../../../../src/broker/coordinators/groups/group-coordinator.ts'
+import {
+  type GroupTypes,
+  groupStateMachine,
+} from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
+import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import type { GroupReply } from '../../../../src/coordination/groups/decision.ts'
 import { limits } from '../../../../src/runtime/limits.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
-import type { World } from '../../../../src/runtime/world.ts'
 import { StoryHost } from '../../../coordination/groups/story-host.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 import { partitionOn } from '../../support/partition.ts'
@@ -21,7 +24,7 @@ const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost(
 
 let storage: ManagedWorld
 let partition: Partition
-let coordinator: GroupCoordinator
+let coordinator: Coordinator<GroupTypes>
 
 beforeEach(async () => {
   storage = new ManagedWorld({}, ['/data', '/other'])
@@ -31,14 +34,17 @@ beforeEach(async () => {
   followerHas(0)
 })
 
-function coordinate(): GroupCoordinator {
-  const world = { clock: storage.clock, calendar: storage.clock, log: silentLog } as unknown as World
-  return new GroupCoordinator(partition, {
-    world,
-    context: () => context,
-    commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
-    mayBeDeposed: () => false,
-  })
+function coordinate(): Coordinator<GroupTypes> {
+  const world = { clock: storage.clock, calendar: storage.clock, log: silentLog }
+  return new Coordinator(
+    partition,
+    groupStateMachine(() => context),
+    {
+      world,
+      commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
+      mayBeDeposed: () => false,
+    },
+  )
 }
 
 function followerHas(offset: number): void {

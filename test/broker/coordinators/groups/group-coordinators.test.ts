@@ -1,8 +1,8 @@
 /** Which coordinators a broker has: one for each partition of the groups that it leads, whenever it comes to lead it. */
 import { expect, it } from 'vitest'
-import { GroupCoordinator } from '../../../../src/broker/coordinators/groups/group-coordinator.ts'
 import { GroupCoordinators } from '../../../../src/broker/coordinators/groups/group-coordinators.ts'
-import type { BrokerServices } from '../../../../src/broker/handlers/common/services.ts'
+import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
+import type { CoordinatorServices } from '../../../../src/broker/coordinators/runtime/coordinator-registry.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { cluster, withTopic } from '../../../coordination/metadata/support.ts'
@@ -26,7 +26,7 @@ function groupsOn({ clock }: ManagedWorld, partition: Partition, around: Surroun
     world: { clock, calendar: clock, log: silentLog },
     settings: { number: () => 600_000 },
   }
-  return new GroupCoordinators(() => services as unknown as BrokerServices)
+  return new GroupCoordinators(() => services as unknown as CoordinatorServices)
 }
 
 it.each([
@@ -55,7 +55,7 @@ it.each([
   for (const done of cuts) done()
   storage.settle()
   expect(partition.isLeader).toBe(true)
-  expect(ask(groups)).toBeInstanceOf(GroupCoordinator)
+  expect(ask(groups)).toBeInstanceOf(Coordinator)
   groups.close()
 })
 

@@ -1,17 +1,26 @@
 /** A coordinator's state is made of the whole log, or not at all. */
 import { expect, it } from 'vitest'
-import { type LoadedGroups, loadGroups } from '../../../../src/broker/coordinators/groups/load-groups.ts'
-import { committedOffset } from '../../../../src/coordination/groups/state.ts'
+import { groupStateMachine } from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
+import { type LoadResult, loadState } from '../../../../src/broker/coordinators/runtime/loader.ts'
+import { committedOffset, type GroupsState } from '../../../../src/coordination/groups/state.ts'
 import { buildBatch } from '../../../../src/protocol/records/builder.ts'
 import { encodeGroupRecord } from '../../../../src/protocol/stored/groups.ts'
+import { StoryHost } from '../../../coordination/groups/story-host.ts'
 import { sizedBatch } from '../../../storage/support/batches.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 
-function loaded(world: ManagedWorld): LoadedGroups | null {
-  let outcome: LoadedGroups | null = null
-  loadGroups(world.log(), world.clock, (found) => {
-    outcome = found
-  })
+const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} })
+
+function loaded(world: ManagedWorld): LoadResult<GroupsState> | null {
+  let outcome: LoadResult<GroupsState> | null = null
+  loadState(
+    world.log(),
+    world.clock,
+    groupStateMachine(() => context),
+    (found) => {
+      outcome = found
+    },
+  )
   world.settle()
   return outcome
 }

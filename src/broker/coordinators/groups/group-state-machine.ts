@@ -1,0 +1,63 @@
+/** Adapts the group logic in `coordination/groups` and the `__consumer_offsets` record format to the coordinator runtime. */
+import { applyDecision, applyRecord, applyTransactionEnd } from '../../../coordination/groups/apply.ts'
+import { decide } from '../../../coordination/groups/decide.ts'
+import type {
+  GroupCommand,
+  GroupEvent,
+  GroupReply,
+  GroupsContext,
+  GroupsDecision,
+} from '../../../coordination/groups/decision.ts'
+import { timersAfterLoad } from '../../../coordination/groups/loaded.ts'
+import { type GroupRecord, storedValueVersion } from '../../../coordination/groups/record.ts'
+import { refuseCommand } from '../../../coordination/groups/refusals.ts'
+import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'
+import type { LoadedRecord, ReplayResult, StateMachine } from '../runtime/state-machine.ts'
+
+export interface GroupTypes {
+  readonly state: GroupsState
+  readonly request: Extract<GroupCommand, { readonly token: number }>
+  readonly event: GroupEvent
+  readonly reply: GroupReply
+  readonly record: GroupRecord
+  readonly decision: GroupsDecision
+}
+
+/** Skips records of an unknown type, as Kafka does: another Kafka version wrote them, and they are not offsets. */
+function replay(
+  state: GroupsState,
+  { key, value, offset, producerId }: LoadedRecord,
+): ReplayResult<GroupsState> {
+  const record = decodeGroupRecord(key, value)
+  if (!record.ok) {
+    const { reason, message } = record.error
+    return reason === 'unknown-type' ? { ok: true, state, skipped: message } : { ok: false, reason: message }
+  }
+  const applied = applyRecord(state, record.value, { offset, producerId })
+  return { ok: true, state: applied.state, skipped: applied.notice?.recordType ?? null }
+}
+
+/**
+ * MEMBER_ID_REQUIRED writes nothing, so send it without waiting for the commit. A client that timed out would request a
+ * second id, and the next rebalance would wait for both.
+ */
+function assignsMemberId({ replies: [reply] }: GroupsDecision): boolean {
+  return reply?.api === 'join-group' && reply.body.errorCode === errorCode.MEMBER_ID_REQUIRED
+}
+
+export function groupStateMachine(context: () => GroupsContext): StateMachine<GroupTypes> {
+  return {
+    name: 'group',
+    emptyState: emptyGroups,
+    decide: (state, command) => decide(state, command, context()),
+    apply: applyDecision,
+    encode: (record) => encodeGroupRecord(record, storedValueVersion(record)),
+    replay,
+    replayTransactionEnd: applyTransactionEnd,
+    timersAfterLoad,
+    errorReply: refuseCommand,
+    repliesImmediately: assignsMemberId,
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * Runs one coordinator for each partition of an internal topic that this broker leads, and routes keys to them.
+ */
+import { coordinatorPartition } from '../../../coordination/groups/coordinator-partition.ts'
+import { type MetadataImage, topicByName } from '../../../coordination/metadata/image.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import type { Timer } from '../../../runtime/clock.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { ControllerLease } from '../../controller/controller-lease.ts'
+import type { Partition } from '../../partitions/partition.ts'
+import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
+import { Coordinator, type CoordinatorOptions } from './coordinator.ts'
+import type { CoordinatorTypes, StateMachine } from './state-machine.ts'
+
+const LOAD_POLL_MS = 2
+
+/** The parts of the broker that coordinators use. */
+export interface CoordinatorServices {
+  readonly world: CoordinatorOptions['world']
+  readonly settings: Pick<Settings, 'number'>
+  readonly quorum: { readonly image: MetadataImage; readonly status: { readonly leaderId: number } }
+  readonly partitions: Pick<PartitionRegistry, 'byName' | 'surelyLeads'>
+  readonly controllerLease: Pick<ControllerLease, 'holds'>
+}
+
+export interface CoordinatorDefinition<T extends CoordinatorTypes> {
+  readonly topic: string
+  readonly machine: StateMachine<T>
+  readonly commitTimeoutMs: () => number
+  /** An event that all coordinators receive at an interval, starting when this broker first leads a partition. */
+  readonly periodic?: { readonly event: T['event']; readonly intervalMs: () => number }
+}
+
+interface Entry<T extends CoordinatorTypes> {
+  readonly partition: Partition
+  readonly leaderEpoch: number
+  readonly coordinator: Coordinator<T>
+}
+
+export class CoordinatorRegistry<T extends CoordinatorTypes> {
+  readonly #services: () => CoordinatorServices
+  readonly #definition: CoordinatorDefinition<T>
+  readonly #entries = new Map<number, Entry<T>>()
+  #periodicTimer: Timer | null = null
+
+  constructor(services: () => CoordinatorServices, definition: CoordinatorDefinition<T>) {
+    this.#services = services
+    this.#definition = definition
+  }
+
+  *all(): Generator<Coordinator<T>> {
+    // A partition may have become leader since the last metadata update; see `of`.
+    this.follow(this.#services().quorum.image)
+    for (const { coordinator } of this.#entries.values()) yield coordinator
+  }
+
+  /** Returns the coordinator of `key`, or NOT_COORDINATOR. */
+  of(key: string): Coordinator<T> | number {
+    const topic = topicByName(this.#services().quorum.image, this.#definition.topic)
+    if (topic === undefined) return errorCode.NOT_COORDINATOR
+    const index = coordinatorPartition(key, topic.partitions.size)
+    const entry = this.#entries.get(index)
+    if (entry !== undefined) return entry.coordinator
+    // A partition can become leader after the metadata update, if it had to wait for a truncation or for disk space.
+    const partition = this.#leaderPartition(index)
+    return partition === null ? errorCode.NOT_COORDINATOR : this.#start(index, partition)
+  }
+
+  /** Passes a request to the coordinator of `key`, or fails it if this broker is not that coordinator. */
+  request(key: string, build: (token: number) => T['request'], respond: (reply: T['reply']) => void): void {
+    const coordinator = this.of(key)
+    if (typeof coordinator === 'number') respond(this.#definition.machine.errorReply(build(0), coordinator))
+    else coordinator.request(build, respond)
+  }
+
+  /** Starts and resigns coordinators to match this broker's leadership. */
+  follow(image: MetadataImage): void {
+    const led = new Map<number, Partition>()
+    for (const index of topicByName(image, this.#definition.topic)?.partitions.keys() ?? []) {
+      const partition = this.#leaderPartition(index)
+      if (partition !== null) led.set(index, partition)
+    }
+    for (const [index, { partition, leaderEpoch, coordinator }] of this.#entries) {
+      // A new leader epoch requires a reload, because another leader may have written in between.
+      if (led.get(index) === partition && partition.leaderEpoch === leaderEpoch) continue
+      coordinator.resign()
+      this.#entries.delete(index)
+    }
+    for (const [index, partition] of led) if (!this.#entries.has(index)) this.#start(index, partition)
+  }
+
+  broadcast(event: T['event']): void {
+    for (const { coordinator } of this.#entries.values()) coordinator.execute(event)
+  }
+
+  /** Resolves when no coordinator is loading, or after `waitMsMax`. */
+  async whenLoaded(waitMsMax: number): Promise<void> {
+    const { clock } = this.#services().world
+    const deadlineMs = clock.monotonicMs() + waitMsMax
+    const isLoading = (): boolean => [...this.all()].some((coordinator) => coordinator.phase === 'loading')
+    while (isLoading() && clock.monotonicMs() < deadlineMs) {
+      await new Promise<void>((resolve) => {
+        clock.schedule(LOAD_POLL_MS, resolve)
+      })
+    }
+  }
+
+  close(): void {
+    this.#periodicTimer?.cancel()
+    for (const { coordinator } of this.#entries.values()) coordinator.resign()
+    this.#entries.clear()
+  }
+
+  #leaderPartition(index: number): Partition | null {
+    const partition = this.#services().partitions.byName(this.#definition.topic, index)
+    return typeof partition !== 'number' && partition.isLeader ? partition : null
+  }
+
+  #start(index: number, partition: Partition): Coordinator<T> {
+    const { partitions, world, settings, quorum, controllerLease } = this.#services()
+    const { machine, commitTimeoutMs } = this.#definition
+    // Contact with either the followers or the controller would reveal a new leader. Without both, one may exist.
+    const mayBeDeposed = (): boolean => {
+      if (partitions.surelyLeads(partition)) return false
+      const sessionMs = settings.number('broker.session.timeout.ms')
+      return quorum.status.leaderId < 0 || !controllerLease.holds(world.clock.monotonicMs(), sessionMs)
+    }
+    const coordinator = new Coordinator(partition, machine, { world, commitTimeoutMs, mayBeDeposed })
+    this.#entries.set(index, { partition, leaderEpoch: partition.leaderEpoch, coordinator })
+    this.#schedulePeriodicEvent()
+    return coordinator
+  }
+
+  #schedulePeriodicEvent(): void {
+    const { periodic } = this.#definition
+    if (periodic === undefined || this.#periodicTimer !== null) return
+    this.#periodicTimer = this.#services().world.calendar.schedule(periodic.intervalMs(), () => {
+      this.#periodicTimer = null
+      this.broadcast(periodic.event)
+      this.#schedulePeriodicEvent()
+    })
+  }
+}

@@ -1,0 +1,258 @@
+/**
+ * Hosts a state machine on one partition of an internal topic: decides, appends, applies, and replies after the commit.
+ *
+ * The in-memory state runs ahead of the high watermark. After a failed append or a loss of leadership it may contain
+ * changes that the log does not, so the coordinator discards it, fails pending requests with NOT_COORDINATOR, and
+ * serves nothing until it has reloaded the log. A write that is in the log but lacks replicas is different: its
+ * requests fail with COORDINATOR_NOT_AVAILABLE within the commit timeout, and the state is kept.
+ */
+import { errorCode } from '../../../protocol/errors.ts'
+import type { Timer } from '../../../runtime/clock.ts'
+import { limits } from '../../../runtime/limits.ts'
+import type { World } from '../../../runtime/world.ts'
+import type { Partition } from '../../partitions/partition.ts'
+import { loadState } from './loader.ts'
+import { buildBatches } from './record-batches.ts'
+import type { CoordinatorTypes, StateMachine, TimerChange } from './state-machine.ts'
+
+interface PendingRequest<T extends CoordinatorTypes> {
+  readonly request: T['request']
+  readonly respond: (reply: T['reply']) => void
+}
+
+export type CoordinatorPhase = 'loading' | 'serving' | 'resigned'
+
+export interface CoordinatorOptions {
+  readonly world: Pick<World, 'clock' | 'calendar' | 'log'>
+  /** How long a reply waits for replication before its request fails. */
+  readonly commitTimeoutMs: () => number
+  /** True if another broker may have taken over the partition without this one knowing. */
+  readonly mayBeDeposed: () => boolean
+}
+
+export class Coordinator<T extends CoordinatorTypes> {
+  readonly #partition: Partition
+  readonly #machine: StateMachine<T>
+  readonly #options: CoordinatorOptions
+  readonly #pending = new Map<number, PendingRequest<T>>()
+  readonly #timers = new Map<string, Timer>()
+  #state: T['state']
+  #phase: CoordinatorPhase = 'loading'
+  #nextToken = 1
+  /** Incremented by every load and unload, so that callbacks from before it are ignored. */
+  #loadId = 0
+  /** End offset of the latest append. Every reply waits until the high watermark reaches it. */
+  #lastEndOffset = 0
+
+  constructor(partition: Partition, machine: StateMachine<T>, options: CoordinatorOptions) {
+    this.#partition = partition
+    this.#machine = machine
+    this.#options = options
+    this.#state = machine.emptyState
+    this.#load()
+  }
+
+  get phase(): CoordinatorPhase {
+    return this.#phase
+  }
+
+  /** Includes uncommitted changes. A reader that must not expose them waits with `whenCommitted`. */
+  get state(): T['state'] {
+    return this.#state
+  }
+
+  /** The error code for requests in the current phase, or 0 while serving. */
+  get unavailableCode(): number {
+    if (this.#phase === 'loading') return errorCode.COORDINATOR_LOAD_IN_PROGRESS
+    return this.#phase === 'resigned' ? errorCode.NOT_COORDINATOR : 0
+  }
+
+  /**
+   * Calls `done` with 0 once every decision so far has committed. Passes an error code if the commit fails or times
+   * out, or if a new coordinator may have committed later changes.
+   */
+  whenCommitted(done: (code: number) => void): void {
+    let isDone = false
+    const finish = (code: number): void => {
+      if (isDone) return
+      isDone = true
+      done(code === 0 && this.#options.mayBeDeposed() ? errorCode.NOT_COORDINATOR : code)
+    }
+    this.#awaitCommit(finish, () => finish(errorCode.REQUEST_TIMED_OUT))
+  }
+
+  /** `build` receives the token that identifies the request in decisions. */
+  request(build: (token: number) => T['request'], respond: (reply: T['reply']) => void): void {
+    const token = this.#nextToken++
+    const request = build(token)
+    const unavailable = this.unavailableCode
+    if (unavailable !== 0) {
+      respond(this.#machine.errorReply(request, unavailable))
+      return
+    }
+    this.#pending.set(token, { request, respond })
+    this.#executeDecision(this.#machine.decide(this.#state, request), token)
+  }
+
+  /** Returns false if the event's records cannot be appended now. Ignores the event unless the coordinator is serving. */
+  execute(event: T['event']): boolean {
+    if (this.#phase !== 'serving') return true
+    return this.#executeDecision(this.#machine.decide(this.#state, event), null)
+  }
+
+  resign(): void {
+    this.#phase = 'resigned'
+    this.#unload()
+  }
+
+  /** `onResult` is called when the outcome is known, even after `onTimeout`. */
+  #awaitCommit(onResult: (code: number) => void, onTimeout: () => void): void {
+    const { world, commitTimeoutMs } = this.#options
+    let isSettled = false
+    let timer: Timer | null = null
+    const settle = (code: number): void => {
+      isSettled = true
+      timer?.cancel()
+      onResult(code)
+    }
+    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })
+    if (!isSettled) timer = world.clock.schedule(commitTimeoutMs(), onTimeout)
+  }
+
+  #executeDecision(decision: T['decision'], token: number | null): boolean {
+    const { records, replies } = decision
+    let baseOffset = this.#lastEndOffset
+    if (records.length > 0) {
+      const appended = this.#append(records)
+      if ('errorCode' in appended) {
+        // The decision is discarded, so only the request that caused it fails.
+        if (token !== null) this.#fail(token, appended.errorCode)
+        return false
+      }
+      baseOffset = appended.baseOffset
+    }
+    this.#state = this.#machine.apply(this.#state, decision, BigInt(baseOffset))
+    this.#updateTimers(decision.timers)
+    if (replies.length === 0 && records.length === 0) return true
+    if (records.length === 0 && this.#machine.repliesImmediately?.(decision)) {
+      for (const reply of replies) this.#complete(reply)
+      return true
+    }
+    const loadId = this.#loadId
+    const failAll = (): void => {
+      for (const { token } of replies) this.#fail(token, errorCode.COORDINATOR_NOT_AVAILABLE)
+    }
+    this.#awaitCommit((code) => {
+      if (loadId !== this.#loadId) return
+      if (code === 0) for (const reply of replies) this.#complete(reply)
+      else if (code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND) failAll()
+      else this.#reload()
+    }, failAll)
+    return true
+  }
+
+  #append(records: readonly T['record'][]): { readonly baseOffset: number } | { readonly errorCode: number } {
+    // The write could not be acknowledged, for example because the ISR is below its minimum size.
+    if (this.#partition.acksAllError !== 0) return { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE }
+    const { clock, log } = this.#options.world
+    const nowMs = clock.wallMs()
+    const encoded = records.map((record) => this.#machine.encode(record))
+    const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes)
+    const outcome = this.#partition.append(batches, { origin: 'coordinator', nowMs })
+    if (!outcome.ok) {
+      log.error(`Failed to append ${this.#machine.name} coordinator records`, {
+        partition: this.#partition.index,
+        reason: outcome.message,
+      })
+      // An oversized record fails on every attempt. With a retriable code, the client would retry forever.
+      const isTooLarge = outcome.errorCode === errorCode.MESSAGE_TOO_LARGE
+      return { errorCode: isTooLarge ? errorCode.UNKNOWN_SERVER_ERROR : errorCode.COORDINATOR_NOT_AVAILABLE }
+    }
+    this.#lastEndOffset = outcome.lastOffset + 1
+    return { baseOffset: outcome.baseOffset }
+  }
+
+  #updateTimers(changes: readonly TimerChange<T['event']>[]): void {
+    for (const change of changes) {
+      this.#timers.get(change.key)?.cancel()
+      this.#timers.delete(change.key)
+      if (change.type === 'set') this.#setTimer(change.key, change.delayMs, change.command)
+    }
+  }
+
+  #setTimer(key: string, delayMs: number, event: T['event']): void {
+    const timer = this.#options.world.calendar.schedule(delayMs, () => {
+      if (this.#timers.get(key) === timer) this.#timers.delete(key)
+      // Retry, or a timeout that fires while the log rejects appends would be lost.
+      if (!this.execute(event)) this.#setTimer(key, limits.groupTimerRetryMs, event)
+    })
+    this.#timers.set(key, timer)
+  }
+
+  #complete(reply: T['reply']): void {
+    const pending = this.#pending.get(reply.token)
+    this.#pending.delete(reply.token)
+    pending?.respond(reply)
+  }
+
+  #fail(token: number, code: number): void {
+    const pending = this.#pending.get(token)
+    this.#pending.delete(token)
+    pending?.respond(this.#machine.errorReply(pending.request, code))
+  }
+
+  #reload(): void {
+    this.#options.world.log.warn(`Reloading ${this.#machine.name} coordinator state after a failed append`, {
+      partition: this.#partition.index,
+    })
+    // Set the phase first. A response starts the connection's next request, which must not see the empty state.
+    this.#phase = 'loading'
+    this.#unload()
+    this.#load()
+  }
+
+  #unload(): void {
+    this.#loadId++
+    for (const timer of this.#timers.values()) timer.cancel()
+    this.#timers.clear()
+    this.#state = this.#machine.emptyState
+    const pending = [...this.#pending.values()]
+    this.#pending.clear()
+    for (const { request, respond } of pending)
+      respond(this.#machine.errorReply(request, errorCode.NOT_COORDINATOR))
+  }
+
+  #load(): void {
+    const loadId = ++this.#loadId
+    const { world } = this.#options
+    const { log, index: partition } = this.#partition
+    const { name } = this.#machine
+    loadState(log, world.clock, this.#machine, (loaded) => {
+      if (loadId !== this.#loadId) return
+      if (!loaded.ok && log !== this.#partition.log) {
+        // The replica moved to another log directory during the load, which closed the old log.
+        this.#load()
+        return
+      }
+      if (!loaded.ok) {
+        world.log.error(`Failed to load ${name} coordinator state`, { partition, reason: loaded.reason })
+        if (loaded.isRetriable) this.#scheduleLoadRetry()
+        else this.#phase = 'resigned'
+        return
+      }
+      for (const record of loaded.skippedTypes)
+        world.log.warn(`Skipped ${name} coordinator records of an unsupported type`, { partition, record })
+      this.#state = loaded.state
+      this.#lastEndOffset = this.#partition.log.logEndOffset
+      this.#phase = 'serving'
+      this.#updateTimers(this.#machine.timersAfterLoad(this.#state))
+    })
+  }
+
+  #scheduleLoadRetry(): void {
+    const loadId = this.#loadId
+    this.#options.world.clock.schedule(limits.groupLoadRetryMs, () => {
+      if (loadId === this.#loadId) this.#load()
+    })
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The contract between the coordinator runtime and the logic that it hosts.
+ *
+ * `decide` changes nothing. The runtime appends the decision's records, calls `apply`, updates the timers, and sends
+ * the replies once everything appended so far has committed. After a load, the state comes from `replay` alone.
+ */
+
+/** The types of one kind of coordinator. */
+export interface CoordinatorTypes {
+  readonly state: unknown
+  /** A command that a client request waits on. The runtime assigns the token. */
+  readonly request: { readonly token: number }
+  /** A command with no client behind it, such as an expired timer. */
+  readonly event: unknown
+  /** Completes the pending request that has the same token. */
+  readonly reply: { readonly token: number }
+  readonly record: unknown
+  readonly decision: Decision<this['record'], this['reply'], this['event']>
+}
+
+export interface Decision<Record, Reply, Event> {
+  readonly records: readonly Record[]
+  /** May complete any pending request, not only the one that caused the decision. */
+  readonly replies: readonly Reply[]
+  readonly timers: readonly TimerChange<Event>[]
+}
+
+/** Setting a timer replaces the timer with the same key. */
+export type TimerChange<Event> =
+  | { readonly type: 'set'; readonly key: string; readonly delayMs: number; readonly command: Event }
+  | { readonly type: 'cancel'; readonly key: string }
+
+export interface EncodedRecord {
+  readonly key: Buffer
+  /** Null for a tombstone. */
+  readonly value: Buffer | null
+}
+
+export interface LoadedRecord extends EncodedRecord {
+  readonly offset: bigint
+  /** -1 unless a transaction wrote the record. */
+  readonly producerId: bigint
+}
+
+/** `skipped` names the type of a record that the state machine ignored. An error aborts the load. */
+export type ReplayResult<State> =
+  | { readonly ok: true; readonly state: State; readonly skipped: string | null }
+  | { readonly ok: false; readonly reason: string }
+
+/** Rebuilds the state from the log. */
+export interface Replayer<State> {
+  readonly emptyState: State
+  replay(state: State, record: LoadedRecord): ReplayResult<State>
+  replayTransactionEnd(state: State, producerId: bigint, committed: boolean): State
+}
+
+export interface StateMachine<T extends CoordinatorTypes> extends Replayer<T['state']> {
+  /** Names the coordinator in log lines, as in "the group coordinator". */
+  readonly name: string
+  decide(state: T['state'], command: T['request'] | T['event']): T['decision']
+  /** `baseOffset` is the offset of the decision's first record. */
+  apply(state: T['state'], decision: T['decision'], baseOffset: bigint): T['state']
+  encode(record: T['record']): EncodedRecord
+  timersAfterLoad(state: T['state']): readonly TimerChange<T['event']>[]
+  errorReply(request: T['request'], errorCode: number): T['reply']
+  /** True if the decision's replies depend on nothing in the log, so that they need not wait for a commit. */
+  repliesImmediately?(decision: T['decision']): boolean
+}
