@@ -9,7 +9,8 @@
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
-import { type Handler, serve } from './common/handler.ts'
+import type { SupportedApi } from '../requests/call.ts'
+import { serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
@@ -17,7 +18,7 @@ const FIRST_VERSION_WITH_ZERO_MINIMUM = 4
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 /** One entry for each API, ascending. */
-function entries(handlers: readonly Handler[]): ApiVersionsResponseInput['apiKeys'] {
+function entries(handlers: readonly SupportedApi[]): ApiVersionsResponseInput['apiKeys'] {
   return handlers
     .map((handler) => ({
       apiKey: handler.api.key,

@@ -6,14 +6,40 @@
  * loop leave in one write. A slow reader or a flood is met by not reading from that connection and by not
  * beginning its next request, and costs no other one anything.
  */
+
+import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { Log } from '../../runtime/log.ts'
+import type { Counter } from '../../runtime/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
 import { Seats } from '../../runtime/seats.ts'
-import type { ConnectionHost } from './connection-host.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
-import type { Arrival } from './large-request-admission.ts'
-import type { Slab } from './slab-pool.ts'
+import type { Arrival, ArrivalRoom } from './large-request-admission.ts'
+import type { MemoryBudget } from './memory-budget.ts'
+import type { Slab, SlabPool } from './slab-pool.ts'
+
+/** What a connection needs from `Listeners`. */
+export interface ConnectionHost {
+  readonly clock: Clock
+  readonly log: Log
+  readonly slabs: SlabPool
+  readonly memory: MemoryBudget
+  readonly arrivals: ArrivalRoom
+  readonly metrics: { readonly bytesIn: Counter; readonly bytesOut: Counter }
+  readonly frameSizeBytesMax: () => number
+  /** False while requests are only kept, until the broker is ready. */
+  isServing(): boolean
+  /** True for a request that may be worked on together with others of its kind. */
+  mayOverlap(frame: Buffer): boolean
+  /** True for a request that must not begin yet; `beginWaiting` is called when it may. */
+  isHeld(frame: Buffer): boolean
+  /** True for a request that counts also when its client has gone. */
+  outlivesClient(frame: Buffer): boolean
+  /** Works on a request; it completes the exchange at once or later. */
+  dispatch(connection: ClientConnection, exchange: Exchange): void
+  connectionClosed(connection: ClientConnection): void
+}
 
 function answerBytes(exchange: Exchange): number {
   let sizeBytes = 0

@@ -12,41 +12,46 @@ import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { FloodWarnings } from '../../runtime/flood-warnings.ts'
-import type { Counter, Histogram } from '../../runtime/metrics.ts'
+import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/append-outcome.ts'
-import type { Call, Handler } from '../handlers/common/handler.ts'
-import type { BrokerServices } from '../handlers/common/services.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Exchange } from '../network/exchange.ts'
+import type { Call, Handler } from './call.ts'
 
-interface Route {
-  readonly handler: Handler
+interface DispatcherServices {
+  readonly world: Pick<World, 'clock' | 'log'>
+  readonly metrics: MetricsRegistry
+}
+
+interface Route<Services> {
+  readonly handler: Handler<Services>
   readonly requests: Counter
   readonly latency: Histogram
 }
 
-function tellBug(broker: BrokerServices, api: string, error: unknown): void {
+function tellBug(broker: DispatcherServices, api: string, error: unknown): void {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
   broker.world.log.error('a request failed by a bug', { api, error: text })
 }
 
 /** One request under way, tied to its place in the connection's order. */
-class OpenCall implements Call<unknown> {
+class OpenCall<Services extends DispatcherServices> implements Call<unknown, Services> {
   readonly apiVersion: number
   readonly clientId: string | null
   readonly connection: ClientConnection
-  readonly broker: BrokerServices
-  readonly #route: Route
+  readonly broker: Services
+  readonly #route: Route<Services>
   readonly #correlationId: number
   readonly #exchange: Exchange
   #frameKept = false
 
   constructor(
-    route: Route,
+    route: Route<Services>,
     header: { apiVersion: number; correlationId: number; clientId: string | null },
     connection: ClientConnection,
     exchange: Exchange,
-    broker: BrokerServices,
+    broker: Services,
   ) {
     this.apiVersion = header.apiVersion
     this.clientId = header.clientId
@@ -102,12 +107,12 @@ class OpenCall implements Call<unknown> {
   }
 }
 
-export class Dispatcher {
-  readonly #routes = new Map<number, Route>()
-  readonly #broker: BrokerServices
+export class Dispatcher<Services extends DispatcherServices> {
+  readonly #routes = new Map<number, Route<Services>>()
+  readonly #broker: Services
   readonly #refusals: FloodWarnings
 
-  constructor(broker: BrokerServices, handlers: readonly Handler[]) {
+  constructor(broker: Services, handlers: readonly Handler<Services>[]) {
     this.#broker = broker
     this.#refusals = new FloodWarnings(broker.world.clock, broker.world.log, 'request refused')
     for (const handler of handlers) {
@@ -172,7 +177,7 @@ export class Dispatcher {
   }
 
   /** Version 0, error 35 and the range of ApiVersions itself: what every client can read (KIP-511). */
-  #answerVersionMismatch(route: Route, correlationId: number, exchange: Exchange): void {
+  #answerVersionMismatch(route: Route<Services>, correlationId: number, exchange: Exchange): void {
     const { min, max } = route.handler.advertised
     const answer = encodeResponse(apiVersions, 0, correlationId, {
       errorCode: errorCode.UNSUPPORTED_VERSION,

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ClientConnection } from '../../../src/broker/network/client-connection.ts'
-import type { ConnectionHost } from '../../../src/broker/network/connection-host.ts'
+import { ClientConnection, type ConnectionHost } from '../../../src/broker/network/client-connection.ts'
 import type { Exchange } from '../../../src/broker/network/exchange.ts'
 import { ArrivalRoom } from '../../../src/broker/network/large-request-admission.ts'
 import { MemoryBudget } from '../../../src/broker/network/memory-budget.ts'

@@ -1,43 +1,12 @@
-/**
- * The shape of a handler: one API, the versions of it that are served, and what is done for a request.
- *
- * A handler answers through its `Call`, at once or later, exactly once. It is never async itself: a promise
- * per request is what a hot path cannot afford; those that must wait for the quorum say so with `answerLater`.
- */
+/** Helpers that bind a function or a controller command to the API that it serves. */
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../../protocol/schema/message.ts'
-import type { RecordsMemory } from '../../../storage/append-outcome.ts'
 import type { ControllerCommand } from '../../controller/command.ts'
-import type { ClientConnection } from '../../network/client-connection.ts'
+import type { Call as RequestCall, Handler as RequestHandler } from '../../requests/call.ts'
 import type { BrokerServices } from './services.ts'
 
-/** One request being answered. */
-export interface Call<Response> {
-  readonly apiVersion: number
-  readonly clientId: string | null
-  readonly connection: ClientConnection
-  readonly broker: BrokerServices
-  /** Answers; `sent` is called when the bytes have left, or never will. */
-  reply(body: Response, sent?: () => void): void
-  /** Ends a request that wants no answer (produce with acks=0). */
-  replyNothing(): void
-  /** Ends a request by closing its connection, as Kafka does where no answer can carry the error. */
-  hangUp(reason: string): void
-  /** Keeps the request's bytes from being reused; the answer is `release`, to be called once. */
-  keepFrame(): () => void
-  /** Where the request's bytes lie, for who still needs them when `release` has been called. */
-  readonly memory: RecordsMemory
-}
-
-/** A handler with its types forgotten, as the registry holds it. */
-export interface Handler {
-  readonly api: Api
-  /** Versions that are served. */
-  readonly versions: VersionRange
-  /** Versions that ApiVersions tells, where that differs (Produce, KAFKA-18659). */
-  readonly advertised: VersionRange
-  readonly handle: (request: unknown, call: Call<unknown>) => void
-}
+export type Call<Response> = RequestCall<Response, BrokerServices>
+export type Handler = RequestHandler<BrokerServices>
 
 export interface ServeOptions {
   readonly versions?: VersionRange

@@ -15,7 +15,7 @@ import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { ReplicaMoves } from '../../partitions/replica-moves.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { LeaderDoubts } from '../../replication/suspected-leaders.ts'
-import type { Handler } from './handler.ts'
+import type { SupportedApi } from '../../requests/call.ts'
 
 export interface BrokerServices {
   readonly logs: LogManager
@@ -23,7 +23,7 @@ export interface BrokerServices {
   readonly config: BrokerConfig
   readonly metrics: MetricsRegistry
   readonly settings: Settings
-  readonly handlers: readonly Handler[]
+  readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum
   readonly controller: Controller
   readonly controllerLease: ControllerLease

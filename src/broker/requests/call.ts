@@ -1,0 +1,39 @@
+/**
+ * The interface between the dispatcher and the handlers.
+ *
+ * A handler completes its `Call` exactly once, immediately or later. Handlers are not async functions, because the hot
+ * paths cannot afford a promise per request. `Services` is the part of the broker that the code behind a call uses.
+ */
+import type { Api, VersionRange } from '../../protocol/schema/message.ts'
+import type { RecordsMemory } from '../../storage/append-outcome.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+
+/** A request in flight. */
+export interface Call<Response, Services = unknown> {
+  readonly apiVersion: number
+  readonly clientId: string | null
+  readonly connection: ClientConnection
+  readonly broker: Services
+  /** Sends the response. `sent` is called when the socket has taken the bytes or has closed. */
+  reply(body: Response, sent?: () => void): void
+  /** Completes a request that gets no response: Produce with acks=0. */
+  replyNothing(): void
+  /** Closes the connection, as Kafka does when no response can carry the error. */
+  hangUp(reason: string): void
+  /** Keeps the request's buffer from being reused. Returns a function that releases it, to be called once. */
+  keepFrame(): () => void
+  /** The memory that holds the request, for a user that must retain it after the release. */
+  readonly memory: RecordsMemory
+}
+
+export interface SupportedApi {
+  readonly api: Api
+  readonly versions: VersionRange
+  /** The versions listed in ApiVersions. They differ from `versions` only for Produce (KAFKA-18659). */
+  readonly advertised: VersionRange
+}
+
+/** A handler with its request and response types erased. */
+export interface Handler<Services> extends SupportedApi {
+  readonly handle: (request: unknown, call: Call<unknown, Services>) => void
+}
