@@ -1,8 +1,8 @@
 /**
- * Is this a sequence of batches that may be appended? Reads headers and checksums, changes nothing.
+ * Validates the headers and checksums of the batches in an append, without changing them.
  *
- * What a client may send is Kafka's rule (LogValidator): magic 2, base offset 0, as many records as offsets,
- * no control batch, a sequence where there is a producer id. `append-validation.ts` checks the records.
+ * Client batches follow the rules of Kafka's LogValidator: magic 2, base offset 0, one offset per record, no
+ * control batches, and a sequence number with every producer id. `append-validation.ts` checks the records.
  */
 import {
   attributes,
@@ -25,26 +25,26 @@ import { ErrorCode } from './storage-errors.ts'
 
 export interface InspectedBatches {
   readonly ok: true
-  /** The bytes that go into the log: those that came, or others where a batch was packed anew. */
+  /** The bytes to append: the received buffer, or a new one if a batch was recompressed. */
   readonly records: Buffer
   readonly batches: readonly BatchFacts[]
-  /** Bytes of the whole batches; less than the buffer when a replica's fetch ended inside one. */
+  /** The size of the complete batches. It is less than the buffer if a replica fetch ended inside a batch. */
   readonly sizeBytes: number
 }
 
 const COMPRESSION_CODE_MAX = 4
 
-/** Whether a whole batch of magic 2 stands at `position`; answers why not. */
+/** Returns why the bytes at `position` are not a complete batch, or null. */
 function structureFault(records: Buffer, position: number): string | null {
   const left = records.length - position
-  if (left < BATCH_HEADER_BYTES) return `${left} bytes are no record batch`
+  if (left < BATCH_HEADER_BYTES) return `${left} bytes are too few for a record batch`
   const sizeBytes = batchSizeBytes(records, position)
   if (sizeBytes < BATCH_HEADER_BYTES) return `record batch size ${sizeBytes} is smaller than its header`
-  if (sizeBytes > left) return `record batch of ${sizeBytes} bytes is cut after ${left}`
+  if (sizeBytes > left) return `record batch of ${sizeBytes} bytes is truncated after ${left}`
   return null
 }
 
-/** Splits what a client or a coordinator sent into batches. */
+/** Splits the records of a client or a coordinator into batches. */
 export function inspectHeaders(
   records: Buffer,
   origin: AppendOrigin,
@@ -121,12 +121,16 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
   if (facts.isTransactional && !facts.hasProducer) {
     return refuse(ErrorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
   }
-  // Attribute bits that only the broker's cleaner sets would hide records from it.
+  // Only the log cleaner may set the higher attribute bits. A client that set them could hide records from
+  // it.
   if ((attributes(records, position) & ~0x1f) !== 0) {
     return refuse(ErrorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
   if (facts.recordCount > limits.recordsPerBatchMax) {
-    return refuse(ErrorCode.INVALID_RECORD, `${facts.recordCount} records are more than a batch can hold.`)
+    return refuse(
+      ErrorCode.INVALID_RECORD,
+      `The record count ${facts.recordCount} exceeds the limit for one batch.`,
+    )
   }
   if (
     codecOfCode(compressionCode(records, position)) === 'lz4' &&
@@ -143,8 +147,8 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
 }
 
 /**
- * Splits what was fetched from a leader: offsets and epochs are given and must rise from `logEndOffset` on.
- * A batch cut at the end, and batches of an epoch later than the leader's, are left away.
+ * Splits records fetched from the leader into batches, whose offsets must increase from `logEndOffset`. Stops
+ * at a partial batch, or at a batch with an epoch above `leaderEpochMax`.
  */
 export function inspectReplica(
   records: Buffer,
@@ -166,7 +170,7 @@ export function inspectReplica(
     if (facts.baseOffset < expectedMin || facts.lastOffsetDelta < 0) {
       return refuse(
         ErrorCode.OFFSET_OUT_OF_RANGE,
-        `a fetched record batch begins at ${facts.baseOffset}, the log ends at ${expectedMin}`,
+        `a fetched record batch starts at offset ${facts.baseOffset}, below the log end offset ${expectedMin}`,
       )
     }
     batches.push(facts)

@@ -1,49 +1,51 @@
 /**
- * What an append is told and what it answers.
+ * The options and the result of an append.
  *
- * An `ok` outcome means: validated, offsets assigned, queued for the file. It does not mean written; that
- * comes through `LogListener.written`, `durable` or, taking it back, `failed`.
+ * An `ok` outcome means that the batches are validated, have offsets and are queued. The log reports the
+ * write later, through `LogListener.written`, `durable` or `failed`.
  */
 import type { InspectedBatches } from './append-inspection.ts'
 import type { VerificationGuard } from './transaction-verification.ts'
 
 /**
- * Who appends. `client`: everything is checked. `coordinator`: our own records and control batches, offsets
- * are assigned, client rules do not apply. `replica`: copied from the leader, offsets and epochs are kept.
+ * The source of an append.
+ * - `client`: the log validates everything and assigns offsets.
+ * - `coordinator`: the log assigns offsets and skips the client rules, so control batches are allowed.
+ * - `replica`: the log keeps the leader's offsets and epochs.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'replica'
 
 export interface AppendOptions {
   readonly origin: AppendOrigin
   /**
-   * Stamped into each batch (client, coordinator). From a replica: the epoch of the leader that was fetched
-   * from; batches of a later epoch are not appended.
+   * For a client or a coordinator, the epoch to write into each batch. For a replica, the epoch of the leader
+   * that it fetched from: batches with a higher epoch are not appended.
    */
   readonly leaderEpoch: number
-  /** The wall clock: for LogAppendTime and the timestamp limits. */
+  /** Wall-clock time, for LogAppendTime and the timestamp limits. */
   readonly nowMs: number
   /** The result of the caller's validation of these records. Without it, the log validates them synchronously. */
   readonly validated?: InspectedBatches
-  /** From `beginVerification`, for transactional batches of a client (KIP-890). */
+  /** The guard from `beginVerification`, for a client's transactional batches (KIP-890). */
   readonly verificationGuard?: VerificationGuard | null
-  /** Of a transaction marker: 2 demands a producer epoch above the current one (KIP-890). */
+  /** For a transaction marker. Version 2 requires a producer epoch above the current one (KIP-890). */
   readonly transactionVersion?: number
   /**
-   * Called exactly once, when `records` are in the file or taken back; before `append` returns if nothing was kept (failure,
-   * duplicate, recompression).
+   * Called exactly once, when `records` are written or rolled back. If the log does not keep the buffer
+   * (failure, duplicate, recompression), it is called before `append` returns.
    */
   readonly released?: () => void
-  /** Where `records` lie; without it they are not kept for readers once they are written. */
+  /** The memory that backs `records`. Without it, the log does not cache them for readers. */
   readonly memory?: RecordsMemory
 }
 
-/** Memory that is used again when everybody who retained it has released it. */
+/** Reference-counted memory, reused after the last release. */
 export interface RecordsMemory {
   retain(): void
   release(): void
 }
 
-/** One refused record; `batchIndex` counts records from the first of the call. */
+/** A rejected record. `batchIndex` counts from the first record of the append. */
 export interface RecordError {
   readonly batchIndex: number
   readonly message: string
@@ -51,13 +53,13 @@ export interface RecordError {
 
 export interface AppendSuccess {
   readonly ok: true
-  /** Of the first record; of the original append if `duplicate`. */
+  /** The offset of the first record. For a duplicate, that of the original append. */
   readonly baseOffset: number
   readonly lastOffset: number
   /** -1 under CreateTime. */
   readonly logAppendTimeMs: number
   readonly logStartOffset: number
-  /** The batch was already in the log: nothing was appended. It may still wait for the high watermark. */
+  /** The batch was already in the log, so nothing was appended. It may still be above the high watermark. */
   readonly duplicate: boolean
   readonly recordCount: number
   readonly sizeBytes: number
@@ -65,7 +67,7 @@ export interface AppendSuccess {
 
 export interface AppendFailure {
   readonly ok: false
-  /** Kafka's error code. Nothing was appended. */
+  /** A Kafka error code. Nothing was appended. */
   readonly errorCode: number
   readonly message: string
   readonly recordErrors: readonly RecordError[]

@@ -1,8 +1,8 @@
 /**
- * A small file that is replaced as a whole or not at all: draft, sync, rename, sync of the directory (trap 5).
+ * Replaces a small file atomically: write a temporary file, sync it, rename it, sync the directory.
  *
- * Writers are serialised: while one replacement is under way, later ones wait, and only the newest content
- * is written. It never leaves a half-written file under the final name.
+ * A crash never leaves a partial file under the final name. Writes are serialized, and only the newest of the
+ * waiting contents is written.
  */
 import { type Disk, DiskError } from '../runtime/disk.ts'
 
@@ -10,7 +10,7 @@ type Done = (error: DiskError | null) => void
 
 const READ_CHUNK_BYTES = 64 * 1024
 
-/** The whole file; null when it is missing. Throws `DiskError` on a read failure. */
+/** Returns null if the file does not exist. Throws `DiskError`. */
 export function readSmallFile(disk: Disk, path: string): Buffer | null {
   let file: ReturnType<Disk['open']>
   try {
@@ -34,7 +34,7 @@ export function readSmallFile(disk: Disk, path: string): Buffer | null {
   }
 }
 
-/** The directory that holds what stands at `path`; a root holds itself, and `.` what has no directory in its name. */
+/** The parent directory. The parent of the root is the root, and that of a bare name is `.`. */
 export function parentOf(path: string): string {
   const end = path.lastIndexOf('/')
   return end < 0 ? '.' : path.slice(0, Math.max(1, end))
@@ -45,7 +45,7 @@ function asDiskError(error: unknown, path: string): DiskError {
   throw error instanceof Error ? error : new Error(`${path}: ${String(error)}`)
 }
 
-/** Replaces the file before it returns; throws `DiskError`. For start, stop and rare moments. */
+/** Blocks the event loop, so it is meant for startup, shutdown and rare events. Throws `DiskError`. */
 export function replaceFileSync(disk: Disk, path: string, content: Buffer): void {
   const draft = `${path}.tmp`
   const file = disk.open(draft, 'create')
@@ -76,12 +76,12 @@ export class AtomicFile {
     return this.#path
   }
 
-  /** The directory bears another name: what is under way goes on there. */
+  /** Follows a rename of the directory. A write in flight continues at the new path. */
   renamed(path: string): void {
     this.#path = path
   }
 
-  /** Nothing comes to stand there any more: the name may soon be that of another file. */
+  /** Fails all pending and future writes, because the path may soon belong to another log. */
   abandon(): void {
     this.#isAbandoned = true
   }
@@ -90,10 +90,7 @@ export class AtomicFile {
     return this.#underWay
   }
 
-  /**
-   * Replaces the file with what `content` gives when its turn comes; `done` runs when that, or something
-   * newer, is on the disk.
-   */
+  /** Calls `content` when the write starts. `done` runs once that content, or a newer one, is durable. */
   replace(content: () => Buffer, done: Done): void {
     if (this.#next === null) this.#next = { content, waiting: [done] }
     else {
@@ -141,7 +138,7 @@ export class AtomicFile {
   }
 
   #abandoned(): DiskError {
-    return new DiskError('ENOENT', this.path, `nobody wants it any more: ${this.path}`)
+    return new DiskError('ENOENT', this.path, `write to ${this.path} was abandoned`)
   }
 
   #rename(done: Done): void {

@@ -1,7 +1,4 @@
-/**
- * What the log has to know of one batch besides its bytes: read once from the header, passed along from
- * validation to the file, the indexes and the producers.
- */
+/** The header fields of a batch, read once and shared by validation, the indexes and the producer state. */
 import {
   baseOffset,
   baseSequence,
@@ -19,7 +16,7 @@ import {
 import type { ProducerBatch } from './producer-entry.ts'
 
 export interface BatchFacts extends ProducerBatch {
-  /** Of the first byte, in the buffer or file at hand. */
+  /** The position of the batch in its buffer or file. */
   readonly position: number
   readonly sizeBytes: number
   baseOffset: number
@@ -33,7 +30,7 @@ export interface BatchFacts extends ProducerBatch {
 
 const NO_PRODUCER = -1n
 
-/** Reads the header at `position`; the caller has checked that it is whole. */
+/** The caller must have checked that the header at `position` is complete. */
 export function readBatchFacts(buffer: Buffer, position: number): BatchFacts {
   const hasProducer = hasProducerId(buffer, position)
   return {
@@ -53,7 +50,6 @@ export function readBatchFacts(buffer: Buffer, position: number): BatchFacts {
   }
 }
 
-/** The offset after the batch. */
 export function nextOffsetOf(facts: BatchFacts): number {
   return facts.baseOffset + facts.lastOffsetDelta + 1
 }

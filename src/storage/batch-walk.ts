@@ -1,8 +1,8 @@
 /**
- * Chooses from one chunk of a segment the batches that belong into an answer. Pure: bytes in, positions out.
+ * Selects the batches of one segment chunk that belong in a read result. Does no I/O.
  *
- * No checksum covers the offset at which a batch begins: one that rotted shows by what lies around it, and must not be served, or
- * its reader would pass over what follows.
+ * The checksum of a batch does not cover its base offset, so a corrupt offset shows only against the
+ * neighbouring batches. Such a batch must not be served: the consumer would skip the records that follow it.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -16,51 +16,51 @@ import {
 } from '../protocol/records/batch.ts'
 
 export interface WalkWish {
-  /** Batches that end below are passed over. */
+  /** Batches that end below this offset are skipped. */
   readonly fromOffset: number
-  /** Batches that begin at or above are not wanted, nor what follows. */
+  /** Selection stops at the first batch that starts at or above this offset. */
   readonly boundOffset: number
-  /** Batches of the segment end at or below. */
+  /** Every batch of the segment must end below this offset. */
   readonly segmentEndOffset: number
-  /** The first batch begins at or above; -1 where that is not known. */
+  /** The lowest valid base offset of the first batch, or -1 if unknown. */
   readonly beginsFrom: number
   readonly spaceBytes: number
-  /** The first batch is taken even if it needs more space. */
+  /** Selects the first batch even if it exceeds `spaceBytes`. */
   readonly takesFirstWhole: boolean
-  /** Leading batches without records are passed over. */
+  /** Skips leading batches that have no records. */
   readonly skipsEmpty: boolean
-  /** Checksums of batches that begin in [verifyFrom, verifyTo) of the chunk are verified. */
+  /** Checksums are verified for batches that start at chunk positions in [verifyFrom, verifyTo). */
   readonly verifyFrom: number
   readonly verifyTo: number
 }
 
-/** `stop`: no more is wanted; `more`: the chunk ended first. */
+/** `stop`: the selection is complete. `more`: the chunk ended first. */
 export type ChunkEnd = 'stop' | 'more'
 
 export interface WalkResult {
   readonly end: ChunkEnd
-  /** Where what was taken begins; it ends at `endPosition`. */
+  /** The selected bytes are [startPosition, endPosition). */
   readonly startPosition: number
-  /** The first byte that was neither taken nor passed over. */
+  /** The first byte that was neither selected nor skipped. */
   readonly endPosition: number
   readonly sizeBytes: number
   readonly baseOffset: number
   readonly nextOffset: number
-  /** Size of the batch that the chunk cuts; 0 if unknown. */
+  /** The size of the partial batch at the end of the chunk, or 0 if unknown. */
   readonly neededBytes: number
   readonly skippedEmpty: boolean
-  /** Why the chunk is no sequence of batches; null when it is. */
+  /** Why the chunk is corrupt, or null. */
   readonly fault: string | null
 }
 
-/** Walks over the batches in `chunk[0, length)`. */
+/** Selects from the batches in `chunk[0, length)`. */
 export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): WalkResult {
   let end: ChunkEnd = 'more'
   let start = -1
   let at = 0
   let first = -1
   let next = wish.beginsFrom
-  // Where the batch before lies, if it left a gap, and where the one before that ends.
+  // If the previous batch follows an offset gap: its position, and the offset at which the gap starts.
   let gapAt = -1
   let gapFrom = -1
   let neededBytes = 0
@@ -71,8 +71,8 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
     const base = baseOffset(chunk, at)
     const last = base + lastOffsetDelta(chunk, at)
     if (!isBatchAt(chunk, at) || base < next || last >= wish.segmentEndOffset) {
-      fault = `no record batch where one should be (offset ${base}, size ${sizeBytes})`
-      // One that fits into the gap before the former shows that to be the wrong one.
+      fault = `invalid record batch header (offset ${base}, size ${sizeBytes})`
+      // This batch fits into the gap before the previous one, so the previous batch has the corrupt offset.
       if (gapAt >= 0 && isBatchAt(chunk, at) && base >= gapFrom && base < next) {
         at = gapAt
         next = gapFrom
@@ -96,7 +96,7 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
       break
     }
     if (at >= wish.verifyFrom && at < wish.verifyTo && !isCrcValid(chunk, at)) {
-      fault = `the checksum of the record batch at offset ${base} is wrong`
+      fault = `checksum mismatch in the record batch at offset ${base}`
       break
     }
     if (passes) skippedEmpty ||= last >= wish.fromOffset
@@ -109,7 +109,7 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
     at += sizeBytes
     next = last + 1
   }
-  // A fault behind good batches is left for the next read, which will begin with it.
+  // Return the valid batches before a fault. The next read starts at the fault and reports it.
   const isLeft = fault !== null && start >= 0
   return {
     end: isLeft ? 'stop' : end,
@@ -124,7 +124,7 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
   }
 }
 
-/** As far as its header tells. */
+/** Checks the header only. */
 function isBatchAt(chunk: Buffer, at: number): boolean {
   return (
     batchSizeBytes(chunk, at) >= BATCH_HEADER_BYTES &&

@@ -1,9 +1,8 @@
 /**
- * Buffers for reading from files, lent in a few sizes and taken back.
+ * A pool of read buffers in a few size classes.
  *
- * Pooled chunks halve the cost of a large read against fresh memory. What is larger than the largest class is
- * allocated for its reader and forgotten. It must never lend a buffer twice (trap 20): giving back one that is
- * not out is an assertion.
+ * Reusing a buffer halves the cost of a large read. Buffers above the largest class are not pooled. Two
+ * readers must never share a buffer, so a double release throws.
  */
 import { limits } from '../runtime/limits.ts'
 
@@ -12,12 +11,12 @@ const CLASSES: readonly number[] = [4 * KiB, 16 * KiB, 64 * KiB, 256 * KiB, 1024
 
 export class BufferPool {
   readonly #free: Buffer[][] = CLASSES.map(() => [])
-  /** All that are free or lent, and which of the two: a set that they left and joined would be garbage (`seats.ts`). */
+  /** Every tracked buffer. Adding to and deleting from a set on each use would allocate. */
   readonly #isLent = new Map<Buffer, boolean>()
   #freeBytes = 0
   #lentCount = 0
 
-  /** A buffer of at least `sizeBytes`, its content undefined. */
+  /** Returns an uninitialized buffer of at least `sizeBytes`. */
   lend(sizeBytes: number): Buffer {
     const index = CLASSES.findIndex((size) => size >= sizeBytes)
     const buffer = this.#free[index]?.pop()
@@ -34,7 +33,7 @@ export class BufferPool {
   }
 
   takeBack(buffer: Buffer): void {
-    if (this.#isLent.get(buffer) !== true) throw new Error('a read buffer is given back that was not lent')
+    if (this.#isLent.get(buffer) !== true) throw new Error('released a read buffer that is not in use')
     this.#lentCount--
     const index = CLASSES.indexOf(buffer.length)
     if (index < 0 || this.#freeBytes + buffer.length > limits.readPoolBytesMax) {
@@ -46,7 +45,6 @@ export class BufferPool {
     this.#free[index]?.push(buffer)
   }
 
-  /** Buffers that readers hold now. */
   get lentCount(): number {
     return this.#lentCount
   }

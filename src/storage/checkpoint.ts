@@ -1,9 +1,9 @@
 /**
- * The text of Kafka's checkpoint files: offsets by partition, and leader epochs.
+ * Kafka's text format for offset checkpoints and leader epoch checkpoints.
  *
- * Version line, count line, then one line an entry. Kafka gives them no checksum, so reading is strict: a
- * line that is cut, a count that differs or a stray byte makes the whole file void (trap 5: a torn
- * checkpoint is as good as none, never a zero).
+ * A file has a version line, a count line and one line per entry. It has no checksum, so parsing is strict: a
+ * partial line, a wrong count or an unexpected byte invalidates the whole file. A torn checkpoint counts as
+ * missing, never as offset 0.
  */
 
 const VERSION = 0
@@ -19,10 +19,10 @@ export interface EpochStart {
   readonly startOffset: number
 }
 
-/** The entry lines of a well-formed file, else null. */
+/** Returns null if the file is malformed. */
 function entryLines(content: Buffer): string[] | null {
   const lines = content.toString('utf8').split('\n')
-  // The last line must be ended too, or the file may be cut inside a number.
+  // Without the final newline, the file may be truncated inside a number.
   if (lines.pop() !== '') return null
   const [version, count, ...entries] = lines
   if (version !== String(VERSION) || count !== String(entries.length)) return null
@@ -43,7 +43,7 @@ export function encodePartitionOffsets(entries: readonly PartitionOffset[]): Buf
   return encode(entries.map((entry) => `${entry.topic} ${entry.partition} ${entry.offset}`))
 }
 
-/** null when the content is not a whole, well-formed file. */
+/** Returns null if the file is malformed. */
 export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | null {
   const lines = entryLines(content)
   if (lines === null) return null
@@ -62,7 +62,7 @@ export function encodeEpochStarts(entries: readonly EpochStart[]): Buffer {
   return encode(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`))
 }
 
-/** null when the content is not a whole, well-formed file or its entries do not rise. */
+/** Returns null if the file is malformed or its entries do not increase. */
 export function decodeEpochStarts(content: Buffer): EpochStart[] | null {
   const lines = entryLines(content)
   if (lines === null) return null

@@ -1,8 +1,8 @@
 /**
- * The marker of a clean stop (`.kafka_cleanshutdown`): written last, removed first (trap 6).
+ * The clean shutdown marker, which the broker writes last at shutdown and removes first at startup.
  *
- * Its JSON tells the broker epoch of the stopped broker, by which the controller knows that nothing was
- * lost in between (KIP-966).
+ * It holds the broker epoch, from which the controller knows that the broker lost no data across the restart
+ * (KIP-966).
  */
 
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown'
@@ -11,7 +11,7 @@ export function encodeCleanShutdown(brokerEpoch: number): Buffer {
   return Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
 }
 
-/** The epoch of the broker that stopped; -1 when the marker (an older one is empty) does not tell. */
+/** Returns the broker epoch, or -1 if the marker has none. Older Kafka versions write an empty marker. */
 export function decodeCleanShutdown(content: Buffer): number {
   try {
     const marker: unknown = JSON.parse(content.toString('utf8'))

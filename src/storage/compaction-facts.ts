@@ -1,4 +1,3 @@
-/** What the plans of retention and compaction are told of a log's segments. */
 import { maxTimestamp } from '../protocol/records/batch.ts'
 import type { CleanableSegment } from './compaction-plan.ts'
 import type { LogState } from './log-state.ts'
@@ -18,7 +17,7 @@ function firstTimestamp(segment: Segment): number {
   return (segment.firstTimestampMs = got === header.length ? maxTimestamp(header, 0) : -1)
 }
 
-/** All segments but the active one. Throws `DiskError`. */
+/** Describes every segment except the active one. Throws `DiskError`. */
 export function cleanableSegments(state: LogState): CleanableFact[] {
   const { all } = state.segments
   return all.slice(0, -1).map((segment, index) => ({
@@ -36,7 +35,7 @@ export function cleanableSegments(state: LogState): CleanableFact[] {
   }))
 }
 
-/** Times are looked up only when the plan asks: a thousand segments are a thousand small reads. */
+/** Timestamps are loaded lazily, because each one costs a read per segment. */
 export function retainedSegments(state: LogState): RetainedSegment[] {
   const { all } = state.segments
   return all.map((segment, index) => ({

@@ -1,8 +1,8 @@
 /**
- * Decides what of one batch survives compaction, and builds what is left of it, in Kafka's form.
+ * Filters the records of one batch during compaction and rebuilds the batch in Kafka's format.
  *
- * Base offset, last offset and base sequence stay while records go; a batch that gets its first tombstone or
- * empty marker gets a delete horizon as its base timestamp (KIP-534).
+ * The base offset, last offset and base sequence are preserved. When a batch first retains a tombstone or an
+ * empty marker, its base timestamp becomes the delete horizon (KIP-534).
  */
 import {
   attributes,
@@ -25,22 +25,22 @@ import type { PayloadStreams } from './payload-streams.ts'
 import { writeTimestamp } from './time-index.ts'
 
 export interface BatchFate {
-  /** All records go (an aborted batch, a marker past its horizon). */
+  /** Removes all records: the batch is aborted, or is a marker past its delete horizon. */
   readonly discardsRecords: boolean
-  /** The batch itself stays even with no record left. */
+  /** Retains the batch header even if no record remains. */
   readonly keepsEmpty: boolean
-  /** The batch is a marker whose transaction has no data left: it needs a delete horizon. */
+  /** The batch is a marker whose transaction has no data left, so it needs a delete horizon. */
   readonly isEmptyMarker: boolean
   /** Control batches keep all their records. */
   readonly isControl: boolean
   readonly keepsRecord: (record: Readonly<ScannedRecord>, key: Buffer | null) => boolean
-  /** Given to batches that need a horizon and have none. */
+  /** The delete horizon for a batch that needs one and has none. */
   readonly deleteHorizonMs: number
 }
 
 export type FilteredBatch =
   | { readonly kind: 'drop' }
-  /** Stays as it is, byte for byte. */
+  /** The batch is retained unchanged. */
   | { readonly kind: 'keep' }
   | { readonly kind: 'replace'; readonly bytes: Buffer }
   | { readonly kind: 'fault'; readonly reason: string }
@@ -72,7 +72,7 @@ class Survivors {
   }
 }
 
-/** What is left of the batch. One pass selects the records and a second copies them, so none is held in memory. */
+/** One pass selects the records and a second copies them, so no record is held in memory. */
 export async function filterBatch(
   batch: Buffer,
   fate: BatchFate,
@@ -95,7 +95,7 @@ export async function filterBatch(
   return rebuild(batch, kept, needsHorizon ? fate.deleteHorizonMs : null, streams)
 }
 
-/** The header alone, without compression or times of records that are no more. */
+/** Keeps only the header, without compression, delete horizon or base timestamp. */
 function emptied(batch: Buffer): FilteredBatch {
   const bytes = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES))
   bytes.writeInt16BE(attributes(bytes, 0) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT), ATTRIBUTES)

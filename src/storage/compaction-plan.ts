@@ -1,31 +1,31 @@
 /**
- * Decides whether a compacted log is worth cleaning, up to where, and which segments become one.
+ * Decides whether a log needs compaction, up to which offset, and which segments to merge. Does no I/O.
  *
- * Plan: facts in, steps out (Kafka's LogCleanerManager). The active segment, what is not stable below the high
- * watermark, and what is younger than the minimum lag are never touched.
+ * This is the counterpart of Kafka's LogCleanerManager. It excludes the active segment, offsets at or above
+ * the last stable offset, and segments younger than `min.compaction.lag.ms`.
  */
 import type { LogConfig } from './log-config.ts'
 
 export interface CleanableSegment {
   readonly baseOffset: number
-  /** Base of the next segment. */
+  /** The base offset of the next segment. */
   readonly nextOffset: number
   readonly sizeBytes: number
   readonly indexBytes: number
   /** -1 when its records have no timestamp. */
   readonly maxTimestampMs: number
-  /** Of its first batch; -1 when unknown. */
+  /** The max timestamp of the first batch, or -1 if unknown. */
   readonly firstTimestampMs: number
 }
 
 export interface CleaningFacts {
   readonly nowMs: number
   readonly logStartOffset: number
-  /** Everything below is decided, replicated and on the disk. */
+  /** All records below this offset are decided, replicated and durable. */
   readonly stableOffset: number
-  /** Where the last cleaning stopped; null when there was none. */
+  /** Where the last compaction stopped, or null if the log was never compacted. */
   readonly cleanedOffset: number | null
-  /** All segments but the active one, oldest first. */
+  /** Every segment except the active one, oldest first. */
   readonly sealed: readonly CleanableSegment[]
   readonly activeBaseOffset: number
   readonly config: Pick<
@@ -39,12 +39,12 @@ export interface CleaningFacts {
 }
 
 export interface CleaningPlan {
-  /** From here on records may have newer ones of the same key that no cleaning has seen. */
+  /** The first offset that no compaction has processed. */
   readonly firstDirtyOffset: number
-  /** Nothing at or above is looked at. */
+  /** Exclusive. */
   readonly endOffset: number
   readonly dirtyRatio: number
-  /** The log is dirty enough, or a record waits longer than the maximum lag. */
+  /** The dirty ratio or `max.compaction.lag.ms` is exceeded. */
   readonly isDue: boolean
 }
 
@@ -80,7 +80,7 @@ export function planCleaning(facts: CleaningFacts): CleaningPlan {
   return { firstDirtyOffset, endOffset, dirtyRatio, isDue }
 }
 
-/** Neighbours that together fit into one segment; every segment that begins below `endOffset` is in one group. */
+/** Groups adjacent segments that fit into one. Covers every segment that starts below `endOffset`. */
 export function groupSegments<T extends CleanableSegment>(
   sealed: readonly T[],
   endOffset: number,

@@ -1,19 +1,18 @@
 /**
- * What compaction must know of transactions while it walks over a log: which batches were aborted, and which
- * markers have nothing left to mark (KIP-98, KIP-534).
+ * Tracks transactions during compaction, to find aborted batches and markers without data (KIP-98, KIP-534).
  *
- * Aborted data goes at once; a marker stays until all data of its transaction is gone, and then for
- * `delete.retention.ms`, so that a reader under way still meets it.
+ * Aborted data is removed at once. A marker stays until all data of its transaction is removed, and then for
+ * `delete.retention.ms`, so that a consumer that has read the data still finds the marker.
  */
 import type { AbortedTransactionEntry } from './transaction-index.ts'
 
 export class CompactionTransactions {
-  /** Aborted transactions not begun yet, by rising first offset. */
+  /** Aborted transactions by first offset. Those from `#next` on have not started yet. */
   readonly #upcoming: AbortedTransactionEntry[]
   #next = 0
   readonly #aborting = new Map<bigint, { readonly entry: AbortedTransactionEntry; hasData: boolean }>()
   readonly #committing = new Set<bigint>()
-  /** Told of each aborted transaction that still has data, when its marker is met. */
+  /** Called at the marker of each aborted transaction that still has data. */
   onAbortKept: (entry: AbortedTransactionEntry) => void = () => {}
 
   constructor(aborted: readonly AbortedTransactionEntry[]) {
@@ -29,7 +28,7 @@ export class CompactionTransactions {
     }
   }
 
-  /** A data batch; true when it belongs to an aborted transaction, so its records may go. */
+  /** Returns true if the data batch belongs to an aborted transaction. */
   onBatch(producerId: bigint, lastOffset: number, isTransactional: boolean): boolean {
     this.#begin(lastOffset)
     if (!isTransactional) return false
@@ -42,7 +41,7 @@ export class CompactionTransactions {
     return true
   }
 
-  /** A marker; true when no batch of its transaction is left, so that it may go one day. */
+  /** Returns true if the marker's transaction has no data left. */
   onMarker(producerId: bigint, lastOffset: number, isAbort: boolean): boolean {
     this.#begin(lastOffset)
     if (!isAbort) return !this.#committing.delete(producerId)

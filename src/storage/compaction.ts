@@ -1,9 +1,9 @@
 /**
- * Cleans one compacted log: of each key only the latest record stays, as the plan and the filter decide.
+ * Compacts one log, keeping the latest record of each key.
  *
- * Two passes: over the dirty part, to learn the latest offset of each key; over everything from the start, to
- * copy what stays into new segments that take the old ones' places. It works in slices and gives up, harmlessly,
- * when the log is cut or deleted under it.
+ * The first pass builds an offset map from the dirty range. The second copies the retained records, from the
+ * log start on, into new segments that replace the old ones. Both run in time slices, and abort safely if the
+ * log is truncated or deleted.
  */
 import { baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
@@ -36,17 +36,17 @@ export class UnreadableBatchError extends Error {
 }
 
 export interface CompactionResult {
-  /** Everything below is clean now; null when the cleaning was given up. */
+  /** The new cleaner checkpoint, or null if the compaction was aborted. */
   readonly cleanedOffset: number | null
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly recordsDropped: number
 }
 
-/** What the first pass learned. */
+/** The result of the first pass. */
 interface Latest {
   readonly keys: KeyOffsets
-  /** Records at or above may have later ones that were not looked at: all of them stay. */
+  /** The map covers the offsets below this one. All later records are retained. */
   readonly endOffset: number
 }
 
@@ -56,7 +56,7 @@ export class Compaction {
   readonly #isAlive: () => boolean
   readonly #slices: Slices
   readonly #nowMs: number
-  /** Where the segment begins that follows those being cleaned. */
+  /** The base offset of the segment that follows the current group. */
   #groupEndOffset = -1
   #recordsDropped = 0
   #bytesBefore = 0
@@ -76,10 +76,10 @@ export class Compaction {
     const latest = await this.#learn(plan)
     if (latest === null) return this.#result(null)
     const groups = groupSegments(cleanableSegments(this.#state), latest.endOffset, this.#state.config)
-    // An abort on its way into one of them is in no index yet: the new one would not tell of it.
+    // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
     if (groups.flat().some(({ segment }) => segment.writtenBytes < segment.sizeBytes))
       return this.#result(null)
-    // Also those behind what is decided: the last segment is copied whole, and its index with it.
+    // Include aborts above the cleanable range: the last segment is copied in full, and so is its index.
     const transactions = new CompactionTransactions(this.#aborted(0, this.#state.logEndOffset))
     for (const group of groups) {
       const segments = group.map(({ segment }) => segment)
@@ -106,7 +106,7 @@ export class Compaction {
     return found
   }
 
-  /** First pass: the latest offset of every key in [firstDirtyOffset, endOffset). */
+  /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
   async #learn(plan: CleaningPlan): Promise<Latest | null> {
     const { segments } = this.#state
     const keys = new KeyOffsets(plan.endOffset - plan.firstDirtyOffset)
@@ -166,7 +166,7 @@ export class Compaction {
     return overflowOffset
   }
 
-  /** Second pass for one group; false when the log changed under it. */
+  /** Second pass, for one group. Returns false if the log changed concurrently. */
   async #cleanGroup(
     group: readonly Segment[],
     latest: Latest,
@@ -177,7 +177,8 @@ export class Compaction {
     const { all } = this.#state.segments
     this.#groupEndOffset = all[all.indexOf(first) + group.length]?.baseOffset ?? -1
     const sizes = group.map(({ writtenBytes }) => writtenBytes)
-    // What is still on its way into one of them would go into a file that is about to be deleted.
+    // An append that is still queued for one of these segments would be written to a file that the swap
+    // deletes.
     const isWhole = (segment: Segment, index: number): boolean =>
       !segment.isRetired && segment.sizeBytes === sizes[index]
     const isValid = (): boolean => this.#isAlive() && group.every(isWhole)
@@ -264,7 +265,8 @@ export class Compaction {
       ? marker !== null && transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
       : transactions.onBatch(facts.producerId, lastOffset, facts.isTransactional)
     const isGone = isDecided && isVoid
-    // A hole before the next segment would be taken for lost records by a recovery, which knows no settings of topics yet.
+    // Keep the last batch before a segment boundary. Recovery runs before topic configs are known, and would
+    // treat an offset gap there as data loss.
     const isBeforeNext = lastOffset + 1 === latest.endOffset || lastOffset + 1 === this.#groupEndOffset
     return {
       discardsRecords: isGone && (!facts.isControl || isPastHorizon),
@@ -281,8 +283,9 @@ export class Compaction {
   }
 
   /**
-   * The last batch of a producer stays, if need be empty, for its sequence number. What lies above the high watermark may yet be
-   * cut, and then the one before is the last; where that is remembered no more, all stay until the next cleaning.
+   * A producer's last batch is retained, even if empty, to preserve its sequence number. Batches above the
+   * high watermark may still be truncated, so the last batch below it counts. If the producer state no longer
+   * has that batch, all of the producer's batches are retained until the next compaction.
    */
   #isLastOfProducer(facts: BatchFacts, lastOffset: number): boolean {
     if (!facts.hasProducer) return false
@@ -294,12 +297,12 @@ export class Compaction {
   }
 }
 
-/** From when tombstones and empty markers of the batch may go; null when it has none yet. */
+/** When the batch's tombstones or empty marker may be removed, or null if that is not set yet. */
 function deleteHorizonOf(chunk: Buffer, at: number): number | null {
   return hasDeleteHorizon(chunk, at) ? baseTimestamp(chunk, at) : null
 }
 
-/** Collects what stays and writes it in large pieces. */
+/** Buffers retained batches and writes them in large chunks. */
 class CleanedOutput {
   readonly #segment: Segment
   readonly #indexIntervalBytes: number
@@ -311,7 +314,7 @@ class CleanedOutput {
     this.#indexIntervalBytes = indexIntervalBytes
   }
 
-  /** True at once, or when enough was written to go on. */
+  /** Returns a promise only when the caller must wait for a write. */
   add(facts: BatchFacts, bytes: Buffer): boolean | Promise<boolean> {
     this.#segment.noteBatch(facts, this.#segment.writtenBytes + this.#waitingBytes, this.#indexIntervalBytes)
     this.#waiting.push(bytes)
@@ -322,10 +325,10 @@ class CleanedOutput {
   async finish(): Promise<void> {
     if (this.#waitingBytes > 0) await this.#write()
     this.#segment.seal()
-    // The indexes must be there under any circumstances: a full disk ends the cleaning.
+    // The cleaned segment needs complete indexes, so a full disk aborts the compaction.
     const { offsetIndex, timeIndex, transactionIndex, log } = this.#segment
     if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.isBehind))
-      throw new DiskError('ENOSPC', log.path, 'no room for the indexes of a cleaned segment')
+      throw new DiskError('ENOSPC', log.path, 'no disk space for the indexes of a cleaned segment')
   }
 
   #write(): Promise<void> {

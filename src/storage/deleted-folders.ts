@@ -1,9 +1,9 @@
 /**
- * Takes the folders of logs that are gone out of the way: renamed at once, and what is deleted removed after
+ * Renames the directory of a deleted or stray partition at once, and removes a deleted one after
  * `file.delete.delay.ms`.
  *
- * A disk that has no room for the new name, or a process without a descriptor, is no failure of the directory: topics are
- * deleted because a disk is full. It is tried again, and the next start does what this one could not.
+ * Running out of disk space or file descriptors does not fail the log directory, because operators delete
+ * topics to free space. The rename is retried, and the next startup removes what remains.
  */
 import { type DiskError, joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -17,9 +17,9 @@ import { folderRenamed } from './log-state.ts'
 
 export interface FolderOwner {
   readonly isRunning: boolean
-  /** The log that has that name now. */
+  /** The current log of the partition. */
   log(topic: string, partition: number): Log | null
-  /** A copy that is about to have it, and may stand in its folder already. */
+  /** The future log of the partition, which may already have been renamed to the partition's directory. */
   futureLog(topic: string, partition: number): Log | null
 }
 
@@ -32,7 +32,7 @@ export class DeletedFolders {
     this.#owner = owner
   }
 
-  /** The log is retired: nothing is written into its folder any more. */
+  /** The log must be retired, so that nothing writes to its directory. */
   moveAway(directory: LogDirectory, log: Log, kind: 'delete' | 'stray'): void {
     if (directory.isOffline) return
     const { clock, random } = this.#world
@@ -55,7 +55,6 @@ export class DeletedFolders {
     if (kind === 'delete') this.#removeLater(directory, log, aside)
   }
 
-  /** Answers why not. */
   #rename(log: Log, aside: string): DiskError | null {
     return attempt(() => {
       this.#world.disk.rename(log.state.folder, aside)
@@ -63,7 +62,7 @@ export class DeletedFolders {
     })
   }
 
-  /** Nobody else may ever give some back. */
+  /** Frees disk space for the rename by deleting the segments. Nothing else may ever free any. */
   #makeRoom(log: Log): void {
     log.closeFiles()
     const { folder } = log.state
@@ -72,7 +71,7 @@ export class DeletedFolders {
       this.#attempt(file.path, () => this.#world.disk.remove(file.path))
   }
 
-  /** A new log of that name has set the folder aside that stood in its way. */
+  /** False if a new log of the same partition has already moved the directory aside. */
   #isStillThere({ topic, partition, state }: Log): boolean {
     const others = [this.#owner.log(topic, partition), this.#owner.futureLog(topic, partition)]
     if (others.some((other) => other?.state.folder === state.folder)) return false
@@ -82,8 +81,8 @@ export class DeletedFolders {
   #removeLater(directory: LogDirectory, log: Log, folder: string): void {
     this.#world.clock.schedule(log.config.fileDeleteDelayMs, () => {
       log.closeFiles()
-      // A power cut must not bring half of it back under its old name. After the end of the process the next start
-      // removes the folder.
+      // Sync the rename first, or a power loss could restore part of the log under its old name. If the
+      // process exits before the removal, the next startup does it.
       directory.environment.folderNames.request((error) => {
         if (error === null && this.#owner.isRunning && !directory.isOffline)
           this.#attempt(folder, () => this.#world.disk.removeDirectory(folder))
@@ -97,7 +96,10 @@ export class DeletedFolders {
       return true
     } catch (error) {
       const { code } = toDiskError(error)
-      this.#world.log.warn('what is left of a deleted partition stays on the disk', { path, code })
+      this.#world.log.warn('Could not remove the files of a deleted partition; the next startup will retry', {
+        path,
+        code,
+      })
       return false
     }
   }

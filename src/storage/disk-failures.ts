@@ -1,9 +1,7 @@
-/**
- * Which failures of the disk pass, and which are the end of a log directory.
- */
+/** Classifies disk errors as transient, or as fatal to the log directory. */
 import { DiskError } from '../runtime/disk.ts'
 
-/** No room, or no descriptor: passes when others give some back. What was written before is untouched. */
+/** Out of disk space or file descriptors. Data that was already written is intact. */
 export function isPassing(error: DiskError): boolean {
   switch (error.code) {
     case 'ENOSPC':
@@ -17,24 +15,26 @@ export function isPassing(error: DiskError): boolean {
   }
 }
 
-/** Of calls that belong together: a failure that passes must not hide one that does not. */
+/** Combines the errors of related calls, so that a transient error never hides a fatal one. */
 export function graverFailure(one: DiskError | null, other: DiskError | null): DiskError | null {
   if (one === null || other === null) return one ?? other
   return isPassing(one) ? other : one
 }
 
-/** Whatever the code of a sync that failed: nothing may be assumed of the bytes it was to cover, ever (trap 7). */
+/**
+ * Makes any sync error fatal: the kernel may have dropped the dirty pages, so a retry would prove nothing.
+ */
 export function failedSync(error: DiskError | null): DiskError | null {
   return error === null ? null : new DiskError('EIO', error.path, error.message)
 }
 
-/** The disk's failure in what was thrown; anything else is a bug and goes on. */
+/** Rethrows anything other than a `DiskError`, because that is a bug. */
 export function toDiskError(thrown: unknown): DiskError {
   if (thrown instanceof DiskError) return thrown
   throw thrown
 }
 
-/** Runs `work`; answers the disk's failure. */
+/** Runs `work` and returns its `DiskError`, or null. */
 export function attempt(work: () => void): DiskError | null {
   try {
     work()
@@ -45,8 +45,10 @@ export function attempt(work: () => void): DiskError | null {
 }
 
 /**
- * What each of `count` calls that belong together reports to. What does not pass is told at once: a process that dies before the
- * others come back must leave the mark of it. `done` gets the gravest when all are back.
+ * Returns the callback for `count` related calls. `done` receives the worst error after all have completed.
+ *
+ * A fatal error goes to `diskFailed` at once, so that it is recorded even if the process dies before the
+ * other calls complete.
  */
 export function awaitAll(
   count: number,

@@ -1,6 +1,6 @@
 /**
- * How Kafka names partition folders: `<topic>-<partition>`, and with a suffix what is being deleted
- * (`-delete`), copied from another directory (`-future`), or belongs to no known topic (`-stray`).
+ * Kafka's names for partition directories: `<topic>-<partition>`, with a suffix for a deleted log
+ * (`-delete`), a future log (`-future`) or a log of no known topic (`-stray`).
  */
 
 export type FolderKind = 'live' | 'delete' | 'future' | 'stray'
@@ -19,7 +19,7 @@ export function folderName(topic: string, partition: number): string {
   return `${topic}-${partition}`
 }
 
-/** `uniqueId` is 32 hex digits. The topic is cut where the name would get too long for a file system. */
+/** `uniqueId` has 32 hex digits. The topic is shortened to fit the file system's name limit. */
 export function suffixedFolderName(
   topic: string,
   partition: number,
@@ -30,7 +30,7 @@ export function suffixedFolderName(
   return topic.slice(0, FOLDER_NAME_LENGTH_MAX - suffix.length) + suffix
 }
 
-/** null when the folder is none of a partition's. */
+/** Returns null if the name is not that of a partition directory. */
 export function parseFolderName(name: string): FolderName | null {
   const suffixed = SUFFIXED.exec(name)
   const kind = suffixed?.[3]

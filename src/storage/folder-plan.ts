@@ -1,9 +1,9 @@
 /**
- * What to do with the files of a partition folder before its log is opened. Pure: names and sizes in, steps out.
+ * Plans the removal and renaming of leftover files in a partition directory before its log is opened. Does no
+ * I/O.
  *
- * Leftovers of deletion go; a compaction that had not finished writing is dropped; one that had is completed
- * (KIP-less Kafka practice: `.cleaned` is void, `.swap` counts). It never drops a live segment that no
- * complete replacement covers.
+ * As in Kafka, `.deleted` and `.cleaned` files are removed, and `.swap` files complete their swap. A live
+ * segment is removed only if a complete replacement covers it.
  */
 import { parseSegmentFileName, type SegmentFileRole, segmentFileName } from './segment-names.ts'
 
@@ -44,7 +44,7 @@ function filesOfStage(files: readonly FolderFile[], stage: string): NamedFile[] 
   return found
 }
 
-/** Base offsets of replacements that count: their `.log.swap` is there and no `.cleaned` stands at or above none of theirs. */
+/** The base offsets of complete replacements: `.log.swap` files below the lowest `.cleaned` file. */
 export function completeSwaps(files: readonly FolderFile[]): number[] {
   const firstCleaned = Math.min(
     ...filesOfStage(files, 'cleaned').map((file) => file.offset),
@@ -56,7 +56,7 @@ export function completeSwaps(files: readonly FolderFile[]): number[] {
     .sort((a, b) => a - b)
 }
 
-/** `swapEnds` describes the segments that `completeSwaps` named. Steps must be done in order. */
+/** `swapEnds` describes the segments returned by `completeSwaps`. The steps must run in order. */
 export function planFolder(files: readonly FolderFile[], swapEnds: readonly SwapEnd[]): FolderPlan {
   const steps: FolderStep[] = []
   const remove = (name: string): void => {
@@ -68,15 +68,15 @@ export function planFolder(files: readonly FolderFile[], swapEnds: readonly Swap
     )
   const live = filesOfStage(files, 'live')
   const oldLogs = new Set(live.filter((file) => file.role === 'log').map((file) => file.offset))
-  // The log file of a replaced segment goes last. So beside a swap whose old log is gone stand no old indexes any
-  // more, but new ones that were renamed before the last crash.
+  // The log file of a replaced segment is removed last. If it is gone, the live indexes at the swap's offset
+  // are new ones that were renamed before the crash.
   const isOld = (file: NamedFile): boolean =>
     isReplaced(file.offset) &&
     (oldLogs.has(file.offset) || !swapEnds.some((swap) => swap.baseOffset === file.offset))
   const old = live.filter((file) => file.role !== 'snapshot' && isOld(file))
   for (const file of old) if (file.role !== 'log') remove(file.name)
   for (const file of old) if (file.role === 'log') remove(file.name)
-  // The log file is renamed last: it is what makes the swap count.
+  // Rename the log file last: only `.log.swap` makes the next startup complete the swap.
   const swaps = filesOfStage(files, 'swap').sort(
     (a, b) => Number(a.role === 'log') - Number(b.role === 'log'),
   )
@@ -95,7 +95,7 @@ export function planFolder(files: readonly FolderFile[], swapEnds: readonly Swap
     const isOrphan = file.role !== 'log' && file.role !== 'snapshot' && !logs.has(file.offset)
     if (isOrphan && !isReplaced(file.offset)) remove(file.name)
   }
-  // Whatever name a file had before: that of a swap is one too.
+  // Match on the suffix alone, because a `.swap` file can be deleted too.
   for (const { name } of files) if (name.endsWith('.deleted') || name.endsWith('.tmp')) remove(name)
   return { steps }
 }

@@ -1,6 +1,4 @@
-/** Callback work on many items, a few at a time: opening, checkpointing and closing thousands of logs. */
-
-/** Works on all items, at most `atOnceMax` at a time. */
+/** Runs `work` for every item, at most `concurrencyMax` at a time, for example to open thousands of logs. */
 export function forEachSome<T>(
   items: readonly T[],
   atOnceMax: number,
@@ -11,7 +9,7 @@ export function forEachSome<T>(
   let active = 0
   let isStarting = false
   const start = (): void => {
-    // Work that answers at once must not recurse once for each item.
+    // Work that completes synchronously must not recurse once per item.
     if (isStarting) return
     isStarting = true
     while (active < atOnceMax && index < items.length) {

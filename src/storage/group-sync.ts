@@ -1,9 +1,8 @@
 /**
- * One directory sync for all who want it at the same time: creating a thousand partitions must not sync their
- * common parent a thousand times.
+ * Coalesces syncs of one directory, so that creating a thousand partitions does not sync their parent a
+ * thousand times.
  *
- * A request that comes while a sync is under way waits for the next one: the one under way may have begun too
- * early for it (trap 6).
+ * A request that arrives during a sync waits for the next one, because the sync in flight may not cover it.
  */
 import type { Disk, DiskError } from '../runtime/disk.ts'
 
@@ -20,7 +19,7 @@ export class GroupSync {
     this.#path = path
   }
 
-  /** `done` runs when a sync that began after this call has come back. */
+  /** `done` runs after a sync that started after this call. */
   request(done: Done): void {
     this.#waiting.push(done)
     if (!this.#isSyncing) this.#start()

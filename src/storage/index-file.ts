@@ -1,15 +1,15 @@
 /**
- * A file of equally long entries that only grows: what the three indexes of a segment have in common.
+ * An append-only file of fixed-size entries, on which the three segment indexes are built.
  *
- * The newest entries wait in memory until a page is full, so an append costs no system call. Looking up is a
- * binary search with small reads: a gigabyte segment's index needs no memory. An index is a cache (trap 3):
- * nothing here need be durable before a clean stop, and any doubt is answered by rebuilding it.
+ * New entries are buffered until a page is full, so an append needs no system call. Lookups use binary search
+ * with small reads, so an index needs no memory. An index is derived data: the log rebuilds one that is in
+ * doubt.
  */
 import { DiskError } from '../runtime/disk.ts'
 import { isPassing } from './disk-failures.ts'
 import type { PooledFile } from './open-files.ts'
 
-/** Entries are written out once this many bytes wait. */
+/** The buffer is flushed at this size. */
 const PAGE_BYTES = 4096
 
 const scratch = Buffer.allocUnsafe(64)
@@ -17,7 +17,7 @@ const scratch = Buffer.allocUnsafe(64)
 export class IndexFile {
   readonly file: PooledFile
   readonly entryBytes: number
-  /** Entries in the file; -1 until looked at. */
+  /** The number of entries in the file, or -1 until it is read. */
   #storedCount = -1
   #waiting: Buffer | null = null
   #waitingBytes = 0
@@ -35,22 +35,22 @@ export class IndexFile {
     return this.#exists
   }
 
-  /** Neither a file nor entries that wait for one. */
+  /** There is no file and no buffered entry. */
   get isMissing(): boolean {
     return !this.#exists && this.#waitingBytes === 0
   }
 
-  /** Entries wait in memory: the file was not flushed, or there was no room. */
+  /** Entries are still buffered, because there was no flush or the disk was full. */
   get isBehind(): boolean {
     return this.#waitingBytes > 0
   }
 
-  /** The file was written or cut since it was last on its way to the disk, or since it was opened. */
+  /** The file was written or truncated since it was opened or since its last sync started. */
   get isChanged(): boolean {
     return this.#isChanged
   }
 
-  /** What is in the file now is on its way to the disk. */
+  /** Call when a sync of the file starts. */
   noteSyncing(): void {
     this.#isChanged = false
   }
@@ -66,7 +66,7 @@ export class IndexFile {
     return this.#storedCount
   }
 
-  /** Room for one entry at the end; the caller fills all of it. */
+  /** Reserves one entry at the end. The caller must fill it completely. */
   extend(): { readonly target: Buffer; readonly start: number } {
     const page = Math.floor(PAGE_BYTES / this.entryBytes) * this.entryBytes
     if (this.#waitingBytes >= page) this.flush()
@@ -80,7 +80,7 @@ export class IndexFile {
     return { target: this.#waiting, start }
   }
 
-  /** Where entry `index` can be read, until the next call of anything here. */
+  /** The returned bytes are valid until the next call on any index file. */
   entry(index: number): { readonly bytes: Buffer; readonly start: number } {
     const stored = this.#stored()
     if (this.#waiting !== null && index >= stored) {
@@ -91,7 +91,9 @@ export class IndexFile {
     return { bytes: scratch, start: 0 }
   }
 
-  /** The last entry of which `isAtOrBelow` holds (entries rise, so it holds for a prefix); -1 when none. */
+  /**
+   * The index of the last entry that satisfies `isAtOrBelow`, or -1. The predicate must hold for a prefix.
+   */
   findLast(isAtOrBelow: (bytes: Buffer, start: number) => boolean): number {
     let low = 0
     let high = this.count
@@ -105,15 +107,15 @@ export class IndexFile {
   }
 
   /**
-   * Writes what waits (and creates the file if there is none). On a full disk it goes on waiting: an index must
-   * not fail an append that is already in the log.
+   * Writes the buffered entries, creating the file if needed. On a full disk they stay buffered, because an
+   * index must not fail an append that is already in the log.
    */
   flush(): void {
     if (this.#exists && this.#waitingBytes === 0) return
     try {
       const stored = this.#stored()
       const file = this.file.useOrCreate()
-      // What another segment may have left under that name is none of it.
+      // Discard what an earlier segment left under the same name.
       if (!this.#exists && file.sizeBytes() > 0) file.truncateSync(0)
       this.#exists = true
       if (this.#waiting === null || this.#waitingBytes === 0) return
@@ -133,7 +135,7 @@ export class IndexFile {
     const stored = this.#stored()
     if (count >= this.count) return
     const kept = Math.min(count, stored)
-    // Of entries that wait for room a short write may have left some.
+    // A short write may have left some of the buffered entries in the file.
     if (kept < stored || (this.#exists && this.isBehind)) {
       this.#isChanged = true
       this.file.use().truncateSync(kept * this.entryBytes)
@@ -142,7 +144,7 @@ export class IndexFile {
     this.#waitingBytes = (count - kept) * this.entryBytes
   }
 
-  /** Forgets all entries, and the odd bytes a torn file may have at its end. */
+  /** Removes all entries, including a partial one at the end of a torn file. */
   reset(): void {
     this.#waiting = null
     this.#waitingBytes = 0
@@ -153,7 +155,7 @@ export class IndexFile {
     this.#storedCount = 0
   }
 
-  /** Every entry of the file in one buffer; for checking after an unclean stop. */
+  /** Reads the whole file, for validation. */
   readAll(): Buffer {
     const sizeBytes = this.#exists ? this.file.use().sizeBytes() : 0
     const all = Buffer.allocUnsafe(sizeBytes)

@@ -1,9 +1,9 @@
 /**
- * The latest offset of each key in the part of a log that is being cleaned, within a bound of memory.
+ * The cleaner's offset map: the latest offset of each key in the dirty range, in bounded memory.
  *
- * Keys are kept as 128-bit hashes (MurmurHash3 x86) in flat arrays: 24 bytes a key, no garbage. Who could forge
- * a collision could as well write a tombstone for the other key. When it is full, cleaning goes only
- * as far as it got.
+ * Keys are stored as 128-bit MurmurHash3 hashes in flat arrays, at 24 bytes per slot. A cryptographic hash is
+ * not needed: a client that can forge a collision could also write a tombstone for the other key. When the
+ * map is full, compaction stops at that offset.
  */
 import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { limits } from '../runtime/limits.ts'
@@ -110,7 +110,7 @@ export class KeyOffsets {
   readonly #keysMax: number
   #count = 0
 
-  /** Room for `keysExpected` keys, or as many as the bound of memory allows. */
+  /** Sizes the map for `keysExpected` keys, up to `bytesMax`. */
   constructor(keysExpected: number, bytesMax: number = limits.compactionMapBytesMax) {
     const slotsMax = 2 ** Math.floor(Math.log2(Math.max(16, bytesMax / BYTES_PER_SLOT)))
     const slotsWanted = 2 ** Math.ceil(Math.log2(Math.max(16, keysExpected / LOAD_MAX)))
@@ -125,7 +125,7 @@ export class KeyOffsets {
     return this.#count
   }
 
-  /** Slot of the hashed key, or the free one where it belongs. */
+  /** The slot of the key in `hash`, or the free slot where it belongs. */
   #slot(): number {
     const [h0 = 0, h1 = 0, h2 = 0, h3 = 0] = hash
     let slot = h0 & this.#mask
@@ -142,7 +142,7 @@ export class KeyOffsets {
     return slot
   }
 
-  /** Notes that `key` occurs at `offset`, later than before. False when there is no room for a new key. */
+  /** Offsets must increase. Returns false if the key is new and the map is full. */
   put(key: Buffer, offset: number): boolean {
     hashKey(key)
     const slot = this.#slot()
@@ -155,7 +155,7 @@ export class KeyOffsets {
     return true
   }
 
-  /** The latest offset noted for `key`; -1 when there is none. */
+  /** Returns -1 for an unknown key. */
   get(key: Buffer): number {
     hashKey(key)
     return this.#offsets[this.#slot()] ?? -1

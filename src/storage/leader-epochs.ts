@@ -1,9 +1,9 @@
 /**
- * Which leader epoch wrote which offsets: a short rising list of (epoch, first offset), held in memory.
+ * The leader epoch cache: the start offset of each leader epoch, in increasing order.
  *
- * Decides where a follower and its leader part ways (KIP-101, KIP-279, KIP-320). It is rebuilt from the
- * batches themselves on recovery, so its file may lag (trap 8); entries never contradict the log: they are
- * cut whenever the log is cut (KAFKA-10706).
+ * It determines where a follower diverges from its leader (KIP-101, KIP-279, KIP-320). Recovery rebuilds it
+ * from the batches, so its checkpoint file may lag. It is truncated with the log, so it never contradicts the
+ * batches (KAFKA-10706).
  */
 import type { EpochStart } from './checkpoint.ts'
 import type { EpochEndOffset } from './read-outcome.ts'
@@ -28,17 +28,17 @@ export class LeaderEpochs {
     return this.#entries.at(-1)?.epoch ?? -1
   }
 
-  /** True when the file no longer says what is here. */
+  /** The checkpoint file is out of date. */
   get isDirty(): boolean {
     return this.#isDirty
   }
 
-  /** True when an epoch began of which the file may not know: its batches alone tell it for sure. */
+  /** The checkpoint file may lack an epoch, which then only the batches record. */
   get hasUnsavedEpoch(): boolean {
     return this.#hasUnsavedEpoch
   }
 
-  /** True when the file may tell of an epoch that is gone. */
+  /** The checkpoint file may contain an epoch that was removed. */
   get isGoneUnsaved(): boolean {
     return this.#isGoneUnsaved
   }
@@ -49,7 +49,7 @@ export class LeaderEpochs {
     this.#isGoneUnsaved = false
   }
 
-  /** What had been taken for saved could not be written. */
+  /** Reverts `markSaved` after a failed write. */
   markUnsaved(): void {
     this.#markBegun()
     this.#isGoneUnsaved = true
@@ -68,15 +68,15 @@ export class LeaderEpochs {
     this.#isGoneUnsaved = true
   }
 
-  /** Takes over what the file says. */
+  /** Loads the entries of the checkpoint file. */
   load(entries: readonly EpochStart[]): void {
     this.#entries = [...entries]
     this.markSaved()
   }
 
   /**
-   * `epoch` begins at `startOffset`. Entries that contradict it (a later epoch, or one that begins
-   * at or past it) go. Returns whether anything changed.
+   * Records that `epoch` starts at `startOffset`, and removes conflicting entries. Returns whether the cache
+   * changed.
    */
   assign(epoch: number, startOffset: number): boolean {
     const last = this.#entries.at(-1)
@@ -89,8 +89,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * The largest known epoch at or below `epoch`, and the offset at which the next one begins. An epoch
-   * below all known ones ends where the first known begins; one above all is unknown.
+   * Returns the largest known epoch at or below `epoch`, and the start offset of the next one. An epoch below
+   * all known epochs ends where the first one starts. An epoch above all of them is unknown.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEndOffset {
     const entries = this.#entries
@@ -102,22 +102,22 @@ export class LeaderEpochs {
     return { leaderEpoch: entries[above - 1]?.epoch ?? epoch, endOffset }
   }
 
-  /** The epoch that wrote `offset`; -1 when it lies before all that is known. */
+  /** The epoch that wrote `offset`, or -1 if it precedes all known epochs. */
   epochOf(offset: number): number {
     return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1
   }
 
-  /** The log now ends at `offset`. */
+  /** Removes the epochs that start at or above `offset`. */
   truncateFromEnd(offset: number): void {
     this.#keep((entry) => entry.startOffset < offset)
   }
 
-  /** The last batch is of `epoch`: a later one never wrote anything before it. */
+  /** Removes the epochs above `epoch`, which cannot precede a batch of that epoch. */
   forgetLaterThan(epoch: number): void {
     this.#keep((entry) => entry.epoch <= epoch)
   }
 
-  /** The first epoch began there, earlier than was known. */
+  /** Lowers the start offset of the first epoch. */
   extendToStart(offset: number): void {
     const [first, ...later] = this.#entries
     if (first === undefined) return
@@ -125,7 +125,7 @@ export class LeaderEpochs {
     this.#markBegun()
   }
 
-  /** The log now begins at `offset`: older epochs go, the one that is cut begins there. */
+  /** Removes the epochs that end at or below `offset`. The epoch that contains it starts there. */
   truncateFromStart(offset: number): void {
     const first = this.#entries[0]
     if (first === undefined || first.startOffset >= offset) return

@@ -1,8 +1,8 @@
 /**
- * Gives accepted batches their offsets, patches them in place, and queues them for the file.
+ * Assigns offsets to validated batches, patches their headers in place and queues them for writing.
  *
- * Decides duplicates, sequences and transactions (through the producers), and when a segment is full. It does
- * no I/O, apart from one small read after a restart to learn when the active segment began.
+ * It checks duplicates, sequences and transactions against the producer state, and decides when to roll.
+ * Apart from loading metadata of the active segment after a restart, it does no I/O.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -34,8 +34,8 @@ import type { TransactionVerifications } from './transaction-verification.ts'
 
 export interface RollListener {
   /**
-   * `sealed` gets no more batches; the log goes on in a new segment at `baseOffset`. `changes` are what the
-   * append that caused it already did to the producers.
+   * The log rolled from `sealed` to a new segment at `baseOffset`. `changes` are the producer changes already
+   * applied by the append that caused the roll.
    */
   rolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void
 }
@@ -62,7 +62,7 @@ export class LogAppender {
 
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     if (this.#writer.queuedBytes + records.length > limits.pendingAppendBytesPerLogMax) {
-      return refuse(ErrorCode.REQUEST_TIMED_OUT, 'the disk does not keep up with the appends to this log')
+      return refuse(ErrorCode.REQUEST_TIMED_OUT, 'too many appends to this log are waiting for the disk')
     }
     return options.origin === 'replica'
       ? this.#appendReplica(records, options)
@@ -99,20 +99,25 @@ export class LogAppender {
     return this.#enqueue(received, inspected, options, changes, stampsTime ? options.nowMs : -1)
   }
 
-  /** Of several batches some are in the log already: acknowledged by the last one, if that is true of all. */
+  /**
+   * An append of several batches contains a duplicate. It succeeds only if all of its batches are duplicates.
+   */
   #repeated(batches: readonly BatchFacts[], found: AppendSuccess): AppendOutcome {
     let { baseOffset, lastOffset } = found
     for (const batch of batches) {
       const verdict = this.#state.producers.examine(batch)
       if (!batch.hasProducer || verdict.kind !== 'duplicate')
-        return refuse(ErrorCode.INVALID_RECORD, 'some of these record batches are in the log already')
+        return refuse(ErrorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
       lastOffset = Math.max(lastOffset, verdict.original.lastOffset)
       baseOffset = Math.min(baseOffset, verdict.original.lastOffset - verdict.original.offsetDelta)
     }
     return { ...found, baseOffset, lastOffset }
   }
 
-  /** Lets the producers decide on one batch and notes it there; answers why the append ends here, else null. */
+  /**
+   * Checks a batch against the producer state and applies it. Returns null, or the outcome that ends the
+   * append.
+   */
   #admit(
     records: Buffer,
     batch: BatchFacts,
@@ -154,7 +159,7 @@ export class LogAppender {
     return null
   }
 
-  /** KIP-890: the first batch of a transaction comes only after its coordinator confirmed the partition. */
+  /** The first batch of a transaction requires the coordinator to have verified the partition (KIP-890). */
   #verify(batch: BatchFacts, options: AppendOptions): AppendFailure | null {
     if (!batch.isTransactional || !this.#state.config.verifiesTransactions) return null
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
@@ -216,7 +221,8 @@ export class LogAppender {
     let recordCount = 0
     for (const batch of batches) {
       recordCount += batch.recordCount
-      // A later one that is known was to begin here, under this node, and left nothing.
+      // The cache may hold a higher epoch in which this node was leader but wrote nothing. `assign` removes
+      // it.
       if (batch.leaderEpoch !== state.epochs.latestEpoch)
         state.epochs.assign(batch.leaderEpoch, batch.baseOffset)
     }
@@ -249,14 +255,14 @@ export class LogAppender {
     }
   }
 
-  /** Nothing of the append is there: what its producers send again must not be taken for a duplicate. */
+  /** Reverts the producer changes, so that a retry is not mistaken for a duplicate. */
   #failed(error: DiskError, changes: readonly ProducerChange[]): AppendFailure {
     for (const change of changes.toReversed()) this.#state.producers.undo(change)
     if (!isPassing(error)) this.#state.environment.directoryFailed(error)
     return refuse(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
   }
 
-  /** The active segment, or a new one when this append does not belong into it. Throws `DiskError`. */
+  /** Returns the segment for this append, rolling first if necessary. Throws `DiskError`. */
   #segmentFor(
     { sizeBytes }: InspectedBatches,
     first: BatchFacts,
@@ -270,7 +276,8 @@ export class LogAppender {
       active.sizeBytes > config.segmentBytes - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||
       this.#isOld(active, first.maxTimestampMs)
-    // Segments follow each other also where the leader's compaction left a gap: recovery cuts a log that has a hole.
+    // Roll at the log end offset even if compaction on the leader left a gap, because recovery truncates a
+    // log at a gap between segments. The exception is a gap too large for the index.
     if (lastOffset - logEndOffset > RELATIVE_OFFSET_MAX) this.roll(first.baseOffset, nowMs, changes)
     else if (!active.fitsOffset(lastOffset) || (active.sizeBytes > 0 && isFull))
       this.roll(logEndOffset, nowMs, changes)
@@ -279,13 +286,13 @@ export class LogAppender {
 
   #isOld(active: Segment, timestampMs: number): boolean {
     const { compacts, maxCompactionLagMs, segmentMs } = this.#state.config
-    // The last segment is never cleaned.
+    // The active segment is never compacted, so it must roll within the maximum compaction lag.
     const ageMsMax = compacts ? Math.min(segmentMs, maxCompactionLagMs) : segmentMs
     const began = this.#firstTimestamp(active)
     return began >= 0 && timestampMs - began > ageMsMax - this.#jitterMs(active, ageMsMax)
   }
 
-  /** Spreads the rolls of many partitions; the same for a segment each time it is asked, and always below `ageMsMax`. */
+  /** Spreads the rolls of many partitions. The jitter is fixed per segment and always below `ageMsMax`. */
   #jitterMs(active: Segment, ageMsMax: number): number {
     const jitterMax = Math.min(this.#state.config.segmentJitterMs, ageMsMax)
     if (jitterMax <= 0) return 0
@@ -305,7 +312,6 @@ export class LogAppender {
     return segment.firstTimestampMs
   }
 
-  /** The log goes on in a new segment at `baseOffset`. */
   roll(baseOffset: number, nowMs: number, changes: readonly ProducerChange[]): void {
     const { segments, environment, folder } = this.#state
     const sealed = segments.active

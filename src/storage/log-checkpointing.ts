@@ -1,9 +1,9 @@
 /**
- * Decides when what surrounds a log's batches is complete enough for its recovery point to move: below the
- * point, everything is trusted after a power cut; above, everything is rebuilt from the batches.
+ * Advances a log's recovery point. After a crash, recovery trusts everything below that offset and rebuilds
+ * everything above it from the batches.
  *
- * So epochs, the indexes of sealed segments, and a recent producer snapshot reach the disk first. It also
- * completes segments when they are rolled, and writes producer snapshots as of each roll.
+ * Leader epochs, the indexes of rolled segments and a recent producer snapshot are therefore written first.
+ * This class also seals segments and writes a producer snapshot at each roll.
  */
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -28,12 +28,17 @@ type Done = (error: DiskError | null) => void
 export class LogCheckpointing implements RollListener {
   readonly #state: LogState
   readonly #syncer: LogSyncer
-  /** No checkpoint on the disk claims more. Falls only for a cut, which waits until that is told there. */
+  /**
+   * No checkpoint on disk is higher. Only truncation lowers it, and waits until the checkpoint is rewritten.
+   */
   #recoveryPoint: number
-  /** A cut is announced, or failed halfway: of what the log knows some may be gone, so nothing of it is proven. */
+  /**
+   * A truncation is pending or failed halfway. The state in memory may not match the files, so nothing
+   * advances.
+   */
   #isCutting = false
   #bytesSinceSnapshot = 0
-  /** Segments that get no more batches and are not complete yet, in order: nothing is claimed of them. */
+  /** Rolled segments that are not sealed yet, in order. The recovery point cannot pass them. */
   #unsealed: Segment[] = []
   #dueSnapshots: DueSnapshot[] = []
 
@@ -51,12 +56,12 @@ export class LogCheckpointing implements RollListener {
     this.#recoveryPoint = recoveryPoint
   }
 
-  /** What the checkpoint file may claim for this log. */
+  /** The value to write to the checkpoint file. */
   get recoveryPoint(): number {
     return Math.min(this.#recoveryPoint, this.#unsealed[0]?.baseOffset ?? Number.POSITIVE_INFINITY)
   }
 
-  /** All of the log is proven: a start may believe what is saved of it. */
+  /** The recovery point has reached the log end, so the next startup may skip recovery. */
   get isComplete(): boolean {
     return !this.#isCutting && this.recoveryPoint >= this.#state.logEndOffset
   }
@@ -67,7 +72,7 @@ export class LogCheckpointing implements RollListener {
     this.#dueSnapshots.push({ offset: baseOffset, content })
   }
 
-  /** `append` is in the file: the indexes learn its batches. */
+  /** Indexes the batches of an append that was written. */
   noteWritten(append: QueuedAppend): void {
     this.#bytesSinceSnapshot += append.bytes.length
     let { position } = append
@@ -75,7 +80,7 @@ export class LogCheckpointing implements RollListener {
       this.#noteBatch(append.segment, batch, position)
       position += batch.sizeBytes
     }
-    // Whatever became of the other indexes: nothing else tells readers of them.
+    // Index aborts even if the other indexes failed: readers have no other source for them.
     this.#attemptCache(() => {
       for (const { completed } of append.producerChanges) {
         if (completed?.isAbort !== true) continue
@@ -85,7 +90,7 @@ export class LogCheckpointing implements RollListener {
     })
   }
 
-  /** As `#attemptCache`, without a closure for each batch. */
+  /** Like `#tryIndexWrite`, without allocating a closure per batch. */
   #noteBatch(segment: Segment, batch: BatchFacts, position: number): void {
     try {
       segment.noteBatch(batch, position, this.#state.config.indexIntervalBytes)
@@ -94,21 +99,21 @@ export class LogCheckpointing implements RollListener {
     }
   }
 
-  /** Completes segments whose last append is in the file, and writes the snapshots of their rolls. */
+  /** Seals rolled segments whose last append is written, and writes their producer snapshots. */
   afterWrite(): void {
     if (this.#unsealed.length === 0 && this.#dueSnapshots.length === 0) return
     this.#sealRolled()
     this.#attemptCache(() => this.#writeDueSnapshots())
-    // A sealed segment is made durable soon, whatever the policy for the active one.
+    // Sync a rolled segment regardless of the flush policy.
     this.#syncer.want(this.#state.segments.active.baseOffset)
     this.#state.environment.checkpointsChanged()
   }
 
-  /** One whose indexes cannot be opened now is tried again; answers what failed. */
+  /** A segment whose indexes cannot be opened stays in the list for a retry. Returns the worst error. */
   #sealRolled(): DiskError | null {
     let failure: DiskError | null = null
     this.#unsealed = this.#unsealed.filter((segment) => {
-      // One that retention took before there was room to complete it needs no index.
+      // Retention may have deleted the segment while the disk was full.
       if (segment.isRetired) return false
       if (segment.writtenBytes < segment.sizeBytes) return true
       const failed = this.#attemptCache(() => segment.seal())
@@ -119,7 +124,10 @@ export class LogCheckpointing implements RollListener {
     return failure
   }
 
-  /** Of several the newest is enough. One for which there is no room stays, as what it tells may soon be nowhere else. */
+  /**
+   * Writes only the newest due snapshot. On a full disk it stays queued, because retention may soon delete
+   * the batches that it describes.
+   */
   #writeDueSnapshots(): void {
     const { writtenOffset } = this.#state
     const newest = this.#dueSnapshots.findLastIndex(({ offset }) => offset <= writtenOffset)
@@ -131,7 +139,7 @@ export class LogCheckpointing implements RollListener {
     this.#bytesSinceSnapshot = 0
   }
 
-  /** The log ends at `offset` again; rolls beyond never happened. */
+  /** Reverts the rolls above `offset` after appends were rolled back. */
   takenBack(offset: number): void {
     const { segments } = this.#state
     const never = segments.all.filter(
@@ -147,8 +155,8 @@ export class LogCheckpointing implements RollListener {
   }
 
   /**
-   * Completes what the recovery point depends on, then moves it to what is durable now. `done` runs in every
-   * case; a passing failure just leaves the point where it was.
+   * Syncs everything that the recovery point depends on, then advances it to the durable offset. `done`
+   * always runs. After a transient error, the recovery point is unchanged.
    */
   advance(done: () => void): void {
     if (this.#isCutting) {
@@ -159,7 +167,7 @@ export class LogCheckpointing implements RollListener {
     const { cuts } = this.#state
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
-      // What tells of aborts changes by cuts too, and where it is rebuilt after an unclean stop.
+      // Truncation and recovery also change the transaction index.
       segment.indexesUnsynced ||= segment.transactionIndex.entries.isChanged
       return segment.indexesUnsynced
     })
@@ -170,22 +178,22 @@ export class LogCheckpointing implements RollListener {
     }
     this.#attemptCache(() => this.#snapshotIfDue())
     const finish = awaitAll(3 + unsynced.length, this.#diskFailed, (failure) => {
-      // What follows a cut that came meanwhile is not what was completed.
+      // After a concurrent truncation, `target` no longer refers to the synced data.
       const isCut = this.#isCutting || this.#state.cuts !== cuts
       if (failure === null && !isCut) {
         const incompleteOffset = this.#unsealed[0]?.baseOffset ?? target
-        // A call that began later may have come further.
+        // A later call may have finished first.
         this.#recoveryPoint = Math.max(this.#recoveryPoint, Math.min(target, incompleteOffset))
       } else this.#state.environment.checkpointsChanged()
       done()
     })
     finish(unsealed)
-    // What another call is saving may find no room.
+    // Do not rely on a write that is already in flight: it may fail on a full disk.
     const { epochs, epochFile } = this.#state
     if (epochs.isDirty || epochFile.isWriting) saveEpochs(this.#state, finish)
     else finish(null)
     for (const segment of unsynced) this.#syncIndexes(segment, finish)
-    // Some were made since the folder was synced last, and no batch tells that an index of aborts is missing.
+    // New index files need a directory sync. Recovery cannot detect a missing transaction index.
     if (unsynced.length > 0) this.#state.environment.disk.syncDirectory(this.#state.folder, finish)
     else finish(null)
   }
@@ -208,7 +216,7 @@ export class LogCheckpointing implements RollListener {
         if (!segment.isRetired) this.#diskFailed(error)
       },
       (failure) => {
-        // A segment may be completed, or cut, while its indexes are on their way.
+        // The segment may have been sealed or truncated during the sync.
         if (failure === null) segment.indexesUnsynced = files.some(({ isChanged }) => isChanged)
         done(segment.isRetired ? null : failure)
       },
@@ -216,7 +224,7 @@ export class LogCheckpointing implements RollListener {
     for (const entries of files) {
       try {
         if (entries.isBehind) entries.flush()
-        if (entries.isBehind) throw new DiskError('ENOSPC', entries.file.path, 'no room for an index')
+        if (entries.isBehind) throw new DiskError('ENOSPC', entries.file.path, 'no disk space for an index')
         if (!entries.exists) {
           finish(null)
           continue
@@ -229,11 +237,14 @@ export class LogCheckpointing implements RollListener {
     }
   }
 
-  /** Before a cut: no checkpoint on the disk may claim more than `recoveryPoint` when `done` runs, which cuts at once. */
+  /**
+   * Prepares a truncation. When `done` runs, no checkpoint on disk exceeds `recoveryPoint`, and the caller
+   * must truncate immediately.
+   */
   lowerRecoveryPoint(recoveryPoint: number, done: () => void): void {
     this.#dueSnapshots = this.#dueSnapshots.filter(({ offset }) => offset <= recoveryPoint)
     const { environment, topic, partition } = this.#state
-    // A cut that is under way may have lowered it here and not yet on the disk.
+    // A pending truncation may have lowered the recovery point in memory but not yet on disk.
     const isClaimed = this.#isCutting || recoveryPoint < this.#recoveryPoint
     this.#isCutting = true
     this.#recoveryPoint = Math.min(this.#recoveryPoint, recoveryPoint)
@@ -241,14 +252,17 @@ export class LogCheckpointing implements RollListener {
     else environment.lowerCleanedOffset(topic, partition, recoveryPoint, done)
   }
 
-  /** Cuts the log; answers the disk's failure, after which nothing is completed until the cut was tried again. */
+  /**
+   * Runs the truncation and returns its error. After an error, the recovery point is frozen until a retry
+   * succeeds.
+   */
   attemptCut(cut: () => void): DiskError | null {
     const failure = attempt(cut)
     this.#isCutting = failure !== null
     return failure
   }
 
-  /** Clean stop, everything is durable: completes indexes, producers and epochs. */
+  /** Writes the indexes, producer snapshot and epochs at a clean shutdown. All batches must be durable. */
   finish(done: () => void): void {
     if (this.#isCutting) {
       done()
@@ -256,7 +270,7 @@ export class LogCheckpointing implements RollListener {
     }
     const state = this.#state
     const { active } = state.segments
-    // A marker would vouch for an index that lacks its last entry.
+    // If the index is incomplete, hold back the recovery point so that no clean shutdown marker is written.
     if (this.#attemptCache(() => active.complete()) !== null) this.#unsealed.push(active)
     this.#attemptCache(() => {
       if (state.producers.size > 0 || state.snapshotOffset >= 0) snapshotProducers(state)
@@ -264,7 +278,7 @@ export class LogCheckpointing implements RollListener {
     this.advance(done)
   }
 
-  /** For files that are caches: want of room is no failure of the disk. Answers it all the same. */
+  /** Writes derived data. Returns any error, but fails the log directory only if the error is fatal. */
   #attemptCache(work: () => void): DiskError | null {
     const failure = attempt(work)
     if (failure !== null) this.#endureCache(failure)

@@ -1,15 +1,14 @@
 /**
- * The settings of one partition log, as storage needs them: already resolved from topic, broker and
- * default, in plain numbers. Names follow Kafka's topic settings, units last.
+ * The effective config of one log, resolved from topic configs, broker configs and defaults.
  *
- * It never knows where a value came from, and it never checks an operator's input (the owner did).
+ * The caller has already validated the values. Names follow Kafka's topic configs, with the unit last.
  */
 
-/** How an append becomes safe against a power cut. */
+/** When an append counts as persisted. */
 export type Durability =
-  /** An fdatasync covers the append before it may be counted; appends that wait share one (the default). */
+  /** After an fdatasync, which concurrent appends share. This is the default. */
   | { readonly kind: 'group-commit' }
-  /** As in Kafka: an append counts once written, except that the one reaching `flushMessages` waits for a sync. */
+  /** Once written, as in Kafka. Only the append that reaches `flushMessages` waits for a sync. */
   | { readonly kind: 'operating-system'; readonly flushMessages: number; readonly flushMs: number }
 
 export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
@@ -17,7 +16,7 @@ export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 export interface LogConfig {
   /** `segment.bytes` */
   readonly segmentBytes: number
-  /** `segment.ms`, measured on the records' own timestamps. */
+  /** `segment.ms`, measured by record timestamps. */
   readonly segmentMs: number
   /** `segment.jitter.ms` */
   readonly segmentJitterMs: number
@@ -29,11 +28,11 @@ export interface LogConfig {
   readonly deletes: boolean
   /** `cleanup.policy` contains `compact` */
   readonly compacts: boolean
-  /** `retention.ms`; -1 keeps for ever. */
+  /** `retention.ms`; -1 is unlimited. */
   readonly retentionMs: number
-  /** `retention.bytes`; -1 keeps all. */
+  /** `retention.bytes`; -1 is unlimited. */
   readonly retentionBytes: number
-  /** `delete.retention.ms`: how long a tombstone outlives its first cleaning. */
+  /** `delete.retention.ms`: how long a tombstone is retained after its first compaction. */
   readonly deleteRetentionMs: number
   /** `min.compaction.lag.ms` */
   readonly minCompactionLagMs: number
@@ -43,7 +42,7 @@ export interface LogConfig {
   readonly minCleanableDirtyRatio: number
   /** `file.delete.delay.ms` */
   readonly fileDeleteDelayMs: number
-  /** `max.message.bytes`: one batch, as it is stored. */
+  /** `max.message.bytes`: the limit for one stored batch. */
   readonly maxMessageBytes: number
   /** `message.timestamp.type` */
   readonly timestampType: 'CreateTime' | 'LogAppendTime'
@@ -66,7 +65,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const MiB = 1024 * 1024
 
-/** Kafka's defaults of a topic on a broker with no settings, with group commit. */
+/** Kafka's defaults, except for group commit. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: 1024 * MiB,
   segmentMs: 7 * DAY_MS,

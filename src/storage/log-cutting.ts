@@ -1,8 +1,12 @@
 /**
- * Cuts a log that is in use, in an order that a crash at any point leaves sound: nothing is under way any more, the recovery
- * point is lowered on the disk, the log is cut, and the cut is on the disk. Until then nothing may be appended.
+ * Sequences the truncation of an open log so that a crash at any point is safe:
  *
- * What the cut leaves is `log-truncation.ts`'s to say. A cut for which a descriptor was wanting is done again.
+ * 1. Wait for the writes and syncs in flight.
+ * 2. Lower the recovery point on disk.
+ * 3. Truncate the files and the state in memory (`truncation-steps.ts`).
+ * 4. Sync the truncation.
+ *
+ * The caller must not append until then. A transient disk error causes a retry.
  */
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -31,18 +35,17 @@ export interface CutLog {
 }
 
 export interface CuttingOwner extends UpkeepOwner {
-  /** Runs `callback` when no write and no sync is under way. */
+  /** Runs `callback` when no write or sync is in flight. */
   whenQuiet(callback: () => void): void
-  /** What was known of places in the log is outdated. */
   forgetPlaces(): void
-  /** What was bad is cut off. */
+  /** The truncation removed the corrupt data. */
   healed(): void
 }
 
 interface CutWish {
-  /** No more may be claimed on the disk before. */
+  /** The highest recovery point that may be on disk when `truncate` runs. */
   readonly recoveryPoint: number
-  /** Files whose names are not synced when `cut` returns. */
+  /** `truncate` removes files without syncing the directory. */
   readonly removesFiles: boolean
   readonly cut: () => void
 }
@@ -57,12 +60,11 @@ export class LogCutting {
     this.#owner = owner
   }
 
-  /** The log will end somewhere else soon. */
   get isUnderWay(): boolean {
     return this.#isUnderWay
   }
 
-  /** Drops everything at and above `offset`; `done` hears whether anything was cut. */
+  /** Removes everything at and above `offset`. `done` receives whether anything was removed. */
   cutTo(offset: number, done: (isCut: boolean) => void): void {
     this.#isUnderWay = true
     this.#owner.whenQuiet(() => this.#begin(offset, done))
@@ -71,7 +73,7 @@ export class LogCutting {
   #begin(offset: number, done: (isCut: boolean) => void): void {
     const { state, syncer, isOffline, isClosing, damage } = this.#log
     const isAbove = offset >= state.logEndOffset && damage === null
-    // Epochs that begin at or past the cut go even when no record does (KAFKA-10706).
+    // Remove epochs that start at or above the offset, even if no record is removed (KAFKA-10706).
     if (isAbove) state.epochs.truncateFromEnd(offset)
     if (isAbove || isOffline || isClosing) {
       this.#end(() => done(false))
@@ -94,7 +96,7 @@ export class LogCutting {
     this.#cut({ recoveryPoint: plan.endOffset, removesFiles, cut }, done)
   }
 
-  /** Drops everything; the log goes on, empty, at `offset`. */
+  /** Removes everything and continues with an empty log at `offset`. */
   restartAt(offset: number, done: () => void): void {
     this.#isUnderWay = true
     this.#owner.whenQuiet(() => {
@@ -110,10 +112,10 @@ export class LogCutting {
     })
   }
 
-  /** Whether the log is whole now; `unread`: what the cut itself has met. */
+  /** `found` is the corruption that the truncation itself detected. */
   #judge(unread: LogDamage | null): void {
     const { state, damage } = this.#log
-    // What is bad below the cut stays, whoever found it, and when.
+    // Corruption below the new log end offset remains.
     if (damage !== null && damage.offset >= state.logEndOffset) this.#owner.healed()
     if (unread !== null) this.#owner.foundDamage(unread.offset, unread.reason)
   }
@@ -132,7 +134,7 @@ export class LogCutting {
       state.cuts++
       this.#owner.forgetPlaces()
       const failure = checkpointing.attemptCut(cut)
-      // As much of it as was done is done again.
+      // The steps are idempotent, so a retry repeats all of them.
       if (failure !== null) return this.#endure(failure, () => this.#cut(wish, done), done)
       if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
       settleCut(
@@ -144,7 +146,6 @@ export class LogCutting {
     })
   }
 
-  /** Want of a descriptor, or of room, passes. */
   #endure(failure: DiskError, again: () => void, done: (isCut: boolean) => void): void {
     if (isPassing(failure)) {
       this.#log.state.environment.clock.schedule(limits.syncRetryMs, again)

@@ -1,4 +1,4 @@
-/** What DescribeLogDirs tells of one log directory. */
+/** Describes a log directory for DescribeLogDirs. */
 import type { Disk } from '../runtime/disk.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
 import { toDiskError } from './disk-failures.ts'
@@ -8,7 +8,7 @@ export interface ReplicaDescription {
   readonly topic: string
   readonly partition: number
   readonly sizeBytes: number
-  /** Of a copy under way: how far it is behind; 0 for live logs. */
+  /** How far a future log lags behind the current log. Always 0 for a current log. */
   readonly offsetLag: number
   readonly isFuture: boolean
 }
@@ -17,7 +17,7 @@ export interface DirectoryDescription {
   readonly path: string
   readonly directoryId: string | null
   readonly isOffline: boolean
-  /** -1 where the system does not tell. */
+  /** -1 if the file system does not report it. */
   readonly totalBytes: number
   readonly usableBytes: number
   readonly replicas: readonly ReplicaDescription[]

@@ -1,6 +1,4 @@
-/**
- * What all logs of one directory share: the world, the pools, and the directory's own fate.
- */
+/** The resources and callbacks that all logs of one log directory share. */
 import type { Clock } from '../runtime/clock.ts'
 import type { Disk, DiskError } from '../runtime/disk.ts'
 import type { FloodWarnings } from '../runtime/flood-warnings.ts'
@@ -21,29 +19,32 @@ export interface LogEnvironment {
   readonly recentAppends: RecentAppends
   readonly payloads: PayloadStreams
   readonly syncs: SyncSlots
-  /** A full disk takes back whatever comes. */
+  /** Rate-limited, because a full disk rolls back every append. */
   readonly appendsTakenBack: FloodWarnings
-  /** Makes the names of new partition folders survive a power cut. */
+  /** Syncs the log directory, which makes new partition directories durable. */
   readonly folderNames: GroupSync
-  /** The log directory (`log.dirs` entry) that holds the partition folders. */
+  /** The `log.dirs` entry. */
   readonly directoryPath: string
-  /** A failure that the disk will not recover from: the whole directory goes offline (trap 7). */
+  /** Takes the whole log directory offline after a fatal disk error. */
   directoryFailed(error: DiskError): void
   /**
-   * The log is about to be cut below its recovery point: `done` runs when no checkpoint on the disk claims
-   * more than `recoveryPoint` any longer, or the directory has failed. Bytes written over the cut would otherwise be
-   * taken for proven ones.
+   * Call before truncating below the recovery point, or recovery would trust unsynced bytes written after the
+   * truncation. `done` runs when no checkpoint on disk exceeds `recoveryPoint`, or the directory has failed.
    */
   lowerRecoveryPoint(topic: string, partition: number, recoveryPoint: number, done: () => void): void
-  /** As `lowerRecoveryPoint`, where only the cleaner's checkpoint may claim more: of it is told what may be missing in a log. */
+  /**
+   * Like `lowerRecoveryPoint`, for the cleaner checkpoint only. Recovery accepts offset gaps below that
+   * checkpoint.
+   */
   lowerCleanedOffset(topic: string, partition: number, offset: number, done: () => void): void
   /**
-   * A log begins elsewhere, earlier since it was cut, or as its original does: `done` runs when the checkpoint file says so, or the
-   * directory has failed. What is appended next would otherwise be taken for deleted, or what is deleted be back.
+   * Checkpoints the log start offsets, after a truncation lowered one or a future log adopted one. Otherwise
+   * a restart would treat new records as deleted, or restore deleted ones. `done` runs when the file is
+   * durable, or the directory has failed.
    */
   saveLogStarts(done: () => void): void
-  /** The log ends at `offset` now: what comes there next was never cleaned. */
+  /** Reports a truncation, so that the records appended from `offset` on count as dirty. */
   logCut(topic: string, partition: number, offset: number): void
-  /** Something that the directory's checkpoint files say has changed. */
+  /** Schedules a rewrite of the checkpoint files. */
   checkpointsChanged(): void
 }

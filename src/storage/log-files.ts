@@ -1,9 +1,10 @@
 /**
- * The small files beside a log's segments: producer snapshots, leader epochs, `partition.metadata`.
+ * Reads and writes the files beside a log's segments: producer snapshots, the leader epoch checkpoint and
+ * `partition.metadata`.
  *
- * Producers and epochs can be lost without harm: they are rebuilt from the batches. The topic id cannot, for another topic may
- * have the name by then, and would take over what is in the folder. Epochs that are older than batches which are gone do harm: a log would claim a history that it
- * never had, and be cut for it.
+ * Recovery can rebuild producer state and epochs from the batches, but not the topic id: without it, a new
+ * topic of the same name would adopt the data. A stale epoch checkpoint is harmful once its batches are
+ * deleted, because the log would report a false history and be truncated for it.
  */
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../runtime/disk.ts'
 import { readSmallFile, replaceFileSync } from './atomic-file.ts'
@@ -18,7 +19,7 @@ import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
 export const PARTITION_METADATA_FILE = 'partition.metadata'
 
-/** Writes a file in place: for one that nobody relies on yet, or that tells by itself when it is torn. */
+/** Not atomic. Use only for a file that nothing relies on yet, or that has a checksum. */
 function writeInPlace(disk: Disk, path: string, content: Buffer): void {
   const file = disk.open(path, 'create')
   try {
@@ -30,33 +31,32 @@ function writeInPlace(disk: Disk, path: string, content: Buffer): void {
 }
 
 /**
- * Writes the producers as they are at `offset`. A snapshot is checksummed, so it needs no sync as long as the batches are
- * there that it tells of.
+ * Writes the producer snapshot for `offset`. It has a checksum, so it needs no sync while its batches exist.
  */
 export function writeSnapshot(state: LogState, offset: number, content: Buffer): void {
   writeInPlace(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')), content)
   state.snapshotOffset = Math.max(state.snapshotOffset, offset)
 }
 
-/** Writes a snapshot of the producers as they are now, if there is no newer one. */
+/** Writes a producer snapshot at the log end offset, unless one exists. */
 export function snapshotProducers(state: LogState): void {
   if (state.snapshotOffset >= state.logEndOffset) return
   writeSnapshot(state, state.logEndOffset, encodeProducerSnapshot(state.producers.entries()))
 }
 
-/** null when the file is missing or damaged. */
+/** Returns null if the file is missing or corrupt. */
 export function readSnapshot(state: LogState, offset: number): ProducerEntry[] | null {
   const content = readSmallFile(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')))
   return content === null ? null : decodeProducerSnapshot(content)
 }
 
-/** null when the file is missing or damaged (trap 5: then the batches themselves are asked). */
+/** Returns null if the file is missing or corrupt. Recovery then reads the epochs from the batches. */
 export function readEpochs(state: LogState): EpochStart[] | null {
   const content = readSmallFile(state.environment.disk, pathIn(state, LEADER_EPOCH_FILE))
   return content === null ? null : decodeEpochStarts(content)
 }
 
-/** Saves the epochs; `done` runs when they are on the disk. Calls that overlap are serialised (trap 5). */
+/** `done` runs when the epochs are durable. Overlapping calls are serialized. */
 export function saveEpochs(state: LogState, done: (error: DiskError | null) => void): void {
   const content = (): Buffer => {
     state.epochs.markSaved()
@@ -69,8 +69,8 @@ export function saveEpochs(state: LogState, done: (error: DiskError | null) => v
 }
 
 /**
- * Batches are about to go: what they alone tell of epochs comes to the disk before it returns. False: a replacement is under
- * way. Throws `DiskError`.
+ * Synchronously checkpoints unsaved epochs before the batches that record them are removed. Returns false if
+ * a write is in flight. Throws `DiskError`.
  */
 export function syncEpochs({ epochs, epochFile, environment }: LogState): boolean {
   if (epochFile.isWriting) return false
@@ -80,7 +80,10 @@ export function syncEpochs({ epochs, epochFile, environment }: LogState): boolea
   return true
 }
 
-/** As `syncEpochs`; where there is no room for the file it goes, as nothing wrong is read from none. */
+/**
+ * Like `syncEpochs`, but removes the file if the disk is full. A missing file is safe, and a stale one is
+ * not.
+ */
 export function syncOrDropEpochs(state: LogState): boolean {
   try {
     return syncEpochs(state)
@@ -93,13 +96,13 @@ export function syncOrDropEpochs(state: LogState): boolean {
   }
 }
 
-/** The topic id in the folder; null when none is told. */
+/** Returns null if the directory has no valid topic id. */
 export function readTopicId(disk: Disk, folder: string): string | null {
   const content = readSmallFile(disk, joinPath(folder, PARTITION_METADATA_FILE))
   return content === null ? null : decodePartitionMetadata(content)
 }
 
-/** Tells the folder its topic. `isNew`: nothing of the folder counts before its first sync, which brings this file along. */
+/** A new directory (`isNew`) needs no atomic write, because the log's first sync covers this file. */
 export function writeTopicId(state: LogState, topicId: string, isNew: boolean): void {
   const content = encodePartitionMetadata(topicId)
   const path = pathIn(state, PARTITION_METADATA_FILE)
@@ -109,8 +112,8 @@ export function writeTopicId(state: LogState, topicId: string, isNew: boolean): 
 }
 
 /**
- * Writes what stands in the folder's topic id and producer snapshots over itself: a failed sync may have kept it from the disk,
- * and the next one skips it. The other files get their names only when they are synced.
+ * Rewrites the topic id and the producer snapshots in place. A failed sync may have dropped their pages,
+ * which the next sync would skip. The other files are renamed into place only after a successful sync.
  */
 export function rewriteSmallFiles({ environment, folder }: LogState): void {
   const { disk } = environment
@@ -128,7 +131,7 @@ export function rewriteSmallFiles({ environment, folder }: LogState): void {
   }
 }
 
-/** Brings the topic id to the disk, if one is told. */
+/** Syncs `partition.metadata`, if it exists. */
 export function syncTopicId(state: LogState, done: (error: DiskError | null) => void): void {
   let file: DiskFile
   try {

@@ -1,24 +1,20 @@
-/**
- * What a partition log tells its owner. Calls come from inside the log: a listener may append and read,
- * and must not throw.
- */
+/** The events that a log reports to its owner. A listener may append and read, and must not throw. */
 export interface LogListener {
-  /** Everything below `endOffset` is in the file, not yet necessarily on the disk. */
+  /** Everything below `endOffset` is written, but not necessarily synced. */
   written(endOffset: number): void
-  /** Everything below `endOffset` survives a power cut. */
+  /** Everything below `endOffset` survives a power loss. */
   durable(endOffset: number): void
   /**
-   * Every append from `fromOffset` on was taken back (disk full, or the directory failed): the log ends
-   * there again. `errorCode` is for those who wait.
+   * All appends from `fromOffset` on were rolled back, because the disk is full or the directory failed.
+   * Pending requests should fail with `errorCode`.
    */
   failed(fromOffset: number, errorCode: number): void
-  /** Retention, DeleteRecords or a truncation moved the first offset. */
+  /** Retention, DeleteRecords or a truncation changed the log start offset. */
   logStartOffsetMoved(logStartOffset: number): void
-  /** The directory failed, for good (trap 7): nothing can be appended or read any more. */
+  /** The log directory failed. All further appends and reads fail. */
   offline(reason: string): void
 }
 
-/** For owners that wait for nothing. */
 export const deafListener: LogListener = {
   written() {},
   durable() {},

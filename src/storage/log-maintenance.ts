@@ -1,8 +1,8 @@
 /**
- * Runs retention, compaction and the forgetting of silent producers over all logs, on the clock.
+ * Schedules retention, compaction and producer expiration for all logs.
  *
- * Works in slices so that clients never wait for it; compaction takes the dirtiest log first, one at a time.
- * It decides nothing: the plans do.
+ * The work runs in time slices, so it does not delay clients. Compaction takes one log at a time, dirtiest
+ * first.
  */
 import type { Clock, Timer } from '../runtime/clock.ts'
 import type { Log as EventLog } from '../runtime/log.ts'
@@ -15,7 +15,7 @@ import { Slices } from './segment-stream.ts'
 export interface MaintenanceOptions {
   /** `log.retention.check.interval.ms` */
   readonly retentionCheckIntervalMs: number
-  /** `log.cleaner.backoff.ms`, as it is now: rest when no log needs cleaning. */
+  /** The current `log.cleaner.backoff.ms`: the pause when no log needs compaction. */
   readonly cleanerBackoffMs: () => number
   /** `log.cleaner.enable` */
   readonly cleans: boolean
@@ -68,14 +68,16 @@ export class LogMaintenance {
     return this.#isCleaning
   }
 
-  /** Runs `work` again and again; the pause begins when it is done. */
+  /** Repeats `work`. Each interval starts when the previous run ends. */
   #every(intervalMs: () => number, work: () => Promise<unknown>): void {
     const timer = this.#clock.schedule(intervalMs(), () => {
       this.#timers = this.#timers.filter((pending) => pending !== timer)
       work().then(
         () => this.#again(intervalMs, work),
         (error: unknown) => {
-          this.#events.error('log maintenance failed', { error: String(error) })
+          this.#events.error('Log cleanup failed; it will run again at the next interval', {
+            error: String(error),
+          })
           this.#again(intervalMs, work)
         },
       )
@@ -96,7 +98,7 @@ export class LogMaintenance {
     }
   }
 
-  /** Deletes what no log has to keep any more; answers the bytes freed. */
+  /** Returns the number of bytes freed. */
   async applyRetention(): Promise<number> {
     let freedBytes = 0
     await this.#forEachLog((log) => {
@@ -111,7 +113,7 @@ export class LogMaintenance {
     })
   }
 
-  /** Cleans every log that is due, the dirtiest first; answers how many were cleaned. */
+  /** Compacts every log that is due, dirtiest first. Returns the number of logs compacted. */
   async clean(): Promise<number> {
     if (this.#isCleaning) return 0
     this.#isCleaning = true
@@ -147,7 +149,7 @@ export class LogMaintenance {
     const result = await log.upkeep.clean(plan)
     if (result === null || result.cleanedOffset === null) return false
     this.#manager.directoryOf(log)?.cleanerMoved(folderName(log.topic, log.partition), result.cleanedOffset)
-    this.#events.info('log cleaned', {
+    this.#events.info('Compacted log', {
       topic: log.topic,
       partition: log.partition,
       cleanedOffset: result.cleanedOffset,

@@ -1,6 +1,6 @@
 /**
- * Opens the log in a partition folder, or creates one there: carries out the folder plan, reads the small
- * files, and lets recovery find the end.
+ * Creates a log, or loads one from its partition directory: resolves leftover files, reads the metadata files
+ * and runs recovery.
  */
 import { joinPath } from '../runtime/disk.ts'
 import { AtomicFile } from './atomic-file.ts'
@@ -32,23 +32,23 @@ import { rewriteTail } from './tail-rewrite.ts'
 export interface LogIdentity {
   readonly topic: string
   readonly partition: number
-  /** Path of the partition's folder. */
+  /** The path of the partition directory. */
   readonly folder: string
 }
 
-/** What the directory's checkpoints say of a log. */
+/** The log's entries in the checkpoint files. */
 export interface OpenFacts extends RecoveryFacts {
-  /** null: the first segment's base offset. */
+  /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
-  /** null: the log start (trap 10: only a hint). */
+  /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
   readonly highWatermark: number | null
-  /** A sync of the directory failed on this machine: what is not proven must be written again. */
+  /** A sync failed in this log directory, so the data above the recovery point must be rewritten. */
   readonly rewritesTail: boolean
 }
 
 /**
- * Creates the folder and an empty first segment at `startOffset`. Nothing of it is synced before the first `durable`.
- * `hasNamesake`: the checkpoint files may have lines of an earlier log of this name.
+ * Creates the directory and an empty segment at `startOffset`, without syncing them. `hasStaleCheckpoints`
+ * means that the checkpoint files may have entries of an earlier log with this name.
  */
 export function createLog(
   environment: LogEnvironment,
@@ -59,7 +59,7 @@ export function createLog(
   hasNamesake = false,
 ): Log {
   environment.disk.makeDirectory(identity.folder)
-  // Before all other names: a power cut that keeps any of them keeps this one.
+  // Create the marker first, so that it survives any power loss that another file survives.
   if (hasNamesake) markAsNew(environment.disk, identity.folder)
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
   segment.log.useOrCreate()
@@ -82,10 +82,12 @@ export function createLog(
   })
 }
 
-/** What is known of a log of which no checkpoint file says anything. */
 const OF_NOBODY = { recoveryPoint: 0, cleanedOffset: -1, logStartOffset: null, highWatermark: null } as const
 
-/** Opens what a folder holds; an empty folder is an empty log. Null: it was deleted, and is now. Throws `DiskError`. */
+/**
+ * Loads a log. An empty directory is an empty log. If the directory is marked as deleted, removes it and
+ * returns null. Throws `DiskError`.
+ */
 export function openLog(
   environment: LogEnvironment,
   identity: LogIdentity,
@@ -99,7 +101,7 @@ export function openLog(
     removeDisowned(environment.disk, identity.folder)
     return null
   }
-  // A power cut may have left nothing of a new log but its folder, not even the mark.
+  // After a power loss, only the directory of a new log may remain, without its marker.
   const isBare = files.length === 0 && !checkpointed.wasClean
   if (isBare) markAsNew(environment.disk, identity.folder)
   const isMarked = isBare || has(NEW_LOG_FILE)
@@ -114,7 +116,8 @@ export function openLog(
     segments.push(fresh)
   }
   const state = newState(environment, identity, config, segments, new LeaderEpochs())
-  // Behind a clean stop the files tell of it, but the next start may be another one: the mark must go all the same.
+  // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
+  // crash.
   state.isNew = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
@@ -135,7 +138,8 @@ export function openLog(
     state,
     wasClean: facts.wasClean,
     durableOffset,
-    // Of a damaged log it must not fall to the damage, which the next start would take for the end of what was synced.
+    // Do not lower the recovery point of a corrupt log: the next startup would truncate the corruption as a
+    // torn tail.
     recoveryPoint: damage === null ? durableOffset : (facts.recoveryPoint ?? durableOffset),
     folderIsNew: segmentFacts.length === 0,
     damage,
@@ -182,7 +186,7 @@ function listFiles(environment: LogEnvironment, folder: string): FolderFile[] {
   return files
 }
 
-/** The folder's files after deletions and compactions were brought to an end. */
+/** Finishes interrupted deletions and swaps, and lists the remaining files. */
 function preparedFiles(environment: LogEnvironment, identity: LogIdentity): FolderFile[] {
   const { folder } = identity
   const files = listFiles(environment, folder)

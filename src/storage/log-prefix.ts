@@ -1,10 +1,9 @@
-/**
- * Moves the start of a log forward (DeleteRecords, retention). Whole segments below the start are removed
- * by retention, not here; the epochs follow at once.
- */
 import { assertOffset, type LogState } from './log-state.ts'
 
-/** Returns whether the start moved; the caller has checked that `offset` is not above the high watermark. */
+/**
+ * Raises the log start offset and truncates the epochs to match. Retention deletes the segments below it
+ * later. `offset` must not exceed the high watermark. Returns whether the offset changed.
+ */
 export function moveLogStart(state: LogState, offset: number): boolean {
   assertOffset(offset)
   if (offset <= state.logStartOffset) return false

@@ -1,10 +1,9 @@
 /**
- * Answers reads with whole batches: the newest from where they were received, all others straight from the files into
- * pooled buffers.
+ * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
  *
- * The tail, which the page cache holds, is read at once; what is old is read asynchronously and its checksums
- * are verified the first time (a bad batch is never served). A read never stalls a consumer: leading
- * batches that compaction emptied are passed over while something follows. No copy, no stream.
+ * The tail is in the page cache and is read synchronously. Older data is read asynchronously, and data from
+ * before startup has its checksums verified on first read. A corrupt batch is never served. Leading batches
+ * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
  */
 import { BATCH_HEADER_BYTES, baseOffset } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
@@ -26,17 +25,17 @@ import { trustedUpTo } from './segment-scan.ts'
 import { ErrorCode } from './storage-errors.ts'
 
 export interface ReaderOwner {
-  /** A batch at or after `offset` is not what was written: the log serves nothing from there on (trap 2). */
+  /** A batch at or after `offset` is corrupt. The log serves nothing from that offset on. */
   foundDamage(offset: number, reason: string): void
   diskFailed(error: DiskError): void
-  /** The indexes of `segment` mislead: false when they cannot be built anew. */
+  /** Returns false if the indexes cannot be rebuilt. */
   rebuildIndexes(segment: Segment): boolean
   readonly log: { readonly damage: LogDamage | null; readonly isOffline: boolean }
 }
 
 type ReadDone = (outcome: ReadOutcome) => void
 
-/** Bytes read beyond the wanted ones when the index has only led near the first batch. */
+/** Extra bytes to read after an index lookup, which lands before the first wanted batch. */
 const SEEK_SLACK_BYTES = 8 * 1024
 const CHUNK_BYTES_MIN = 4 * 1024
 
@@ -68,11 +67,11 @@ export class LogReader {
     }
     if (!(fromOffset >= state.logStartOffset && fromOffset <= state.logEndOffset)) {
       const range = `[${state.logStartOffset}, ${state.logEndOffset}]`
-      done(readFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is not within ${range}`))
+      done(readFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is outside the range ${range}`))
       return
     }
     if (fromOffset >= damagedFrom) {
-      done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, `the log is damaged from offset ${damagedFrom} on`))
+      done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${damagedFrom}`))
       return
     }
     const bound = Math.min(options.upperBoundOffset, state.writtenOffset, damagedFrom)
@@ -95,9 +94,9 @@ class ReadJob {
   readonly #cuts: number
   #segment: Segment
   #position: number
-  /** The position came from a cursor: the first wanted batch begins right there. */
+  /** The position is known to be the start of the next wanted batch. */
   #isExact: boolean
-  /** The position came from the index entry of this offset, and no batch has confirmed it yet; else -1. */
+  /** The offset of the index entry that gave the position, until a batch confirms it. Otherwise -1. */
   #indexedOffset = -1
   #neededBytes = 0
   #skippedEmpty = false
@@ -122,7 +121,7 @@ class ReadJob {
     this.#isExact = this.#position >= 0
   }
 
-  /** Reads chunk by chunk until the answer is full or there is nothing more below the bound. */
+  /** Reads chunks until the result is full or the upper bound is reached. */
   run(): void {
     try {
       if (this.#position < 0) {
@@ -133,7 +132,8 @@ class ReadJob {
       for (;;) {
         const isAtEnd = this.#position >= this.#segment.writtenBytes
         if (isAtEnd && this.#sizeBytes === 0 && this.#segment.isRetired) {
-          // It may have become one with those that followed it: behind them would be too far.
+          // Compaction may have merged this segment with its successors. Restart, or their records would be
+          // skipped.
           this.#reader.read(this.#fromOffset, this.#options, this.#done)
           return
         }
@@ -173,7 +173,7 @@ class ReadJob {
     return Math.min(left, length)
   }
 
-  /** Whether the bytes were written by this process not long ago. */
+  /** Whether this process wrote the bytes recently, so that they are probably in the page cache. */
   #isWarm(): boolean {
     const segment = this.#segment
     if (this.#position < segment.coldBytes) return false
@@ -192,7 +192,7 @@ class ReadJob {
     log.hold().read(buffer, 0, length, this.#position, (error, got) => {
       log.free()
       const reader = this.#reader
-      // An asynchronous read that began before a cut starts over.
+      // The log was truncated during the read, so restart it.
       if (reader.state.cuts !== this.#cuts) {
         reader.state.environment.buffers.takeBack(buffer)
         this.#giveBack()
@@ -212,9 +212,9 @@ class ReadJob {
     })
   }
 
-  /** Takes the wanted batches of a chunk; returns whether to read on. */
+  /** Adds the wanted batches of a chunk to the result. Returns whether to continue. */
   #take(buffer: Buffer, got: number): boolean {
-    // The batch at an index entry holds the entry's offset; one that begins later would hide records.
+    // The batch at an index entry must contain the entry's offset. A later batch would skip records.
     const isMisled =
       this.#indexedOffset >= 0 && got >= BATCH_HEADER_BYTES && baseOffset(buffer, 0) > this.#indexedOffset
     if (isMisled && this.#startsOverWithoutIndex()) {
@@ -253,14 +253,14 @@ class ReadJob {
 
   #goOn(end: ChunkEnd, consumedBytes: number, neededBytes: number, got: number): boolean {
     this.#position += consumedBytes
-    // The next batch, of which a part may be here, does not fit any more: nobody need read on to find that out.
+    // Avoid another read if the next batch cannot fit.
     const leftBytes = this.#options.sizeBytesMax - this.#sizeBytes
     const isFull = this.#sizeBytes > 0 && leftBytes < Math.max(neededBytes, BATCH_HEADER_BYTES)
     if (end === 'stop' || isFull) {
       this.#finish()
       return false
     }
-    // The chunk ended inside a batch: read on from its first byte, all of it when it is larger than a chunk.
+    // The chunk ended inside a batch. The next read starts at that batch and covers all of it.
     this.#neededBytes = neededBytes
     this.#isExact ||= this.#sizeBytes > 0
     if (consumedBytes === 0 && got >= this.#segment.writtenBytes - this.#position) {
@@ -273,7 +273,7 @@ class ReadJob {
   #finish(): void {
     if (this.#sizeBytes === 0) {
       if (this.#skippedEmpty) {
-        // Nothing but empty batches up to the bound: they tell a consumer how far it has come.
+        // There are only empty batches up to the bound. Return them, so that the consumer can advance.
         this.#reader.read(this.#fromOffset, { ...this.#options, skipsEmptyBatches: false }, this.#done)
       } else this.#done(emptySlice(this.#fromOffset))
       return
@@ -299,7 +299,7 @@ class ReadJob {
     for (const buffer of this.#lent.splice(0)) this.#reader.state.environment.buffers.takeBack(buffer)
   }
 
-  /** Where the index led is no batch: an index is a cache (trap 3), so it is built anew and asked once more. */
+  /** The index entry did not lead to a valid batch. Rebuilds the index and retries the lookup once. */
   #startsOverWithoutIndex(): boolean {
     if (this.#indexedOffset < 0) return false
     this.#indexedOffset = -1
@@ -323,7 +323,7 @@ class ReadJob {
     this.#giveBack()
     if (!(error instanceof DiskError)) throw error
     if (error.code === 'ENOENT' && this.#segment.isRetired) {
-      // Retention or compaction took the segment, and by now its file: the log answers as it is.
+      // Retention or compaction deleted the segment. Restart on the current segments.
       this.#reader.read(this.#fromOffset, this.#options, this.#done)
       return
     }

@@ -1,6 +1,6 @@
 /**
- * Brings an opened log to its true end: the cheap way after a clean stop, by checking and rebuilding
- * everything from the recovery point on after an unclean one.
+ * Finds the end of a log at startup. After an unclean shutdown, validates the batches from the recovery point
+ * on, and rebuilds the indexes, leader epochs and producer state.
  */
 import { type BatchFacts, nextOffsetOf } from './batch-facts.ts'
 import type { EpochStart } from './checkpoint.ts'
@@ -17,7 +17,7 @@ import { rebuildIndexes } from './segment-indexes.ts'
 import { damageFoundBy, type ScanResult, scanHeaders, scanSegment, trustedUpTo } from './segment-scan.ts'
 
 export interface RecoveryFacts extends StopFacts {
-  /** How far compaction came, here or under Kafka; -1 where no checkpoint file tells. */
+  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
   readonly cleanedOffset: number
 }
 
@@ -26,15 +26,16 @@ export interface RecoveredLog {
   readonly damage: LogDamage | null
 }
 
-/** Of two things that are bad in a log the one that comes first: what lies behind it is not served. */
+/** Returns the corruption with the lower offset, because nothing after it is served. */
 export function firstDamage(one: LogDamage | null, other: LogDamage | null): LogDamage | null {
   if (one === null || other === null) return one ?? other
   return { ...(other.offset < one.offset ? other : one), hidesEnd: one.hidesEnd || other.hidesEnd }
 }
 
 /**
- * Sets the state's end, epochs and producers. `epochsKnown` is false when the epoch file was missing or
- * torn. `snapshots` are the folder's snapshot offsets, newest first. Throws `DiskError`.
+ * Sets the log end offset, the leader epochs and the producer state. `epochsKnown` is false if the epoch
+ * checkpoint was missing or torn. `snapshots` are the producer snapshot offsets, newest first. Throws
+ * `DiskError`.
  */
 export function recoverLog(
   state: LogState,
@@ -63,7 +64,7 @@ export function recoverLog(
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
   damage = firstDamage(damage, bringEpochs(state, end, epochsKnown))
-  // An epoch that began right at the end, without a record yet, is as good as the others.
+  // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   forgetSnapshotsAbove(state, snapshots, end.offset)
   damage = firstDamage(damage, bringProducers(state, snapshots, end.offset, checkedFrom))
@@ -71,9 +72,9 @@ export function recoverLog(
 }
 
 /**
- * Epochs as of the log's end. A file that a power cut left behind the log is right as far as it goes, and of batches that are
- * compacted away, or rotten, nothing else tells; one from before a cut of the log may tell of epochs that are gone. Answers
- * where batches cannot be read: an epoch may have begun there.
+ * Brings the epochs up to the log end. A checkpoint that merely lags is kept, because it is the only record
+ * of epochs whose batches are compacted or corrupt. A checkpoint from before a truncation may contain removed
+ * epochs, and is discarded. Returns any corruption found, since an epoch may have started there.
  */
 function bringEpochs(state: LogState, end: FoundEnd, areKnown: boolean): LogDamage | null {
   const { epochs, segments } = state
@@ -84,7 +85,9 @@ function bringEpochs(state: LogState, end: FoundEnd, areKnown: boolean): LogDama
   return replayEpochs(state)
 }
 
-/** What they tell of was lost. None may come back beside what is appended in its place. */
+/**
+ * These snapshots describe lost batches. Sync their removal, so that they cannot reappear beside new appends.
+ */
 function forgetSnapshotsAbove(state: LogState, snapshots: readonly number[], endOffset: number): void {
   const lost = snapshots.filter((offset) => offset > endOffset)
   if (lost.length === 0) return
@@ -93,8 +96,8 @@ function forgetSnapshotsAbove(state: LogState, snapshots: readonly number[], end
 }
 
 /**
- * `checkedFrom`: from there on the index of aborts is built anew, from the batches. Answers where they cannot be read; null when
- * all went well.
+ * Rebuilds the producer state, and the transaction indexes from `checkedFrom` on. Returns any corruption
+ * found.
  */
 function bringProducers(
   state: LogState,
@@ -110,12 +113,15 @@ function bringProducers(
       state,
       snapshots.filter((offset) => offset > proven && offset <= endOffset),
     )
-  // After an unclean stop an index of aborts may tell of more than there is.
+  // After an unclean shutdown, a transaction index may have entries for lost markers.
   const isKnown = from >= endOffset && checkedFrom === null
   return isKnown ? null : replayProducers(state, from, checkedFrom ?? undefined)
 }
 
-/** Checks and rebuilds every segment from `checkedFrom` on; cuts the torn tail or answers the damage. */
+/**
+ * Validates and reindexes every segment from `checkedFrom` on. Truncates a torn tail, or returns the
+ * corruption.
+ */
 function checkTail(
   state: LogState,
   stop: RecoveryFacts,
@@ -123,13 +129,13 @@ function checkTail(
   savedEpochs: LeaderEpochs,
 ): LogDamage | null {
   const { segments } = state
-  // A segment that ends at the recovery point may have been completed after it: its indexes are checked too.
+  // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
   let index = Math.max(0, segments.indexOf(checkedFrom - 1))
   let nextOffset = segments.at(index)?.baseOffset ?? 0
   for (let segment = segments.at(index); segment !== undefined; segment = segments.at(++index)) {
     const isLastSegment = index === segments.count - 1
-    // Segments follow each other without a gap, but where compaction made one, as Kafka's does. What the segment before could not
-    // have held was never there.
+    // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
+    // cleaner leaves such gaps), or if the previous segment's index could not have held the missing offsets.
     const gapsUpTo = Math.max(checkedFrom, stop.cleanedOffset)
     const isOutOfReach = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || isOutOfReach
@@ -155,7 +161,7 @@ function checkTail(
   return null
 }
 
-/** Checks a segment's batches from the last trustworthy index entry on, and rebuilds its indexes from there. */
+/** Validates and reindexes a segment from its last trusted index entry on. */
 function checkSegment(
   state: LogState,
   segment: Segment,
@@ -165,12 +171,13 @@ function checkSegment(
 ): ScanResult {
   const startPosition = trustedPosition(state, segment, checkedFrom)
   if (startPosition === 0) segment.resetIndexes()
-  // Behind an index entry nothing can be told of missing offsets, at first.
+  // When the scan starts at an index entry, the expected offset of the first batch is unknown.
   let expected = startPosition === 0 ? segment.baseOffset : Number.POSITIVE_INFINITY
   let missingFrom = -1
   let epochFault: string | null = null
-  // Compaction makes gaps, and whether a segment was ever cleaned is known only of the active one: a cut may have made it of one
-  // that was, and the topic's settings may not be known yet.
+  // Compaction leaves gaps, and the topic config may not be known yet. So a gap proves loss only in an active
+  // segment that was never cleaned. Truncation can make a cleaned segment active again, hence the offset
+  // check.
   const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
   const tellsGaps = !state.config.compacts && isUncleaned
   const scanned = scanSegment(segment.log, state.environment.buffers, {
@@ -179,7 +186,7 @@ function checkSegment(
     verifyFromPosition: startPosition,
     offsetMin: segment.baseOffset,
     visit: (facts) => {
-      // The recovery point was the end of the log once: some batch ends there.
+      // The recovery point was once the log end offset, so some batch must end there.
       if (expected < checkedFrom && checkedFrom <= facts.baseOffset) missingFrom = expected
       if (tellsGaps && missingFrom >= 0) return false
       if (facts.baseOffset < checkedFrom) epochFault = epochFaultOf(savedEpochs, facts)
@@ -192,21 +199,23 @@ function checkSegment(
   })
   segment.verifiedBytes = startPosition === 0 ? scanned.endPosition : 0
   const fault = scanned.fault ?? epochFault
-  // Where a bad batch follows, the one behind the gap may be a stray, and lie on what was durable: no tail is torn there.
+  // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.
+  // Report the fault at the gap, so that it is not mistaken for a torn tail.
   if (missingFrom < 0 || (!tellsGaps && fault === null)) return { ...scanned, fault }
   return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
 }
 
 /**
- * What is wrong with the leader epoch of a durable batch, which no checksum covers: its file learns of an epoch before the
- * recovery point passes the first batch. It may still tell of one in which nothing was written.
+ * Checks the leader epoch of a durable batch, which its checksum does not cover. An epoch is checkpointed
+ * before the recovery point passes its first batch, so a batch cannot have a higher epoch than the
+ * checkpoint. It can have a lower one, if the checkpoint holds an epoch in which nothing was written.
  */
 function epochFaultOf(saved: LeaderEpochs, { baseOffset, leaderEpoch }: BatchFacts): string | null {
   const told = saved.epochOf(baseOffset)
   return told >= 0 && leaderEpoch > told ? `leader epoch ${leaderEpoch} at ${baseOffset}, not ${told}` : null
 }
 
-/** What the epoch file says of batches that compaction took stays, unless a batch that is there contradicts it. */
+/** Keeps the checkpointed epochs of compacted batches, unless this batch contradicts them. */
 function bringEpoch({ epochs }: LogState, facts: BatchFacts): void {
   const { baseOffset, leaderEpoch } = facts
   if (epochs.epochOf(nextOffsetOf(facts) - 1) === leaderEpoch) return
@@ -216,8 +225,9 @@ function bringEpoch({ epochs }: LogState, facts: BatchFacts): void {
 }
 
 /**
- * Position of the last index entry below the recovery point, if the indexes are sound up to there; else 0. What the time
- * index has lost the offset index may still have, and what is largest behind its last entry is not known.
+ * The position of the last index entry below the recovery point, or 0 if the indexes are not valid up to
+ * there. The entry must not be past the end of the time index, which may have lost entries that the offset
+ * index kept.
  */
 function trustedPosition(state: LogState, segment: Segment, checkedFrom: number): number {
   const { offsetIndex, timeIndex } = segment
@@ -227,13 +237,16 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
   if (timed === null) return 0
   const floor = offsetIndex.floor(Math.min(checkedFrom - 1, timed.offset))
   if (floor.position === 0 || !isBatchOf(state, segment, floor)) return 0
-  // Its own entry stays: the batches are noted from it on, as they were at first.
+  // Keep the entry itself, so that reindexing continues from it as the original appends did.
   offsetIndex.truncateTo(floor.offset + 1)
   timeIndex.truncateTo(floor.offset + 1)
   return floor.position
 }
 
-/** Whether the index entry leads to a good batch that holds its offset: a cut may have come back in the index only. */
+/**
+ * Whether the entry points to a valid batch that contains its offset. A crash may have undone a truncation in
+ * the index only.
+ */
 function isBatchOf(state: LogState, segment: Segment, entry: OffsetPosition): boolean {
   let isRight = false
   const scanned = scanSegment(segment.log, state.environment.buffers, {
@@ -249,12 +262,12 @@ function isBatchOf(state: LogState, segment: Segment, entry: OffsetPosition): bo
   return scanned.fault === null && isRight
 }
 
-/** The unflushed tail is torn: the segment ends before the bad batch, later segments go. */
+/** Truncates the segment before the torn batch and deletes all later segments. */
 function cutTail(state: LogState, index: number, scanned: ScanResult): void {
   const { segments, environment } = state
   const segment = segments.at(index)
   if (segment === undefined) return
-  environment.events.warn('torn tail cut', {
+  environment.events.warn('Truncated a torn log tail after an unclean shutdown', {
     topic: state.topic,
     partition: state.partition,
     offset: scanned.nextOffset,
@@ -264,7 +277,8 @@ function cutTail(state: LogState, index: number, scanned: ScanResult): void {
   let later = segments.all.slice(index + 1)
   if (scanned.endPosition === 0 && index > 0) later = segments.all.slice(index)
   else {
-    // Only whole batches were noted, so what is largest stays, also where the sparse index does not tell it yet.
+    // Only complete batches were indexed, so the max timestamp is still right. The sparse index may not have
+    // it yet.
     const { maxTimestampMs, offsetOfMaxTimestamp } = segment
     segment.cutTo(scanned.endPosition)
     segment.truncateIndexes(scanned.nextOffset)
@@ -272,7 +286,7 @@ function cutTail(state: LogState, index: number, scanned: ScanResult): void {
   }
   if (later.length === 0) return
   segments.removeAll(new Set(later))
-  // The snapshot where the log ends now stays: retention may have left nothing else that tells of producers.
+  // Keep the snapshot at the new log end. After retention, it may be the only record of the producers.
   state.snapshotOffset = scanned.nextOffset
   deleteSegmentFiles(state, later)
   environment.disk.syncDirectorySync(state.folder)
@@ -280,12 +294,12 @@ function cutTail(state: LogState, index: number, scanned: ScanResult): void {
 
 interface FoundEnd {
   readonly offset: number
-  /** Epoch of the last batch; -1 when the active segment is empty. */
+  /** The epoch of the last batch, or -1 if the active segment is empty. */
   readonly lastEpoch: number
   readonly damage: LogDamage | null
 }
 
-/** Indexes that are missing altogether (trap 3): a crash may fall between the renames of a swap. */
+/** A crash between the renames of a swap can leave a segment without indexes. */
 function mendIndexes(state: LogState): void {
   for (const segment of state.segments.all) {
     if (segment.writtenBytes === 0) continue
@@ -295,7 +309,7 @@ function mendIndexes(state: LogState): void {
   }
 }
 
-/** Where the last segment ends, by the batches behind its last index entry. */
+/** Finds the log end by scanning the active segment from its last index entry. */
 function findEnd(state: LogState): FoundEnd {
   const { active } = state.segments
   if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, damage: null }
@@ -319,8 +333,8 @@ function findEnd(state: LogState): FoundEnd {
 }
 
 /**
- * The epochs begin behind the log's first batch: their file was saved for a log start that was not. Answers where batches
- * cannot be read.
+ * Repairs epochs that start after the first batch. That happens if they were checkpointed for a log start
+ * offset that was not. Returns any corruption found.
  */
 export function mendEpochs(state: LogState): LogDamage | null {
   const first = state.epochs.entries[0]
@@ -345,7 +359,7 @@ export function mendEpochs(state: LogState): LogDamage | null {
   return null
 }
 
-/** Asks the batches for their epochs (trap 8), but for segments below the log start; answers where they cannot be read. */
+/** Rebuilds the epochs from the batches, from the log start offset on. Returns any corruption found. */
 function replayEpochs(state: LogState): LogDamage | null {
   const { segments, environment, logStartOffset } = state
   let damage: LogDamage | null = null

@@ -1,4 +1,4 @@
-/** Carries out the retention plan of one log. */
+/** Executes the retention plan of one log. */
 import { retainedSegments } from './compaction-facts.ts'
 import { syncOrDropEpochs } from './log-files.ts'
 import { moveLogStart } from './log-prefix.ts'
@@ -13,13 +13,15 @@ import { rebuildIndexes, tellsItsLargestTimestamp } from './segment-indexes.ts'
 export interface RetainedLog {
   readonly state: LogState
   readonly syncer: LogSyncer
-  /** null when the log is whole. */
+  /** Null unless the log is corrupt. */
   readonly damage: unknown
-  /** Begins a new segment. */
   roll(nowMs: number): void
 }
 
-/** What is to go for its age is asked first: where its time index is wrong it is built anew, and all is planned again. */
+/**
+ * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
+ * plans again.
+ */
 function believedPlan(state: LogState, isDamaged: boolean, nowMs: number): RetentionPlan {
   const believed = new Set<Segment>()
   for (;;) {
@@ -46,10 +48,10 @@ function believedPlan(state: LogState, isDamaged: boolean, nowMs: number): Reten
   }
 }
 
-/** Answers how many bytes are freed. Throws `DiskError`. */
+/** Returns the number of bytes freed. Throws `DiskError`. */
 export function applyRetention(log: RetainedLog, nowMs: number): number {
   const { state, syncer, damage } = log
-  // What is still on its way to the file is no matter for retention; the next round comes.
+  // Skip this round while appends are queued.
   if (state.writtenOffset !== state.logEndOffset) return 0
   const plan = believedPlan(state, damage !== null, nowMs)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
@@ -57,7 +59,8 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
   const { segments, environment } = state
   const { active } = segments
   if (!active.hasLog) {
-    // The name of the last segment tells where offsets go on: it must be there before the others go.
+    // The name of the active segment preserves the log end offset, so it must be durable before the others
+    // are deleted.
     active.log.useOrCreate()
     active.hasLog = true
     environment.disk.syncDirectorySync(state.folder)
@@ -70,12 +73,12 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
     syncer.forget(segment)
   }
   segments.removeAll(new Set(gone))
-  // Before their files, which may fail to go: nobody may be sent where no segment is.
+  // Raise the log start offset first. Deleting the files may fail, and no read may reach a removed segment.
   moveLogStart(state, plan.logStartOffset)
   syncer.noteNames()
   deleteSegmentFiles(state, gone)
   environment.checkpointsChanged()
-  environment.events.info('old segments deleted', {
+  environment.events.info('Deleted segments past retention', {
     topic: state.topic,
     partition: state.partition,
     segments: gone.length,

@@ -1,6 +1,4 @@
-/**
- * The moving parts of one partition log, shared by the modules that append, read, cut and clean it.
- */
+/** The mutable state of one log, shared by the modules that append, read, truncate and clean it. */
 import { joinPath } from '../runtime/disk.ts'
 import type { AtomicFile } from './atomic-file.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
@@ -13,7 +11,7 @@ export interface LogState {
   readonly environment: LogEnvironment
   readonly topic: string
   readonly partition: number
-  /** Path of the partition's folder; changes when the partition is deleted or a future replica takes over. */
+  /** The path of the partition directory. It changes when the log is deleted or a future log is promoted. */
   folder: string
   config: LogConfig
   readonly segments: Segments
@@ -24,13 +22,13 @@ export interface LogState {
   logEndOffset: number
   writtenOffset: number
   highWatermark: number
-  /** Offset of the newest producer snapshot on the disk; -1 when there is none. */
+  /** The offset of the newest producer snapshot, or -1. */
   snapshotOffset: number
-  /** The checkpoint files say nothing of this log yet, whatever stands there under its name. */
+  /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
   isNew: boolean
-  /** Somebody has lately read up to the end: what comes next will be read at once. */
+  /** A reader recently reached the log end, so new appends are worth caching. */
   isReadAlong: boolean
-  /** Counts cuts: whoever read before one knows nothing any more. */
+  /** Counts truncations, so that asynchronous work can detect that its view is stale. */
   cuts: number
 }
 
@@ -39,8 +37,8 @@ export function pathIn(state: LogState, name: string): string {
 }
 
 /**
- * The folder bears another name. All that is still under way goes on there: the old name may be that of a new log. Open files
- * stay open.
+ * Updates all paths after the partition directory was renamed. Pending work must use the new path, because a
+ * new log may take the old one. Open files stay open.
  */
 export function folderRenamed(state: LogState, folder: string): void {
   const renamed = (path: string): string => folder + path.slice(state.folder.length)
@@ -50,7 +48,7 @@ export function folderRenamed(state: LogState, folder: string): void {
   state.folder = folder
 }
 
-/** Offsets are int64 on the wire and numbers here: one beyond 2^53 is a bug or an attack, never a value. */
+/** Offsets are int64 on the wire and numbers here. A value beyond 2^53 comes from a bug or an attack. */
 export function assertOffset(offset: number): void {
-  if (!Number.isSafeInteger(offset) || offset < 0) throw new Error(`not an offset: ${offset}`)
+  if (!Number.isSafeInteger(offset) || offset < 0) throw new Error(`invalid offset: ${offset}`)
 }

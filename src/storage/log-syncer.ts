@@ -1,9 +1,9 @@
 /**
- * Makes what is written durable: one sync under way per log, and every append that arrives meanwhile shares
- * the next one (group commit).
+ * Syncs a log with group commit: one sync is in flight, and the appends that arrive meanwhile share the next.
  *
- * A durable offset is announced only after the sync that covers it, which began after it was written
- * (trap 6), and after the names of new files are safe too (trap 4). A failed sync is never tried again (trap 7).
+ * An offset is reported durable only after a sync that started after its write, and that also covered the
+ * directory entries of new files. A failed sync is never retried, because the kernel may have dropped the
+ * dirty pages.
  */
 import type { Timer } from '../runtime/clock.ts'
 import type { DiskError } from '../runtime/disk.ts'
@@ -14,12 +14,12 @@ import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
 
 export interface SyncerOwner {
-  /** Everything below `offset` survives a power cut now. */
+  /** Everything below `offset` now survives a power loss. */
   durable(offset: number): void
   diskFailed(error: DiskError): void
 }
 
-/** What one sync has to cover. */
+/** What one sync must cover. */
 interface SyncWork {
   readonly segments: readonly Segment[]
   readonly names: boolean
@@ -34,7 +34,7 @@ export class LogSyncer {
   readonly #owner: SyncerOwner
   #durableOffset: number
   #wantedOffset = 0
-  /** Where the log was cut since the sync under way began: what it covered behind is gone. */
+  /** The lowest truncation offset since the current sync started. The sync proves nothing above it. */
   #cutOffset = Number.POSITIVE_INFINITY
   #wantsFiles = false
   #isSyncing = false
@@ -42,7 +42,7 @@ export class LogSyncer {
   #unsynced: Segment[] = []
   #namesChanged: boolean
   #folderIsNew: boolean
-  /** Until this process has synced it: one that died, or had nothing else to sync, may not have. */
+  /** Starts as true, because the previous process may have exited without syncing the topic id. */
   #isTopicIdUnsynced = true
   #idleWaiters: Array<() => void> = []
   #flushTimer: Timer | null = null
@@ -55,22 +55,21 @@ export class LogSyncer {
     this.#namesChanged = folderIsNew
   }
 
-  /** Files were written, cut, created, renamed or removed since the last sync began. */
+  /** Files were written, truncated, created, renamed or removed since the last sync started. */
   get hasUnsyncedFiles(): boolean {
     return this.#namesChanged || this.#folderIsNew || this.#unsynced.length > 0
   }
 
-  /** Files were created, renamed or removed, and a power cut may undo that. */
+  /** A power loss could still undo the creation, renaming or removal of a file. */
   get hasUnsyncedNames(): boolean {
     return this.#namesChanged || this.#isSyncing
   }
 
-  /** The log is new, and nothing was ever written to it. */
+  /** The log is new and has never been written to. */
   get isUntouched(): boolean {
     return this.#folderIsNew && this.#unsynced.length === 0
   }
 
-  /** A sync is under way. */
   get isSyncing(): boolean {
     return this.#isSyncing
   }
@@ -79,18 +78,17 @@ export class LogSyncer {
     return this.#durableOffset
   }
 
-  /** `segment` got bytes that no sync has covered. */
   noteWritten(segment: Segment): void {
     if (segment.syncedBytes === 0) this.#namesChanged = true
     this.#mustSync(segment)
   }
 
   #mustSync(segment: Segment): void {
-    // From the end, where the one is that is written to.
+    // Search from the end, where the active segment is.
     if (this.#unsynced.lastIndexOf(segment) < 0) this.#unsynced.push(segment)
   }
 
-  /** After a write: `flush.messages` and `flush.ms` may want a sync that nobody asked for. */
+  /** Applies `flush.messages` and `flush.ms` after a write. */
   followPolicy(): void {
     const { durability } = this.#state.config
     if (durability.kind === 'group-commit') return
@@ -104,12 +102,15 @@ export class LogSyncer {
     }
   }
 
-  /** A file of the folder was created, renamed or removed. */
+  /** Call after creating, renaming or removing a file in the partition directory. */
   noteNames(): void {
     this.#namesChanged = true
   }
 
-  /** Wants everything below `offset` durable as soon as it is written, and all that was done to files if `withFiles`. */
+  /**
+   * Requests a sync of everything below `offset` once it is written. `withFiles` includes pending file
+   * changes.
+   */
   want(offset: number, withFiles = false): void {
     if (offset > this.#wantedOffset) this.#wantedOffset = offset
     this.#wantsFiles ||= withFiles && this.hasUnsyncedFiles
@@ -182,24 +183,24 @@ export class LogSyncer {
     this.startIfWanted()
   }
 
-  /** No descriptor to sync with: nothing was tried, so it may be tried again. */
+  /** No file descriptor was available. The sync never ran, so a retry is safe. */
   #postpone({ segments, names, folder, topicId }: SyncWork): void {
     for (const segment of segments) if (!segment.isRetired) this.#mustSync(segment)
     this.#namesChanged ||= names
     this.#folderIsNew ||= folder
     this.#isTopicIdUnsynced ||= topicId
-    // Somebody may wait for a name or a cut alone: no batch would ask for it again.
+    // A caller may be waiting only for a file change, and no append would trigger the retry.
     this.#wantsFiles = true
     this.#state.environment.clock.schedule(limits.syncRetryMs, () => this.startIfWanted())
   }
 
-  /** Nothing is synced any more; what is under way comes back unheard. */
+  /** Stops syncing for good. The result of a sync in flight is ignored. */
   die(): void {
     this.#isDead = true
     this.#flushTimer?.cancel()
   }
 
-  /** Runs `callback` when no sync is under way. */
+  /** Runs `callback` when no sync is in flight. */
   whenIdle(callback: () => void): void {
     if (this.#isSyncing) this.#idleWaiters.push(callback)
     else callback()
@@ -212,7 +213,6 @@ export class LogSyncer {
     for (const waiter of waiters) waiter()
   }
 
-  /** The log was cut: nothing above `offset` is there to be durable. */
   truncateTo(offset: number): void {
     this.#cutOffset = Math.min(this.#cutOffset, offset)
     this.#durableOffset = Math.min(this.#durableOffset, offset)
@@ -220,8 +220,9 @@ export class LogSyncer {
   }
 
   /**
-   * The log begins anew, empty, at `offset`. Where the folder or its topic id is lost it begins at 0 again, so `offset` is durable
-   * only once a sync has covered both; no append may come to ask for that.
+   * Call after the log restarted empty at `offset`. If the directory or its topic id were lost, the log would
+   * start at 0 again. So `offset` is durable only after a sync, which starts here because no append may
+   * follow.
    */
   restartAt(offset: number): void {
     this.#unsynced = []

@@ -1,9 +1,8 @@
 /**
- * Cuts a log: everything at and above an offset goes, with indexes, epochs, producers and cached places
- * (trap 9). The caller has lowered the recovery point on the disk, and nothing is under way.
+ * The steps of a truncation: plan it, apply it to segments, indexes, epochs and producer state, and sync it.
+ * `LogTruncator` calls them once no I/O is in flight and the recovery point on disk is lowered.
  *
- * It never leaves the names of removed segments unsynced: one that came back after a power cut would stand
- * beside what was appended since.
+ * The removal of segments is always synced. Otherwise a power loss could restore one beside newer appends.
  */
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -19,30 +18,33 @@ import { deleteSegmentFiles } from './segment-deletion.ts'
 import { rebuildIndexes } from './segment-indexes.ts'
 import { damageFoundBy, type ScanResult, scanHeaders } from './segment-scan.ts'
 
-/** The log begins anew, empty, at `endOffset`. */
+/** The log restarts empty at `endOffset`. */
 interface Restart {
   readonly type: 'restart'
   readonly endOffset: number
 }
 
-/** The log goes on in `last`, behind the last whole batch below the cut. */
+/** The log continues in `last`, after the last complete batch below the truncation offset. */
 interface Shortening {
   readonly type: 'shorten'
   readonly endOffset: number
   readonly last: Segment
   readonly endPosition: number
-  /** Of the batches behind the last index entry that stays. */
+  /** The max timestamp of the batches after the last retained index entry. */
   readonly largest: LargestTimestamp
-  /** The index led to nothing that stays. */
+  /** The index did not lead to a retained batch, and must be rebuilt. */
   readonly isMisled: boolean
-  /** Of segments, or of producers: their names must not come back. */
+  /** Segments or producer snapshots are removed, so the directory needs a sync. */
   readonly removesFiles: boolean
 }
 
-/** What a cut will leave: nobody may claim more than `endOffset` on the disk before it is carried out. */
+/** No checkpoint on disk may exceed `endOffset` when the plan is executed. */
 export type CutPlan = Restart | Shortening
 
-/** What would stay is bad, which nobody had known: a cut would take all that follows it too, though others count on this log. */
+/**
+ * The data to retain turned out to be corrupt. Truncating would also drop the records between the corruption
+ * and the requested offset, which other replicas rely on.
+ */
 export interface RefusedCut {
   readonly type: 'refused'
   readonly damage: LogDamage
@@ -54,8 +56,9 @@ interface LargestTimestamp {
 }
 
 /**
- * Works out where the log will end when it is cut to `offset`: behind a whole batch, so below `offset` if that lies inside one,
- * or where compaction left a gap. `isDamaged`: something bad may lie right at `offset`. Throws `DiskError`.
+ * Computes the log end offset after truncating to `offset`. It is lower than `offset` if that falls inside a
+ * batch or a compaction gap. `isCorrupt` means that corrupt data may start exactly at `offset`. Throws
+ * `DiskError`.
  */
 export function planCut(state: LogState, offset: number, isDamaged: boolean): CutPlan | RefusedCut {
   assertOffset(offset)
@@ -68,14 +71,14 @@ export function planCut(state: LogState, offset: number, isDamaged: boolean): Cu
   const removesFiles = last !== segments.active || snapshotOffsets(state).some((held) => held > endOffset)
   const plan: Shortening = { type: 'shorten', last, endOffset, removesFiles, ...kept }
   if (isDamaged) return plan
-  // Only what is deleted is left, and that is not whole. What ended with it would end before what is committed, and whoever led
-  // with that would give offsets a second time.
+  // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
+  // committed offsets, which this replica would assign again as leader.
   if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
   const damage = damageFoundBy(kept, last, environment.buffers)
   return damage === null ? plan : { type: 'refused', damage }
 }
 
-/** The segment in which the log goes on. */
+/** The segment that becomes active. */
 function lastSegmentBelow(state: LogState, offset: number, isDamaged: boolean): Segment {
   const { segments } = state
   const index = segments.indexOf(offset) - (isDamaged && overrunsInto(state, offset) ? 1 : 0)
@@ -83,8 +86,8 @@ function lastSegmentBelow(state: LogState, offset: number, isDamaged: boolean): 
 }
 
 /**
- * Whether a segment begins at `offset` and the one before it, good up to there, goes on: what is bad behind its last batch has
- * that offset too, and is out of reach of a cut unless the log goes on in the earlier one.
+ * Whether a segment starts at `offset` while the previous one has extra bytes past that offset. Truncation
+ * can remove those bytes only by making the previous segment active.
  */
 function overrunsInto({ segments, environment }: LogState, offset: number): boolean {
   const index = segments.indexOf(offset)
@@ -95,16 +98,17 @@ function overrunsInto({ segments, environment }: LogState, offset: number): bool
 }
 
 interface Kept extends ScanResult, Pick<Shortening, 'largest' | 'isMisled'> {
-  /** The cut leads into a batch, which goes as a whole. */
+  /** The offset falls inside a batch, which is removed in full. */
   readonly isInsideBatch: boolean
 }
 
-/** What a cut to `offset` leaves of the segment that holds it. */
+/** Scans the part of the segment that a truncation to `offset` retains. */
 function keptBelow(
   state: LogState,
   segment: Segment,
   offset: number,
-  // From a batch that stays: the entry of one that goes may be all that told of the largest timestamp before it.
+  // Start at a retained batch. The index entry of a removed batch may be the only record of an earlier max
+  // timestamp.
   fromPosition = segment.offsetIndex.floor(offset - 1).position,
 ): Kept {
   let largest: LargestTimestamp = { timestampMs: -1, offset: -1 }
@@ -119,19 +123,19 @@ function keptBelow(
       largest = { timestampMs: facts.maxTimestampMs, offset: lastOffset }
     return true
   })
-  // What follows a bad batch is cut with it (the owner cuts a damaged log to where it is whole). But the index may be what is
-  // wrong (trap 3), and lead to no batch, or to one that goes.
+  // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
+  // to no batch or to a removed one, so rescan from the start.
   if (fromPosition > 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
     return { ...keptBelow(state, segment, offset, 0), isMisled: true }
   return { ...scanned, isInsideBatch, largest, isMisled: false }
 }
 
 /**
- * Carries a plan out; it may be tried again where that failed. Answers what makes the rest bad too, null when it is whole as far as
- * it was read. Throws `DiskError`.
+ * Executes a plan, and can be retried after a failure. Returns any corruption found in the retained data.
+ * Throws `DiskError`.
  */
 export function carryOutCut(state: LogState, syncer: LogSyncer, plan: CutPlan): LogDamage | null {
-  // Retention may have taken meanwhile what was to stay.
+  // Retention may have deleted the segment since the plan was made.
   if (plan.type === 'shorten' && !plan.last.isRetired) return shortenLog(state, syncer, plan)
   restartLog(state, syncer, plan.endOffset)
   return null
@@ -141,7 +145,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogDa
   const { segments, environment, topic, partition, highWatermark } = state
   const { last, endOffset } = plan
   if (endOffset < highWatermark)
-    environment.events.warn('log is cut below the high watermark', {
+    environment.events.warn('Truncating the log below its high watermark', {
       topic,
       partition,
       offset: endOffset,
@@ -151,7 +155,8 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogDa
   const above = segments.all.filter((segment) => segment.baseOffset > last.baseOffset)
   if (above.length > 0) {
     state.snapshotOffset = Math.min(state.snapshotOffset, endOffset)
-    // While this fails for want of room they stay in the list: a cut that is tried again must find them.
+    // Delete the files first. If that fails on a full disk, the retry must still find the segments in the
+    // list.
     deleteSegmentFiles(state, above)
     segments.removeAll(new Set(above))
     for (const segment of above) syncer.forget(segment)
@@ -168,7 +173,8 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogDa
   state.epochs.truncateFromEnd(endOffset)
   syncer.truncateTo(endOffset)
   syncer.noteWritten(last)
-  // Producers wait for a follower that cuts what a new leader lacks: the whole log is not read for that.
+  // Undo in memory where possible. Producers wait while a follower truncates, and a replay could read the
+  // whole log.
   const isKnown = !plan.removesFiles && state.producers.cutTo(endOffset)
   const unread = isKnown ? null : replayProducers(state, loadSnapshot(state, snapshots, endOffset))
   environment.logCut(topic, partition, endOffset)
@@ -185,7 +191,9 @@ function shortenSegment(
   else if (largest.offset >= 0) last.raiseMaxTimestamp(largest.timestampMs, largest.offset)
 }
 
-/** Drops everything; the log goes on, empty, at `offset`. What that does to names is on the disk then. Throws `DiskError`. */
+/**
+ * Removes everything and continues with an empty log at `offset`. Syncs the directory. Throws `DiskError`.
+ */
 export function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
   assertOffset(offset)
   const { segments, environment } = state
@@ -210,9 +218,11 @@ export function restartLog(state: LogState, syncer: LogSyncer, offset: number): 
 }
 
 /**
- * Brings a cut to the disk before anything is appended behind it: a cut that a power cut undid would leave old
- * batches beside the new ones of the next segment, and snapshots of producers that tell of them. `done` runs in every case.
- * After most changes of leaders followers cut a batch or two and nothing else, and producers wait: that is one sync.
+ * Makes a truncation durable before the next append. If a power loss undid it, old batches and their producer
+ * snapshots would reappear beside the new ones. `done` always runs.
+ *
+ * After a leader change, a follower usually drops a batch or two while producers wait. That case costs one
+ * sync.
  */
 export function settleCut(
   state: LogState,
@@ -225,13 +235,13 @@ export function settleCut(
   else finish(null)
   if (state.epochs.isGoneUnsaved) saveEpochs(state, finish)
   else finish(null)
-  // Only a cut that leaves nothing can have reached below the log start.
+  // Only a truncation that empties the log can have lowered the log start offset.
   if (state.logStartOffset === state.logEndOffset) state.environment.saveLogStarts(() => finish(null))
   else finish(null)
   state.segments.active.log.sync(finish)
 }
 
-/** Again and again while there is no descriptor for it. */
+/** Retries while no file descriptor is available. */
 function syncNames(state: LogState, done: (error: DiskError | null) => void): void {
   const { disk, clock } = state.environment
   disk.syncDirectory(state.folder, (error) => {

@@ -1,6 +1,4 @@
-/**
- * The upkeep of one log: retention and compaction, as their plans decide, with failures turned into the log's own.
- */
+/** Runs retention and compaction on one log, and reports disk errors and corruption to that log. */
 import type { DiskError } from '../runtime/disk.ts'
 import { Compaction, type CompactionResult, UnreadableBatchError } from './compaction.ts'
 import { cleanableSegments } from './compaction-facts.ts'
@@ -16,9 +14,9 @@ export interface KeptLog {
   readonly state: LogState
   readonly syncer: LogSyncer
   readonly isOffline: boolean
-  /** Another process may have its files soon. */
+  /** Another process may soon own the files. */
   readonly isClosing: boolean
-  /** It will end somewhere else soon, and that has been told. */
+  /** A truncation is pending, and the checkpoints may already be lowered. */
   readonly isCutting: boolean
   readonly damage: unknown
   readonly lastStableOffset: number
@@ -35,7 +33,7 @@ export interface UpkeepOwner {
 export class LogUpkeep {
   readonly #log: KeptLog
   readonly #owner: UpkeepOwner
-  /** While that batch is there the log is not cleaned again; -1 where there is none. */
+  /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
   #unreadableOffset = -1
 
   constructor(log: KeptLog, owner: UpkeepOwner) {
@@ -54,7 +52,7 @@ export class LogUpkeep {
     }
   }
 
-  /** Removes the oldest segments as the settings say; answers how many bytes that frees. */
+  /** Returns the number of bytes freed. */
   applyRetention(nowMs: number): number {
     const { state } = this.#log
     const startBefore = state.logStartOffset
@@ -63,7 +61,7 @@ export class LogUpkeep {
     return freedBytes ?? 0
   }
 
-  /** What a cleaning would do now; null when the log is not for compaction, or not fit for it. */
+  /** Returns null if the log is not compacted, or cannot be compacted now. */
   planCleaning(cleanedOffset: number | null): CleaningPlan | null {
     const { state, damage, lastStableOffset, durableOffset } = this.#log
     if (!state.config.compacts || damage !== null) return null
@@ -81,11 +79,11 @@ export class LogUpkeep {
     )
   }
 
-  /** Cleans the log in slices; a bad batch shows as damage. null when it was given up. */
+  /** Returns null if the compaction was aborted. A corrupt batch marks the log as corrupt. */
   async clean(plan: CleaningPlan): Promise<CompactionResult | null> {
     const { state, syncer } = this.#log
     const { cuts } = state
-    // A segment that was cut in place would come back with what was cut away.
+    // Abort on truncation, or the cleaned segment would restore the truncated records.
     const isAlive = (): boolean => {
       const { isOffline, isClosing, isCutting } = this.#log
       return !isOffline && !isClosing && !isCutting && state.cuts === cuts
@@ -104,10 +102,15 @@ export class LogUpkeep {
     }
   }
 
-  /** Every replica has the same bytes, so to call it damage would leave nobody to serve them. */
+  /** Every replica has the same bytes, so marking the log as corrupt would leave no replica to serve it. */
   #cannotClean({ offset, message: reason }: UnreadableBatchError): void {
     const { topic, partition, environment } = this.#log.state
     this.#unreadableOffset = offset
-    environment.events.error('log cannot be cleaned', { topic, partition, offset, reason })
+    environment.events.error('Suspended compaction: the log has a batch with malformed records', {
+      topic,
+      partition,
+      offset,
+      reason,
+    })
   }
 }

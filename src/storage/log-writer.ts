@@ -1,9 +1,9 @@
 /**
- * Brings queued appends into the files, in order: one write for all of an event-loop turn.
+ * Writes queued appends to the segment files in order, with one write per turn of the event loop.
  *
- * Small writes are done at once, large ones asynchronously with one under way (the log then gathers more).
- * A write that fails for want of room leaves the file as it was and takes back everything queued (trap 1);
- * the next append simply tries again. Any other failure is the directory's end.
+ * Small writes are synchronous. Large ones are asynchronous, one at a time. On a full disk, the writer
+ * removes the partial write and rolls back every queued append, and the next append tries again. Any other
+ * error fails the log directory.
  */
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -14,29 +14,27 @@ import type { LogEnvironment } from './log-environment.ts'
 import type { ProducerChange } from './producer-state.ts'
 import type { Segment } from './segment.ts'
 
-/** One accepted append on its way to the file. */
 export interface QueuedAppend {
   readonly segment: Segment
-  /** Where its first byte goes. */
+  /** The position in the segment file. */
   readonly position: number
   readonly bytes: Buffer
   readonly batches: readonly BatchFacts[]
-  /** Where the log ended before; below the base offset where the leader's compaction left a gap. */
+  /** The previous log end offset. It is below `baseOffset` if compaction on the leader left a gap. */
   readonly endOffsetBefore: number
   readonly baseOffset: number
   readonly endOffset: number
-  /** What it did to the producers, oldest first; taken back when the write fails. */
+  /** Oldest first. They are undone if the write fails. */
   readonly producerChanges: readonly ProducerChange[]
   readonly released: (() => void) | undefined
   readonly memory: RecordsMemory | undefined
 }
 
 export interface WriterOwner {
-  /** `appends` are in the file now, in order. */
+  /** `appends` were written, in order. */
   written(appends: readonly QueuedAppend[]): void
-  /** `appends` will never be in the file; oldest first. */
+  /** `appends`, oldest first, will never be written. */
   takenBack(appends: readonly QueuedAppend[], error: DiskError): void
-  /** The disk failed for good. */
   diskFailed(error: DiskError): void
 }
 
@@ -54,7 +52,7 @@ export class LogWriter {
     this.#owner = owner
   }
 
-  /** Bytes that wait or are being written. */
+  /** Includes the write in flight. */
   get queuedBytes(): number {
     return this.#queuedBytes
   }
@@ -67,14 +65,14 @@ export class LogWriter {
     this.#environment.clock.endOfTurn(this.#drain)
   }
 
-  /** Runs `callback` when nothing is queued or under way; now, if the rest can be written at once. */
+  /** Runs `callback` when nothing is queued or in flight. That may be before this call returns. */
   whenIdle(callback: () => void): void {
     this.#drain()
     if (this.#queue.length === 0 && !this.#isWriting) callback()
     else this.#idleWaiters.push(callback)
   }
 
-  /** Gives up everything that is queued (the directory failed). */
+  /** Rolls back all queued appends after the log directory failed. */
   abandon(error: DiskError): void {
     this.#takeBackAll([], error)
   }
@@ -88,7 +86,7 @@ export class LogWriter {
     for (const waiter of waiters) waiter()
   }
 
-  /** As many appends from the head of the queue as go into the same segment with one write. */
+  /** Dequeues the appends that fit into one write to one segment. */
   #nextRun(): QueuedAppend[] {
     const segment = this.#queue[0]?.segment
     let count = 0
@@ -149,8 +147,8 @@ export class LogWriter {
     let cause = error
     if (isPassing(error) && segment !== undefined) {
       try {
-        // What a short write left behind must not stand between this batch and the next. Where no descriptor was left there was no
-        // write, and none is left to look.
+        // Remove what a short write left, or it would corrupt the segment. If the file could not be opened,
+        // nothing was written, and there is no descriptor to check with.
         const wasOpen = error.code !== 'EMFILE' && error.code !== 'ENFILE'
         if (wasOpen && segment.hasLog && segment.writtenBytes < segment.log.use().sizeBytes()) {
           segment.log.use().truncateSync(segment.writtenBytes)

@@ -1,9 +1,8 @@
 /**
- * A partition log on disk: ties appender, writer, syncer, reader and producers together and keeps the
- * offsets that its owner sees.
+ * A partition log on disk. Connects the appender, writer, syncer, reader and producer state, and tracks the
+ * offsets that the broker sees.
  *
- * It decides nothing itself; each decision has its own file. It never does I/O outside the modules it
- * holds, and never lets a failed write show: what was taken back was never there.
+ * An append whose write fails is rolled back without a trace.
  */
 import { DiskError } from '../runtime/disk.ts'
 import { type AppendOptions, type AppendOutcome, refuse } from './append-outcome.ts'
@@ -37,11 +36,11 @@ import { TransactionVerifications, type VerificationGuard } from './transaction-
 
 export interface OpenedState {
   readonly state: LogState
-  /** Nothing that is written, or was cut off, waits for a sync. */
+  /** No write or truncation is waiting for a sync. */
   readonly wasClean: boolean
-  /** Everything below survived a power cut already. */
+  /** Everything below this offset is known to be synced. */
   readonly durableOffset: number
-  /** What the checkpoint file goes on to say of it. */
+  /** The value to keep in the checkpoint file. */
   readonly recoveryPoint: number
   readonly folderIsNew: boolean
   readonly damage: LogDamage | null
@@ -83,7 +82,7 @@ export class Log implements PartitionLog {
       diskFailed: (error) => this.#diskFailed(error),
     })
     if (!opened.wasClean) {
-      // What an unclean stop left in the page cache is not on the disk yet, nor is a cut of what ends there.
+      // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
       const from = Math.max(0, state.segments.indexOf(opened.durableOffset - 1))
       for (const segment of state.segments.all.slice(from)) this.syncer.noteWritten(segment)
       this.syncer.noteNames()
@@ -197,7 +196,7 @@ export class Log implements PartitionLog {
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     const before = this.state.logEndOffset
     try {
-      if (this.isCutting) throw new Error(`append to ${this.state.folder} while it is being cut`)
+      if (this.isCutting) throw new Error(`append to ${this.state.folder} during a truncation`)
       if (this.#isOffline || this.isClosing) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
       if (this.#damage !== null) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, this.#damage.reason)
       return this.#appender.append(records, options)
@@ -233,10 +232,12 @@ export class Log implements PartitionLog {
       for (const change of append.producerChanges.toReversed()) state.producers.undo(change)
       append.segment.sizeBytes = append.position
     }
-    // What a short write had left was cut off: a power cut must not bring it back, though the log goes on in another segment.
+    // Sync the removal of the short write, even if the log continues in another segment. A power loss must
+    // not undo it.
     if (first.segment.hasLog) this.syncer.noteWritten(first.segment)
     state.logEndOffset = first.endOffsetBefore
-    // A follower may have been told that they are committed, or deleted.
+    // On a follower, the leader may already have moved the log start offset or the high watermark past these
+    // appends.
     state.logStartOffset = Math.min(state.logStartOffset, state.logEndOffset)
     this.setHighWatermark(state.highWatermark)
     state.epochs.truncateFromEnd(first.baseOffset)
@@ -264,7 +265,7 @@ export class Log implements PartitionLog {
     for (const waiter of failed) waiter.done(false)
   }
 
-  /** The directory failed: everything under way is lost, nothing works any more. Called by the directory. */
+  /** Called by the log directory when it fails. Fails all pending and future operations. */
   goOffline(error: DiskError): void {
     if (this.#isOffline) return
     this.#isOffline = true
@@ -274,12 +275,15 @@ export class Log implements PartitionLog {
     this.#listener.offline(error.message)
   }
 
-  /** A failure under a folder that was just taken away says nothing about the directory. */
+  /** An error in a deleted partition directory says nothing about the log directory. */
   #diskFailed(error: DiskError): void {
     if (!this.#isRetired) this.state.environment.directoryFailed(error)
   }
 
-  /** The partition is deleted: nothing works any more, and nobody is told. Its files may move away now. */
+  /**
+   * Disables the log of a deleted partition without notifying the listener. Its files may be moved
+   * afterwards.
+   */
   retire(): void {
     this.#isRetired = true
     this.#listener = deafListener
@@ -287,7 +291,10 @@ export class Log implements PartitionLog {
     this.goOffline(new DiskError('ENOENT', this.state.folder, 'the partition is deleted'))
   }
 
-  /** Renames the partition's folder; open files go on. False while something is under way in it by name. Throws `DiskError`. */
+  /**
+   * Renames the partition directory, keeping files open. Returns false while I/O that uses the path is in
+   * flight. Throws `DiskError`.
+   */
   moveFolder(folder: string): boolean {
     const { state } = this
     if (state.epochFile.isWriting || this.syncer.isSyncing) return false
@@ -392,7 +399,7 @@ export class Log implements PartitionLog {
     return this.state.producers.hasOpenTransaction(producerId, producerEpoch)
   }
 
-  /** Forgets producers and verifications that were silent for too long. */
+  /** Expires idle producers and stale verifications. */
   expireProducers(nowMs: number): number {
     const { producerIdExpirationMs } = this.state.config
     this.#verifications.expire(nowMs, producerIdExpirationMs)
@@ -407,7 +414,7 @@ export class Log implements PartitionLog {
     this.#cutting.restartAt(offset, done)
   }
 
-  /** Runs `callback` when no write and no sync is under way; the caller has seen to it that nothing is appended. */
+  /** Runs `callback` when no write or sync is in flight. The caller must prevent new appends. */
   #whenQuiet(callback: () => void): void {
     this.#writer.whenIdle(() => this.syncer.whenIdle(callback))
   }
@@ -420,7 +427,7 @@ export class Log implements PartitionLog {
     return true
   }
 
-  /** A copy begins where its original begins. */
+  /** Gives a future log the start offset of the current log. */
   setLogStart(offset: number): void {
     moveLogStart(this.state, Math.min(offset, this.state.logEndOffset))
   }
@@ -431,7 +438,7 @@ export class Log implements PartitionLog {
     this.checkpointing.afterWrite()
   }
 
-  /** Brings everything to the disk, completes the indexes, saves producers and epochs; closes the files. */
+  /** Syncs the log, writes its indexes, producer snapshot and epochs, and closes its files. */
   close(done: () => void): void {
     this.isClosing = true
     this.#whenQuiet(() => {
@@ -449,14 +456,14 @@ export class Log implements PartitionLog {
         if (this.#damage === null) this.checkpointing.finish(end)
         else end()
       }
-      // A log that never had a record has nothing to lose, not even its name, but where a copy begins. Of others also a cut must be
-      // on the disk: what came back behind the marker of a clean stop would be believed.
+      // A log that never had a record has nothing to lose, unless it starts above 0. Any other log must sync
+      // its truncations too, because the next startup trusts whatever it finds after a clean shutdown.
       if (this.syncer.isUntouched && this.state.logEndOffset === 0) finish()
       else this.whenDurable(finish)
     })
   }
 
-  /** Closes what is open; the next use opens again. */
+  /** The files are reopened on next use. */
   closeFiles(): void {
     for (const segment of this.state.segments.all) segment.closeFiles()
   }

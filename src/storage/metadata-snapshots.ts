@@ -1,8 +1,8 @@
 /**
- * The snapshots of the metadata log: `<end offset>-<epoch>.checkpoint` files beside its segments (KIP-630).
+ * Stores the snapshots of the metadata log as `<end offset>-<epoch>.checkpoint` files (KIP-630).
  *
- * Batches framed by a SnapshotHeader and a SnapshotFooter control record, in Kafka's format. A file gets its
- * name only when all of it is on the disk (trap 14); one without its footer or with a bad batch is no snapshot.
+ * A snapshot consists of record batches between a SnapshotHeader and a SnapshotFooter. A file gets its final
+ * name only after it is synced. A file with a corrupt batch or without a footer is ignored.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -31,22 +31,20 @@ const SUFFIX = '.checkpoint'
 const PATTERN = /^(\d{20})-(\d{10})\.checkpoint$/
 
 export interface SnapshotId {
-  /** The offset after the last record that the snapshot holds. */
+  /** The offset after the last record in the snapshot. */
   readonly endOffset: number
   readonly epoch: number
 }
 
-/** What a snapshot's bytes hold. */
 export interface SnapshotContent {
-  /** Values of the metadata records, in order. */
+  /** The values of the metadata records, in order. */
   readonly values: readonly Buffer[]
-  /** Header, footer, and what stands between: the quorum's version and voters. */
+  /** The header, the footer, and the quorum's version and voters. */
   readonly controls: readonly ControlRecord[]
 }
 
 export interface Snapshot extends SnapshotId, SnapshotContent {}
 
-/** A piece of a snapshot's bytes. */
 export interface SnapshotPiece {
   readonly bytes: Buffer
   readonly isLast: boolean
@@ -56,15 +54,15 @@ export function snapshotFileName({ endOffset, epoch }: SnapshotId): string {
   return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}${SUFFIX}`
 }
 
-/** null when the name is no snapshot's. */
+/** Returns null for any other file name. */
 export function parseSnapshotFileName(name: string): SnapshotId | null {
   const match = PATTERN.exec(name)
   return match === null ? null : { endOffset: Number(match[1]), epoch: Number(match[2]) }
 }
 
 /**
- * The batches of a snapshot. `leading` control records (the quorum's version and voters) follow the header.
- * Offsets inside begin at 0; a batch holds at most a bounded number of records and bytes.
+ * Encodes a snapshot as batches of bounded size, with offsets from 0. The `leading` control records (the
+ * quorum's version and voters) follow the header.
  */
 export function* snapshotBatches(
   epoch: number,
@@ -102,7 +100,7 @@ export function* snapshotBatches(
   yield batch([control({ type: 'snapshotFooter', value: { version: 0 } })], true)
 }
 
-/** What a snapshot's bytes hold; null when it is torn, corrupt, or lacks its frame. */
+/** Returns null if the snapshot is torn or corrupt, or lacks its header or footer. */
 export function decodeSnapshot(bytes: Buffer): SnapshotContent | null {
   const values: Buffer[] = []
   const controls: ControlRecord[] = []
@@ -137,14 +135,14 @@ export class MetadataSnapshots {
   readonly #folder: string
   readonly #wallMs: () => number
 
-  /** `folder` is the metadata partition's. */
+  /** `dir` is the directory of the metadata partition. */
   constructor(disk: Disk, folder: string, wallMs: () => number) {
     this.#disk = disk
     this.#folder = folder
     this.#wallMs = wallMs
   }
 
-  /** Snapshots by name, newest first; whether they are whole is not looked at. */
+  /** Lists the snapshots, newest first, without validating them. */
   list(): SnapshotId[] {
     const found: SnapshotId[] = []
     for (const { name } of this.#disk.list(this.#folder)) {
@@ -154,7 +152,7 @@ export class MetadataSnapshots {
     return found.sort((a, b) => b.endOffset - a.endOffset || b.epoch - a.epoch)
   }
 
-  /** The newest whole snapshot; null when there is none. Throws `DiskError`. */
+  /** The newest valid snapshot, or null. Throws `DiskError`. */
   latest(): Snapshot | null {
     for (const id of this.list()) {
       const bytes = this.read(id)
@@ -164,7 +162,7 @@ export class MetadataSnapshots {
     return null
   }
 
-  /** The bytes of one snapshot, for sending it to another node; null when there is none. */
+  /** Returns null if the snapshot does not exist. */
   read(id: SnapshotId): Buffer | null {
     return readSmallFile(this.#disk, joinPath(this.#folder, snapshotFileName(id)))
   }
@@ -181,7 +179,7 @@ export class MetadataSnapshots {
     return this.#writeAll({ endOffset, epoch }, batches)
   }
 
-  /** A piece of a snapshot, for sending it to another node; null when it cannot be read. */
+  /** Reads a chunk for FetchSnapshot. Returns null if it cannot be read. */
   readPiece(id: SnapshotId, position: number, sizeBytesMax: number): Promise<SnapshotPiece | null> {
     return new Promise((resolve) => {
       let file: DiskFile
@@ -203,7 +201,7 @@ export class MetadataSnapshots {
     })
   }
 
-  /** Keeps a piece that another node sent; the first one begins the draft anew. Rejects with a `DiskError`. */
+  /** Writes a fetched chunk to a temporary file. Position 0 restarts the file. Rejects with a `DiskError`. */
   keepPiece(id: SnapshotId, position: number, bytes: Buffer): Promise<void> {
     return new Promise((resolve, reject) => {
       const file = this.#disk.open(this.#receivedDraft(id), 'create')
@@ -219,7 +217,10 @@ export class MetadataSnapshots {
     })
   }
 
-  /** Gives the snapshot whose pieces were kept its name, if it is whole; null and nothing kept when it is not. */
+  /**
+   * Validates the fetched snapshot and gives it its final name. If it is invalid, removes it and returns
+   * null.
+   */
   async installKept(id: SnapshotId): Promise<Snapshot | null> {
     const draft = this.#receivedDraft(id)
     const bytes = readSmallFile(this.#disk, draft)
@@ -288,17 +289,17 @@ export class MetadataSnapshots {
     this.#disk.syncDirectory(this.#folder, finish)
   }
 
-  /** What a draft that cannot be finished takes up is wanted by the log, and by the next one. */
+  /** Frees the space of an incomplete file, which the log and the next snapshot need. */
   #drop(draft: string): void {
     try {
       this.#disk.remove(draft)
     } catch (error) {
-      // It stays until there is a newer snapshot.
+      // `removeOlderThan` retries after the next snapshot.
       toDiskError(error)
     }
   }
 
-  /** Removes snapshots older than `id`, and drafts that were never finished. */
+  /** Removes the snapshots older than `id`, and all incomplete files. */
   removeOlderThan(id: SnapshotId): void {
     for (const { name } of this.#disk.list(this.#folder)) {
       const found = parseSnapshotFileName(name)

@@ -1,9 +1,9 @@
-/** Several log directories may hold a log of the same partition: one of them had failed, and is back with an old one. */
 import type { Log } from './log.ts'
 
 /**
- * Whether `one` has more of their common history than `other`, from which the partition had moved away. One that tells no
- * topic is taken for that of any: it comes last.
+ * Chooses between two logs of one partition, which exist when a failed log directory returns with an old
+ * copy. Returns whether `one` has more of their common history. A log without a topic id could belong to any
+ * topic, so it ranks last.
  */
 export function isAhead(one: Log, other: Log): boolean {
   if (one.topicId !== other.topicId) return other.topicId === null

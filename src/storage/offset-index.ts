@@ -1,8 +1,8 @@
 /**
- * The sparse map from offset to file position of one segment (`.index`).
+ * The sparse index from offset to file position (`.index`).
  *
- * An entry is the last offset of a batch, less the base offset, and the position of that batch's first byte.
- * Kafka's format: two int32. Entries rise in both; a file that does not is void (trap 3).
+ * In Kafka's format, an entry has two int32 values: the last offset of a batch, relative to the base offset,
+ * and the position of that batch. Both must increase, or the file is invalid.
  */
 import { IndexFile } from './index-file.ts'
 import type { PooledFile } from './open-files.ts'
@@ -39,7 +39,7 @@ export class OffsetIndex {
     return { offset: this.#baseOffset + bytes.readInt32BE(start), position: bytes.readInt32BE(start + 4) }
   }
 
-  /** The last entry at or below `offset`; the segment's start when there is none. */
+  /** The last entry at or below `offset`, or the start of the segment. */
   floor(offset: number): OffsetPosition {
     const relative = offset - this.#baseOffset
     const index = this.entries.findLast((bytes, start) => bytes.readInt32BE(start) <= relative)
@@ -61,7 +61,7 @@ export class OffsetIndex {
     return (this.entries.count + 1) * ENTRY_BYTES > indexBytesMax
   }
 
-  /** Whether every entry rises and none points past `sizeBytes` (trap 3). */
+  /** Whether the entries increase and all point below `sizeBytes`. */
   isSound(sizeBytes: number): boolean {
     const bytes = this.entries.readAll()
     if (bytes.length % ENTRY_BYTES !== 0) return false

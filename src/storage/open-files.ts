@@ -1,9 +1,9 @@
 /**
- * A bound on open segment files: a file is opened on first use and closed when too many are open.
+ * Limits the number of open segment files, so that ten thousand partitions do not need thirty thousand
+ * descriptors.
  *
- * Ten thousand partitions must not need thirty thousand descriptors. Which file goes is decided by second
- * chance: one that was used since the last look stays. A file with an asynchronous call under way is never
- * closed under it.
+ * Files are opened on first use and evicted by the second-chance algorithm. A file with asynchronous I/O in
+ * flight is never closed.
  */
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../runtime/disk.ts'
 import { failedSync, toDiskError } from './disk-failures.ts'
@@ -22,7 +22,10 @@ export class OpenFiles {
     return this.#open.size
   }
 
-  /** Opens for `file`, making room first; out of descriptors is answered by closing half and trying once more. */
+  /**
+   * Evicts a file if the limit is reached. If the process is out of descriptors, closes half of the files and
+   * retries once.
+   */
   open(file: PooledFile, mode: OpenMode): DiskFile {
     if (this.#open.size >= this.#filesMax) this.#closeIdle(this.#open.size - this.#filesMax + 1)
     let handle: DiskFile
@@ -57,7 +60,7 @@ export class OpenFiles {
   }
 }
 
-/** One file by name, open or not. */
+/** A file that is opened on demand. */
 export class PooledFile {
   #path: string
   readonly #files: OpenFiles
@@ -75,19 +78,19 @@ export class PooledFile {
     return this.#path
   }
 
-  /** The open file, which must exist; for synchronous calls within this turn only. */
+  /** Opens the existing file. The handle is valid only for synchronous calls in this turn. */
   use(): DiskFile {
     this.#usedSinceLook = true
     return (this.#handle ??= this.#files.open(this, 'read-write'))
   }
 
-  /** As `use`, creating the file when it is missing. */
+  /** Like `use`, but creates a missing file. */
   useOrCreate(): DiskFile {
     this.#usedSinceLook = true
     return (this.#handle ??= this.#files.open(this, 'create'))
   }
 
-  /** As `use`, for an asynchronous call: the file stays open until `free`. */
+  /** Like `use`, for asynchronous calls. The file stays open until `unpin`. */
   hold(): DiskFile {
     const handle = this.use()
     this.#holds++
@@ -99,7 +102,7 @@ export class PooledFile {
     if (this.#holds === 0 && this.#closesWhenFree) this.close()
   }
 
-  /** Brings the file to the disk. A sync that fails is told as a failure that does not pass (trap 7), a want of descriptors as it is. */
+  /** A failed sync is reported as fatal. A failure to open the file keeps its own error code. */
   sync(done: (error: DiskError | null) => void): void {
     let handle: DiskFile
     try {
@@ -120,12 +123,12 @@ export class PooledFile {
     return used
   }
 
-  /** The name changed on the disk; an open handle goes on. */
+  /** Follows a rename on disk. An open handle stays valid. */
   renamed(path: string): void {
     this.#path = path
   }
 
-  /** Closes now, or when the last asynchronous call is back. The next use opens again. */
+  /** Closes the file once it is unpinned. The next use reopens it. */
   close(): void {
     this.#closesWhenFree = this.#holds > 0
     if (this.#closesWhenFree || this.#handle === null) return

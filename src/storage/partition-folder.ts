@@ -1,4 +1,4 @@
-/** The folder that bears a partition's name, which only one log of a directory can have. */
+/** Resolves which log owns a partition's directory name within a log directory. */
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import type { Random } from '../runtime/random.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
@@ -14,8 +14,8 @@ interface FolderWorld {
 }
 
 /**
- * A folder that stands where a new one shall be holds nothing that is known: it is set aside, never written into. Throws
- * `DiskError`.
+ * Renames an unknown directory that has the partition's name to `-stray`, so that a new log never writes into
+ * it. Throws `DiskError`.
  */
 export function clearTheWay(
   { disk, random }: FolderWorld,
@@ -30,23 +30,23 @@ export function clearTheWay(
 }
 
 /**
- * Gives a copy the name of its partition; false while that cannot be, as long as the checkpoint files tell of an earlier log of
- * that name, or where the directory has failed.
+ * Renames a future log to the partition's directory. Returns false if the caller must retry, for example
+ * while the checkpoint files have entries of an earlier log, or if the log directory has failed.
  */
 export function nameCopy(world: FolderWorld, directory: LogDirectory, copy: Log): boolean {
   const { topic, partition, state } = copy
   const name = folderName(topic, partition)
   const folder = joinPath(directory.path, name)
   try {
-    // It has the name already where only the sync had failed.
+    // After a failed sync, the directory already has its new name.
     if (state.folder !== folder) {
       if (directory.staleLines.has(name)) {
-        // A mark would hide also where the copy begins, which is told there already.
+        // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
         directory.environment.checkpointsChanged()
         directory.checkpoint()
         return false
       }
-      // As would one that a start gave it, which found no more of it than the folder.
+      // For the same reason, remove a marker that startup added when it found the directory empty.
       unmark(world.disk, state)
       clearTheWay(world, directory.path, topic, partition)
       if (!copy.moveFolder(folder)) return false
@@ -61,8 +61,8 @@ export function nameCopy(world: FolderWorld, directory: LogDirectory, copy: Log)
 }
 
 /**
- * The topic of a folder. Of a long one the name of a copy tells only the beginning: the rest is that of its original, which has the
- * same topic id. Throws `DiskError`.
+ * Returns the full topic name of a directory. The name of a future directory may hold only a prefix of a long
+ * topic name. The current log with the same topic id has the rest. Throws `DiskError`.
  */
 export function wholeTopicOf(
   disk: Disk,

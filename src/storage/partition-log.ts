@@ -1,9 +1,9 @@
 /**
- * One partition's log as its owner sees it: the contract between broker and storage.
+ * The interface between the broker and one partition's log.
  *
- * Offsets are safe integers (asserted), producer ids bigint. All methods are synchronous in effect: the
- * state has changed when they return, files follow in order. It decides nothing about replication: the
- * owner moves the high watermark, and reads, retention and the last stable offset respect it.
+ * Offsets are safe integers, and producer ids are bigints. State changes take effect when a method returns,
+ * and the files follow in order. The log knows nothing of replication: the broker sets the high watermark,
+ * and retention and the last stable offset respect it.
  */
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
 import type { LogConfig } from './log-config.ts'
@@ -18,16 +18,16 @@ import type {
 } from './read-outcome.ts'
 import type { VerificationGuard } from './transaction-verification.ts'
 
-/** Why a log serves only a part of itself: a bad batch below the recovery point (trap 2). */
+/** A corrupt batch below the recovery point. The log serves only the records before it. */
 export interface LogDamage {
-  /** Reads below still work; nothing may be appended until the log is truncated to here or below. */
+  /** Reads below this offset work. Appends fail until the log is truncated to this offset or lower. */
   readonly offset: number
   readonly reason: string
-  /** Where the log had ended is not known any more: it may have held more than it tells now. */
+  /** The log may have been longer than its log end offset now shows. */
   readonly hidesEnd: boolean
 }
 
-/** What is known of one active producer (DescribeProducers). */
+/** An active producer, for DescribeProducers. */
 export interface ProducerDescription {
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -35,82 +35,88 @@ export interface ProducerDescription {
   readonly lastSequence: number
   readonly lastTimestampMs: number
   readonly coordinatorEpoch: number
-  /** First offset of the open transaction, -1 when none is open. */
+  /** The first offset of the open transaction, or -1. */
   readonly currentTransactionStartOffset: number
 }
 
 export interface PartitionLog {
   readonly topic: string
   readonly partition: number
-  /** base64url; null until the owner knows it. */
+  /** In base64url, or null until the broker assigns it. */
   readonly topicId: string | null
-  /** The log directory that holds it (`log.dirs` entry). */
+  /** The `log.dirs` entry that holds the log. */
   readonly directoryPath: string
   readonly config: LogConfig
   readonly payloads: PayloadStreams
 
   readonly logStartOffset: number
-  /** One past the last assigned offset; may run ahead of the file within an event-loop turn or a slow write. */
+  /** The next offset to assign. It is ahead of `writtenOffset` while appends are queued. */
   readonly logEndOffset: number
-  /** One past the last offset in the file: reads go up to here. */
+  /** The offset after the last written record. Reads stop here. */
   readonly writtenOffset: number
-  /** One past the last offset that survives a power cut. */
+  /** The offset after the last synced record. */
   readonly durableOffset: number
-  /** What this replica may be counted with: `durableOffset` while appends wait for a sync, else `writtenOffset`. */
+  /**
+   * The offset that counts towards the high watermark: `durableOffset` if appends wait for a sync, else
+   * `writtenOffset`.
+   */
   readonly persistedOffset: number
   readonly highWatermark: number
-  /** Never above the high watermark: the first offset of the first transaction not known to be decided. */
+  /** The first offset of the earliest undecided transaction, capped at the high watermark. */
   readonly lastStableOffset: number
-  /** The epoch of the last batch or assigned epoch; -1 when there is none. */
+  /** The epoch of the last batch or of the last `assignLeaderEpoch`, or -1. */
   readonly latestLeaderEpoch: number
-  /** Bytes of all segments. */
+  /** The total size of all segments. */
   readonly sizeBytes: number
   readonly segmentCount: number
   readonly isOffline: boolean
   readonly damage: LogDamage | null
 
-  /** The owner, one at a time. */
+  /** Replaces the previous listener. */
   setListener(listener: LogListener): void
-  /** New settings hold from the next append, roll or cleaning on. */
+  /** Takes effect at the next append, roll or cleanup. */
   updateConfig(config: LogConfig): void
-  /** Learns the topic id late (writes `partition.metadata`). */
+  /** Writes the topic id to `partition.metadata`. */
   assignTopicId(topicId: string): void
 
   /**
-   * Validates, assigns offsets, patches base offset, leader epoch and LogAppendTime in place in `records`,
-   * and queues it for the file at the end of the turn. `records` must not change before `released`.
+   * Validates `records`, patches base offset, leader epoch and LogAppendTime in place, and queues the write
+   * for the end of the turn. The caller must not modify `records` before `released` is called.
    */
   append(records: Buffer, options: AppendOptions): AppendOutcome
-  /** Wants everything appended so far durable; answered by `LogListener.durable`. Waiting calls share one sync. */
+  /**
+   * Requests a sync of all appends so far, which `LogListener.durable` reports. Concurrent requests share a
+   * sync.
+   */
   requestDurable(): void
-  /** Calls back when all that was appended before is durable (or can never be). For metadata, stop and tests. */
+  /** Calls back with true when all earlier appends are durable, or with false if they never will be. */
   whenDurable(done: (durable: boolean) => void): void
 
   /** Clamped to [logStartOffset, logEndOffset]. */
   setHighWatermark(offset: number): void
-  /** A new leader notes the epoch and where it begins, before its first append in it (trap 8). */
+  /** Records the start of a new leader's epoch. Call before the first append in that epoch. */
   assignLeaderEpoch(leaderEpoch: number): void
 
   /**
-   * Reads whole batches from the one that holds `fromOffset` on. `done` runs before `read` returns when the
-   * data is warm. Nothing at or above `writtenOffset` is ever returned.
+   * Reads whole batches below `writtenOffset`, starting with the one that contains `fromOffset`. For recent
+   * data, `done` runs before `read` returns.
    */
   read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void
-  /** First offset whose record's timestamp is at or past `timestampMs`; null when there is none. */
+  /** Finds the first record with a timestamp at or after `timestampMs`, or null. */
   offsetForTimestamp(
     timestampMs: number,
     done: (found: TimestampedOffset | null, error: string | null) => void,
   ): void
-  /** The record with the largest timestamp (KIP-734); null in an empty log. */
+  /** Finds the record with the largest timestamp (KIP-734), or null in an empty log. */
   offsetOfMaxTimestamp(done: (found: TimestampedOffset | null, error: string | null) => void): void
-  /** The largest epoch at or below `leaderEpoch` and where it ends (KIP-101, KIP-320). */
+  /** The largest epoch at or below `leaderEpoch`, and its end offset (KIP-101, KIP-320). */
   endOffsetForLeaderEpoch(leaderEpoch: number): EpochEndOffset
-  /** The epoch that wrote `offset`; -1 when unknown. */
+  /** The epoch that wrote `offset`, or -1 if unknown. */
   leaderEpochOf(offset: number): number
-  /** Aborted transactions that touch [fromOffset, upperOffset). */
+  /** The aborted transactions that overlap [fromOffset, upperOffset). */
   abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[]
 
-  /** null when the producer has an open transaction here: no verification is needed. */
+  /** Returns null if the producer already has an open transaction here, which needs no verification. */
   beginVerification(
     producerId: bigint,
     producerEpoch: number,
@@ -118,20 +124,20 @@ export interface PartitionLog {
     supportsEpochBump: boolean,
   ): VerificationGuard | null
   activeProducers(): ProducerDescription[]
-  /** True when the producer has an open transaction in this log with this epoch. */
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
   /**
-   * Drops everything at and above `offset`, with producers, epochs, indexes (trap 9). `truncated` is false when
-   * there was nothing to drop, and when what should stay turned out to be bad: then `damage` tells of it, and nothing is gone.
-   * `done` runs when the cut is on the disk (before the call returns when there was nothing to drop); until then
-   * the owner must not append.
+   * Removes everything at and above `offset`, including producer state, epochs and index entries. The caller
+   * must not append until `done` runs, which is when the truncation is durable.
+   *
+   * `truncated` is false if there was nothing to remove, and `done` may then run synchronously. It is also
+   * false if the data to retain is corrupt: nothing is removed, and `corruption` is set.
    */
   truncateTo(offset: number, done: (truncated: boolean) => void): void
-  /** Drops everything and continues at `offset`; `done` as for `truncateTo`. */
+  /** Removes everything and continues at `offset`. `done` is as for `truncateTo`. */
   truncateFullyAndStartAt(offset: number, done: () => void): void
-  /** DeleteRecords: false when `offset` is above the high watermark. */
+  /** Implements DeleteRecords. Returns false if `offset` is above the high watermark. */
   deleteRecordsBefore(offset: number): boolean
-  /** Starts a new segment at the log end (an empty active segment stays). */
+  /** Starts a new segment at the log end offset, unless the active segment is empty. */
   roll(nowMs: number): void
 }

@@ -1,16 +1,16 @@
 /**
- * What the log remembers of one idempotent producer: its last five batches, its epoch, its open transaction.
+ * The state of one idempotent producer in a log: its epoch, its last five batches and its open transaction.
  *
- * Entries are never changed, only replaced, so that a failed write can put the old one back. Sequence
- * arithmetic wraps at 2^31 - 1 (trap 15).
+ * Entries are immutable, so that a failed write can restore the previous one. Sequence numbers wrap to 0
+ * after 2^31 - 1.
  */
 
-/** Kafka's window: a retry of one of the last five batches is recognised. */
+/** As in Kafka, a retry of any of the last five batches is detected as a duplicate. */
 export const BATCHES_REMEMBERED = 5
 
 const SEQUENCE_MAX = 0x7fffffff
 
-/** A batch that was appended; its first sequence and offset follow from the deltas. */
+/** An appended batch. Its first sequence and first offset follow from `offsetDelta`. */
 export interface RememberedBatch {
   readonly lastSequence: number
   readonly lastOffset: number
@@ -21,9 +21,9 @@ export interface RememberedBatch {
 export interface ProducerEntry {
   readonly producerId: bigint
   readonly producerEpoch: number
-  /** Of the last marker; -1 before any. */
+  /** The epoch of the last marker, or -1. */
   readonly coordinatorEpoch: number
-  /** When it was last heard of by the broker's clock: what it sends may be old. */
+  /** When the producer last wrote, by the broker's clock. Record timestamps may be arbitrarily old. */
   readonly lastTimestampMs: number
   /** -1 when no transaction is open. */
   readonly transactionStartOffset: number
@@ -50,22 +50,20 @@ export interface TransactionMarker {
   readonly timestampMs: number
 }
 
-/** `sequence` moved on by `delta`. */
 export function sequenceAfter(sequence: number, delta: number): number {
   return sequence > SEQUENCE_MAX - delta ? delta - (SEQUENCE_MAX - sequence) - 1 : sequence + delta
 }
 
-/** `sequence` moved back by `delta`. */
 export function sequenceBefore(sequence: number, delta: number): number {
   return sequence < delta ? SEQUENCE_MAX - (delta - sequence) + 1 : sequence - delta
 }
 
-/** -1 when no data batch is remembered. */
+/** Returns -1 if the entry has no batch. */
 export function lastSequenceOf(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastSequence ?? -1
 }
 
-/** The remembered batch that `batch` repeats, if any. */
+/** Returns the recent batch that `batch` duplicates, or null. */
 export function duplicateOf(entry: ProducerEntry, batch: ProducerBatch): RememberedBatch | null {
   if (batch.producerEpoch !== entry.producerEpoch) return null
   const lastSequence = sequenceAfter(batch.baseSequence, batch.lastOffsetDelta)
@@ -78,7 +76,7 @@ export function duplicateOf(entry: ProducerEntry, batch: ProducerBatch): Remembe
   )
 }
 
-/** The entry after `batch` was appended with `baseOffset`, or found in the log, at `nowMs`. */
+/** The entry after `batch` was appended or replayed at `baseOffset`. */
 export function withBatch(
   entry: ProducerEntry | undefined,
   batch: ProducerBatch,
@@ -105,8 +103,9 @@ export function withBatch(
 }
 
 /**
- * What is known of a producer whose first batch is taken back: that it begins with sequence 0. Were it forgotten, a batch that is
- * under way behind that one would pass for its first, and the real one be out of order for ever. null where it began elsewhere.
+ * The entry after the producer's first batch was rolled back, which still expects sequence 0. Without it, a
+ * later batch in flight would be accepted as the first, and the retry of the real first batch would stay out
+ * of order. Returns null if the producer did not start at 0.
  */
 export function beginningOf(entry: ProducerEntry): ProducerEntry | null {
   const [first] = entry.batches
@@ -114,7 +113,7 @@ export function beginningOf(entry: ProducerEntry): ProducerEntry | null {
   return { ...entry, transactionStartOffset: -1, batches: [] }
 }
 
-/** The entry after a marker was appended: no transaction is open, and a new epoch has no batches. */
+/** The entry after a marker: the transaction is closed, and a new epoch starts without batches. */
 export function withMarker(entry: ProducerEntry | undefined, marker: TransactionMarker): ProducerEntry {
   const sameEpoch = entry !== undefined && entry.producerEpoch === marker.producerEpoch
   return {

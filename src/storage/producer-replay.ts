@@ -1,6 +1,4 @@
-/**
- * Brings the producers of a log to where the log ends: the newest good snapshot, then the batches after it.
- */
+/** Rebuilds producer state from the newest valid snapshot and the batches after it. */
 import type { BatchFacts } from './batch-facts.ts'
 import { readSnapshot } from './log-files.ts'
 import { type LogState, pathIn } from './log-state.ts'
@@ -11,7 +9,7 @@ import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
 import { damageFoundBy, scanSegment } from './segment-scan.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
-/** Offsets of the snapshots in the folder, newest first. */
+/** The offsets of the producer snapshots, newest first. */
 export function snapshotOffsets(state: LogState): number[] {
   const offsets: number[] = []
   for (const entry of state.environment.disk.list(state.folder)) {
@@ -22,8 +20,9 @@ export function snapshotOffsets(state: LogState): number[] {
 }
 
 /**
- * The producers as they were at `offset`: by the newest snapshot below, and the batches from there on. What is known of them now
- * may come from a marker above, which a cut or a power cut can take. Throws `DiskError`.
+ * Computes the producer state at `offset` from an earlier snapshot and the batches after it. The current
+ * state will not do: it may reflect a later marker, which a truncation or a power loss can remove. Throws
+ * `DiskError`.
  */
 export function producersAsOf(state: LogState, offset: number): ProducerEntry[] {
   const { segments, environment } = state
@@ -62,8 +61,8 @@ export function removeSnapshots(state: LogState, offsets: readonly number[]): vo
 }
 
 /**
- * Loads the newest good snapshot at or below `offsetMax`; answers its offset, or the log's first one. One from before the
- * log's first segment does not know what producers did in segments that were deleted: what it says of them is outdated.
+ * Loads the newest valid snapshot at or below `offsetMax`, and returns the offset to replay from. A snapshot
+ * below the first segment is stale, because the batches after it were deleted.
  */
 export function loadSnapshot(state: LogState, offsets: readonly number[], offsetMax: number): number {
   const offsetMin = state.segments.first.baseOffset
@@ -83,7 +82,7 @@ export function loadSnapshot(state: LogState, offsets: readonly number[], offset
   return offsetMin
 }
 
-/** Notes one batch of the log in the producers; answers the transaction that it ends. */
+/** Applies one batch to the producer state. Returns the transaction that it completes, or null. */
 function applyBatch(
   producers: ProducerState,
   nowMs: number,
@@ -101,9 +100,11 @@ function applyBatch(
 }
 
 /**
- * Producers as of the log's end, after it was cut or opened; `fromOffset` is what the snapshot holds. After an unclean stop the
- * transaction indexes are rebuilt on the way from `provenOffset` on: what a sync has covered stays, as a power cut may take what is
- * written in its place. Answers where a batch cannot be read, else null: what producers did from there on is not known then.
+ * Replays the batches from `fromOffset` to the log end. Returns any corruption found, after which the
+ * producer state is incomplete.
+ *
+ * After an unclean shutdown, it also rebuilds the transaction indexes from `syncedOffset` on. Entries below
+ * that are kept, because another power loss could lose their rewritten copies.
  */
 export function replayProducers(
   state: LogState,
@@ -124,7 +125,7 @@ export function replayProducers(
     const scanned = scanSegment(segment.log, environment.buffers, {
       startPosition,
       endPosition: segment.writtenBytes,
-      // A header may look right where all is rotten, and name a producer that never was.
+      // Verify checksums: a corrupt batch can have a plausible header with a producer id that never existed.
       verifyFromPosition: startPosition,
       offsetMin: segment.baseOffset,
       visit: (facts, chunk, at) => {

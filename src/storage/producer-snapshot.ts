@@ -1,9 +1,10 @@
 /**
- * The file that keeps the producers of a log over a restart (`.snapshot`), in Kafka's format.
+ * Kafka's format for producer snapshots (`.snapshot`).
  *
- * int16 version 1, uint32 CRC-32C of everything after it, int32 count, then 46 bytes an entry. Kafka writes one
- * entry a producer, its last batch; we write one for each remembered batch, oldest first, so that the whole
- * window of five survives a restart (trap 15). A Kafka that reads it keeps the last of each producer.
+ * The file has an int16 version, a CRC-32C of the rest, an int32 count and 46 bytes per entry. Kafka writes
+ * only the last batch of each producer. Sluice writes one entry per recent batch, oldest first, so that
+ * duplicate detection covers all five after a restart. Kafka reads such a file and keeps the last entry of
+ * each producer.
  */
 import { crc32c } from '../protocol/records/crc32c.ts'
 import { BATCHES_REMEMBERED, type ProducerEntry, type RememberedBatch } from './producer-entry.ts'
@@ -15,10 +16,10 @@ const COUNT_START = 6
 const HEADER_BYTES = 10
 const ENTRY_BYTES = 46
 
-/** What an entry says when no data batch is remembered. */
+/** The placeholder for a producer without batches. */
 const NO_BATCH: RememberedBatch = { lastSequence: -1, lastOffset: -1, offsetDelta: 0, timestampMs: -1 }
 
-/** The whole file. `batchesMax` 1 gives what Kafka itself would write. */
+/** With a `batchesMax` of 1, the output equals Kafka's. */
 export function encodeProducerSnapshot(
   entries: Iterable<ProducerEntry>,
   batchesMax = BATCHES_REMEMBERED,
@@ -69,7 +70,7 @@ function readEntry(bytes: Buffer, start: number): ProducerEntry {
   }
 }
 
-/** One entry a producer; null when the file is torn, foreign or of another version. */
+/** Returns one entry per producer, or null if the file is corrupt or has another version. */
 export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | null {
   if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return null
   const count = bytes.readInt32BE(COUNT_START)

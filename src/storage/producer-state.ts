@@ -1,10 +1,9 @@
 /**
- * The idempotent and transactional producers of one log, and the offset up to which all transactions are
- * decided (KIP-98, KIP-360, KIP-890).
+ * The idempotent and transactional producers of one log, and its first unstable offset (KIP-98, KIP-360,
+ * KIP-890).
  *
- * Decides whether a batch is new, a duplicate or out of order. It answers with values, changes only
- * through `apply…`, and every change can be taken back in reverse order: a write may fail, and a change of leaders may cut
- * what is not committed. It does not read files: snapshots come in and go out as entries.
+ * It classifies a batch as new, duplicate or out of order. Every change can be undone in reverse order,
+ * because a write may fail and a leader change may truncate uncommitted batches. It does no I/O.
  */
 import { limits } from '../runtime/limits.ts'
 import {
@@ -32,13 +31,16 @@ export interface CompletedTransaction {
   /** The marker's offset. */
   readonly lastOffset: number
   readonly isAbort: boolean
-  /** What was stable right after the marker, but for other markers' replication: the transaction index notes it. */
+  /**
+   * The last stable offset right after the marker, ignoring unreplicated markers. The transaction index
+   * stores it.
+   */
   readonly lastStableOffset: number
 }
 
-/** What one `apply…` changed; `undo` wants them newest first. */
+/** The undo record of one `applyBatch` or `applyMarker`. */
 export interface ProducerChange {
-  /** Of the batch that made it. */
+  /** The base offset of the batch. */
   readonly offset: number
   readonly producerId: bigint
   readonly before: ProducerEntry | undefined
@@ -53,11 +55,11 @@ function refuse(errorCode: number, message: string): ProducerVerdict {
 
 export class ProducerState {
   readonly #entries = new Map<bigint, ProducerEntry>()
-  /** First offset → producer, in rising order: the first key is the oldest open transaction. */
+  /** The producer of each open transaction by first offset, oldest first. */
   #open = new Map<number, bigint>()
-  /** Decided, but the marker is not below the high watermark yet. */
+  /** Completed transactions whose marker is not yet below the high watermark. */
   readonly #unreplicated = new Set<CompletedTransaction>()
-  /** All changes from `#knownFrom` on, oldest first. */
+  /** All changes from `#undoableFrom` on, oldest first. */
   #changes: ProducerChange[] = []
   #knownFrom = 0
 
@@ -73,7 +75,7 @@ export class ProducerState {
     return this.#entries.values()
   }
 
-  /** The first offset of a transaction that is open or not known to be replicated; null when all are decided. */
+  /** The first offset of the earliest open or unreplicated transaction, or null. */
   get firstUnstableOffset(): number | null {
     let first: number | null = null
     for (const offset of this.#open.keys()) {
@@ -91,7 +93,7 @@ export class ProducerState {
     return entry !== undefined && entry.transactionStartOffset >= 0 && entry.producerEpoch === producerEpoch
   }
 
-  /** May a client append `batch`? Changes nothing. */
+  /** Checks a client's batch without changing any state. */
   examine(batch: ProducerBatch): ProducerVerdict {
     const entry = this.#entries.get(batch.producerId)
     if (entry === undefined) return APPEND
@@ -128,7 +130,7 @@ export class ProducerState {
     )
   }
 
-  /** May a coordinator append `marker`? Changes nothing. */
+  /** Checks a coordinator's marker without changing any state. */
   examineMarker(marker: TransactionMarker, transactionVersion: number): ProducerVerdict {
     const entry = this.#entries.get(marker.producerId)
     if (entry === undefined) return APPEND
@@ -151,7 +153,6 @@ export class ProducerState {
     return APPEND
   }
 
-  /** The batch is in the log at `baseOffset`. */
   applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number): ProducerChange {
     const before = this.#entries.get(batch.producerId)
     const after = withBatch(before, batch, baseOffset, nowMs)
@@ -161,7 +162,7 @@ export class ProducerState {
     return this.#noted({ offset: baseOffset, producerId: batch.producerId, before, completed: null })
   }
 
-  /** The marker is in the log at `offset`; answers the transaction that it ended, if one was open. */
+  /** The returned change includes the transaction that the marker completed, if one was open. */
   applyMarker(marker: TransactionMarker, offset: number): ProducerChange {
     const before = this.#entries.get(marker.producerId)
     this.#entries.set(marker.producerId, withMarker(before, marker))
@@ -188,7 +189,7 @@ export class ProducerState {
     return change
   }
 
-  /** What was changed by batches below `offset` cannot be taken back any more. */
+  /** Drops the undo records of the batches below `offset`. */
   #forgetBefore(offset: number): void {
     const kept = this.#changes.findIndex((change) => change.offset >= offset)
     if (kept === 0) return
@@ -196,7 +197,7 @@ export class ProducerState {
     this.#knownFrom = offset
   }
 
-  /** Takes back one change; changes must be taken back newest first. */
+  /** Changes must be undone newest first. */
   undo(change: ProducerChange): void {
     if (this.#changes.at(-1) === change) this.#changes.pop()
     const after = this.#entries.get(change.producerId)
@@ -213,8 +214,8 @@ export class ProducerState {
   }
 
   /**
-   * Takes back what batches at and above `offset` have changed; false, and nothing is, where that is not known any more. What is not
-   * committed is, up to `producerChangesPerLogMax` batches.
+   * Undoes the batches at and above `offset`. Returns false, changing nothing, if their undo records are
+   * gone. Undo records are kept for uncommitted batches, up to `producerChangesPerLogMax`.
    */
   cutTo(offset: number): boolean {
     if (offset < this.#knownFrom) return false
@@ -233,7 +234,7 @@ export class ProducerState {
     }
   }
 
-  /** Forgets producers that were silent for `expirationMs` and have no open transaction. */
+  /** Removes producers that have been idle for `expirationMs` and have no open transaction. */
   expire(nowMs: number, expirationMs: number): number {
     let expired = 0
     for (const entry of this.#entries.values()) {
@@ -244,7 +245,7 @@ export class ProducerState {
     return expired
   }
 
-  /** Takes over the entries of a snapshot as of `offset`; nothing else is known then. */
+  /** Replaces the state with a snapshot taken at `offset`. */
   restore(entries: Iterable<ProducerEntry>, offset: number): void {
     this.clear()
     this.#knownFrom = offset

@@ -1,8 +1,7 @@
 /**
- * Where the readers of a log stopped: whoever reads on from there needs no index.
+ * Caches the file positions at which recent reads ended, so that sequential readers need no index lookup.
  *
- * A few places suffice (followers and consumers at the tail); the oldest is overwritten. A place is only a
- * hint: a retired segment or an unknown offset means looking it up.
+ * A few entries suffice for the followers and consumers at the tail. The oldest entry is overwritten.
  */
 import type { Segment } from './segment.ts'
 
@@ -18,7 +17,7 @@ export class ReadCursors {
   #places: Place[] = []
   #next = 0
 
-  /** The position in `segment` at which the batch with exactly this first wanted offset begins; -1 if unknown. */
+  /** The position in `segment` at which to continue reading from `offset`, or -1 if unknown. */
   find(offset: number, segment: Segment): number {
     for (const place of this.#places) {
       if (place.offset === offset && place.segment === segment) return place.position

@@ -1,43 +1,49 @@
 /**
- * What a read is told and what it answers: whole record batches, as they lie in the file.
+ * The options and the result of a read, which returns whole record batches as they are stored.
  *
- * The buffers belong to a pool (or to whoever sent the records): `release` must be called exactly once, after which
- * they must not be touched. They are never to be changed.
+ * The buffers are borrowed. The caller must not modify them, must call `release` exactly once, and must not
+ * use them afterwards.
  */
 
 export interface ReadOptions {
-  /** Upper bound of the answer; the first batch comes whole even if it is larger (KIP-74) while `atLeastOneBatch`. */
+  /** The size limit. With `atLeastOneBatch`, the first batch may exceed it (KIP-74). */
   readonly sizeBytesMax: number
-  /** Batches that begin at or above this offset are left out: the high watermark, the last stable offset, or the log end for a replica. */
+  /**
+   * Excludes batches from this offset on: the high watermark, the last stable offset or, for a follower, the
+   * log end offset.
+   */
   readonly upperBoundOffset: number
   readonly atLeastOneBatch: boolean
   /**
-   * Leading batches whose records were all compacted away are passed over while anything follows below
-   * the bound (kafkajs stalls on them). False for replicas, which copy the log as it is.
+   * Skips leading batches that compaction emptied, if records follow below the bound. kafkajs stalls on such
+   * batches. False for followers, which copy the log as it is.
    */
   readonly skipsEmptyBatches: boolean
 }
 
 export interface LogSlice {
   readonly ok: true
-  /** Together: whole batches, one after another. Empty when nothing lies between the offset and the bound. */
+  /** Consecutive whole batches. Empty if there are none between the offset and the bound. */
   readonly buffers: readonly Buffer[]
   readonly sizeBytes: number
-  /** Base offset of the first batch (it may lie below the offset asked); the offset asked when empty. */
+  /**
+   * The base offset of the first batch, which may be below the requested offset. If empty, the requested
+   * offset.
+   */
   readonly baseOffset: number
-  /** The offset after the last batch; the offset asked when empty. */
+  /** The offset after the last batch. If empty, the requested offset. */
   readonly nextOffset: number
   release(): void
 }
 
-/** A slice of lent memory; `giveBack` runs when it is released, which must not happen twice. */
+/** A slice of borrowed memory. Releasing it calls `onRelease`, and releasing it twice throws. */
 export function lentSlice(slice: Omit<LogSlice, 'ok' | 'release'>, giveBack: () => void): LogSlice {
   let isReleased = false
   return {
     ok: true,
     ...slice,
     release() {
-      if (isReleased) throw new Error('a read is released twice')
+      if (isReleased) throw new Error('a log slice was released twice')
       isReleased = true
       giveBack()
     },
@@ -53,21 +59,21 @@ export interface ReadFailure {
 
 export type ReadOutcome = LogSlice | ReadFailure
 
-/** Answer of a timestamp lookup. */
+/** The result of a timestamp lookup. */
 export interface TimestampedOffset {
   readonly offset: number
   readonly timestampMs: number
-  /** -1 when the batch tells none. */
+  /** -1 if the batch has none. */
   readonly leaderEpoch: number
 }
 
-/** One aborted transaction, as Fetch answers it. */
+/** An aborted transaction in a Fetch response. */
 export interface AbortedTransaction {
   readonly producerId: bigint
   readonly firstOffset: number
 }
 
-/** Where an epoch ends in this log; both -1 when the epoch is not known. */
+/** The end of a leader epoch. Both fields are -1 if the epoch is unknown. */
 export interface EpochEndOffset {
   readonly leaderEpoch: number
   readonly endOffset: number

@@ -1,9 +1,8 @@
 /**
- * The newest appends of all logs, in the memory that they were received in, for those who read along.
+ * Caches the newest appends of all logs in their receive buffers, for readers at the log end.
  *
- * Followers ask for what was written a moment ago; reading it back from the file would copy it once more for each of
- * them. An answer from here is one that the file would give, too; where it would be a shorter one there is none. A log
- * whose end nobody reads keeps nothing here.
+ * Followers fetch what was just written, and reading it from the file would copy it once per follower. The
+ * cache serves a read only if the file would return no more. It holds nothing for a log without tail readers.
  */
 import { limits } from '../runtime/limits.ts'
 import type { RecordsMemory } from './append-outcome.ts'
@@ -13,14 +12,14 @@ import { type LogSlice, lentSlice } from './read-outcome.ts'
 
 interface RecentAppend {
   readonly log: LogState
-  /** The log's cuts when it was written: after another one it may be gone. */
+  /** The log's truncation count at the time of the write. A later truncation invalidates the entry. */
   readonly cuts: number
   readonly baseOffset: number
   readonly endOffset: number
   readonly bytes: Buffer
-  /** Where `bytes` lie; null when they are a copy. */
+  /** The memory that backs `bytes`, or null if they are a copy. */
   readonly memory: RecordsMemory | null
-  /** What it keeps from being used again; 0 when the next one keeps the same. */
+  /** The size of the buffer that the entry retains, or 0 if the next entry shares that buffer. */
   keptBytes: number
   wasRead: boolean
 }
@@ -30,11 +29,11 @@ export class RecentAppends {
   readonly #recent: RecentAppend[] = []
   #keptBytes = 0
 
-  /** Keeps what `log` has just written, if somebody will want it. */
+  /** Caches a written append if the log has tail readers. */
   keep(log: LogState, append: QueuedAppend): void {
     const { memory, bytes, baseOffset, endOffset } = append
     if (memory === undefined || !log.isReadAlong) return
-    // A slow reader of a few records must not hold all that came with them.
+    // Copy a small append, so that a slow reader does not retain the whole receive buffer.
     const isCopied = bytes.length * limits.recentAppendMemoryFactorMax < bytes.buffer.byteLength
     const kept = isCopied ? { bytes: Buffer.from(bytes), memory: null } : { bytes, memory }
     kept.memory?.retain()
@@ -50,13 +49,13 @@ export class RecentAppends {
 
   #forgetOldest(): void {
     const oldest = this.#recent.shift()
-    if (oldest === undefined) throw new Error('memory is kept for no append')
+    if (oldest === undefined) throw new Error('the append cache is empty but counts retained bytes')
     this.#keptBytes -= oldest.keptBytes
     oldest.memory?.release()
     if (!oldest.wasRead) oldest.log.isReadAlong = false
   }
 
-  /** What `log` has from `fromOffset` up to `boundOffset`, as far as it fits; null when the file would answer more. */
+  /** Reads [fromOffset, boundOffset) up to the size limit. Returns null if the file would return more. */
   read(log: LogState, fromOffset: number, boundOffset: number, sizeBytesMax: number): LogSlice | null {
     const found: RecentAppend[] = []
     let nextOffset = fromOffset

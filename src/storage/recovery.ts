@@ -1,40 +1,40 @@
 /**
- * Decides how a log is brought up after a stop: from where it is checked, and what a bad batch means.
+ * Decides where recovery starts, and whether an invalid batch is a torn tail or corruption.
  *
- * Plan: facts in, verdict out. Stricter than Kafka's: only the tail that no completed sync covered may be cut;
- * a bad batch below the recovery point is damage, which is shown, never cut and never served (trap 2).
+ * The policy is stricter than Kafka's. Only a tail that no completed sync covered may be truncated. An
+ * invalid batch below the recovery point is reported as corruption, and is neither truncated nor served.
  */
 
 export interface StopFacts {
-  /** The directory has its clean-shutdown marker. */
+  /** The log directory has a clean shutdown marker. */
   readonly wasClean: boolean
-  /** From the checkpoint file; null when the file or the line is missing (trap 5: never taken for 0). */
+  /** Null if the checkpoint file or the entry is missing, which must not be treated as 0. */
   readonly recoveryPoint: number | null
 }
 
-/** Offset from which every batch is checked and all that is derived is rebuilt; null trusts everything. */
+/** The offset from which batches are validated and derived data is rebuilt. Null after a clean shutdown. */
 export function checkFrom(facts: StopFacts, firstOffset: number): number | null {
   if (facts.wasClean) return null
   return Math.max(firstOffset, facts.recoveryPoint ?? firstOffset)
 }
 
 export interface FaultFacts {
-  /** Offset of the first record that is not there. */
+  /** The offset of the first missing record. */
   readonly offset: number
   readonly reason: string
   readonly isLastSegment: boolean
 }
 
 export type FaultVerdict =
-  /** The unflushed tail is torn: cut here, and drop what follows. */
+  /** The unsynced tail is torn, and is removed. */
   | { readonly kind: 'cut' }
-  /** What was proven durable is gone or wrong. */
+  /** Durable data is missing or invalid. */
   | { readonly kind: 'damage' }
 
-/** What a bad batch, or an end before the recovery point, means. */
 export function judgeFault(stop: StopFacts, fault: FaultFacts): FaultVerdict {
   if (stop.wasClean) return { kind: 'damage' }
-  // Without a recovery point only the last segment can hold an unflushed tail: rolling makes the others durable.
+  // Without a recovery point, only the last segment can have an unsynced tail, because rolling syncs the
+  // others.
   if (stop.recoveryPoint === null) return { kind: fault.isLastSegment ? 'cut' : 'damage' }
   return { kind: fault.offset >= stop.recoveryPoint ? 'cut' : 'damage' }
 }

@@ -1,9 +1,9 @@
 /**
- * What producers did in batches that the log no longer has: only a snapshot as of its first batch tells it.
+ * Preserves the state of producers whose batches were deleted, in a snapshot at the log's first offset.
  *
- * That one is on the disk before they go, and again after any start that finds it missing or unproven; a producer that goes on
- * would else be taken for a new one, or for one that skipped something (KIP-98). It costs no sync where all that a producer did
- * is there.
+ * The snapshot is synced before the batches are deleted, and again by any startup that finds it missing or
+ * possibly unsynced. Without it, a producer that continues would look new or out of order (KIP-98). A log
+ * that still has all of its batches needs no such sync.
  */
 import { attempt, failedSync, isPassing, toDiskError } from './disk-failures.ts'
 import { readSnapshot, writeSnapshot } from './log-files.ts'
@@ -14,9 +14,9 @@ import { encodeProducerSnapshot } from './producer-snapshot.ts'
 import { segmentFileName } from './segment-names.ts'
 
 /**
- * Batches below `offset`, where a segment begins, are about to go: what they tell of producers comes to the disk before it
- * returns, in a snapshot as of there. One of a later offset may lie above the recovery point, and is not believed then. Where
- * there is no room for it the producers are forgotten, as room comes first. Throws `DiskError`.
+ * Synchronously syncs a snapshot at the segment boundary `offset`, before the batches below it are deleted. A
+ * later snapshot will not do, because recovery ignores those above the recovery point. On a full disk the
+ * snapshot is skipped, since freeing space matters more. Throws `DiskError`.
  */
 export function syncProducers(state: LogState, offset: number): void {
   if (state.producers.size === 0) return
@@ -37,14 +37,14 @@ function syncSnapshot(state: LogState, offset: number): void {
   const file = disk.open(pathIn(state, segmentFileName(offset, 'snapshot')), 'read-write')
   const failure = attempt(() => file.syncSync())
   file.close()
-  // Also one for want of room: the next would pass over what this one has not covered.
+  // Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped.
   if (failure !== null) throw failedSync(failure)
   disk.syncDirectorySync(state.folder)
 }
 
 /**
- * An empty copy takes over what its original knows of producers below the copy's first batch, which tells the rest. On the disk
- * before it returns. Throws `DiskError`.
+ * Gives an empty future log the producer state that precedes its first batch, and syncs it. Throws
+ * `DiskError`.
  */
 export function inheritProducers(copy: LogState, entries: readonly ProducerEntry[]): void {
   const offset = copy.logEndOffset
@@ -55,9 +55,9 @@ export function inheritProducers(copy: LogState, entries: readonly ProducerEntry
 }
 
 /**
- * After an unclean stop: what tells of producers below the log's first batch is on the disk again before it returns. Of the segments
- * that retention removed a power cut may bring back some, and take the snapshot; `later` ones (newest first) tell it too, where
- * none is loaded. Throws `DiskError`.
+ * Restores and syncs the snapshot at the first segment after an unclean shutdown. A power loss may have
+ * undone part of a segment deletion and lost that snapshot. If no snapshot is loaded, the `later` ones
+ * (newest first) provide the state. Throws `DiskError`.
  */
 export function recallProducers(state: LogState, later: readonly number[]): void {
   const { baseOffset } = state.segments.first
@@ -67,13 +67,13 @@ export function recallProducers(state: LogState, later: readonly number[]): void
   if (entries.length === 0) return
   const failure = attempt(() => {
     if (saved === null) writeSnapshot(state, baseOffset, encodeProducerSnapshot(entries))
-    // The process that wrote it may have died before it was synced.
+    // The process that wrote the snapshot may have died before syncing it.
     syncSnapshot(state, baseOffset)
   })
   if (failure !== null && !isPassing(failure)) throw failure
 }
 
-/** The producers as they were at `offset`, by what is known later; they are loaded where none were. */
+/** Derives the producer state at `offset` from later state, and loads it if no snapshot was loaded. */
 function recalled(state: LogState, offset: number, later: readonly number[]): ProducerEntry[] {
   const isForgotten = state.snapshotOffset < 0
   let known = [...state.producers.entries()]
@@ -83,12 +83,12 @@ function recalled(state: LogState, offset: number, later: readonly number[]): Pr
   return entries
 }
 
-/** What was known of the producer at `offset`, by what is known later; nothing where all of it came since. */
+/** Derives a producer's entry at `offset`. Returns none if the producer started later. */
 function entryBefore(entry: ProducerEntry, offset: number): ProducerEntry[] {
   const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset)
   const isOpen = entry.transactionStartOffset >= 0 && entry.transactionStartOffset < offset
-  // Of one without a batch only a marker tells, which may have come before. If it did not, and is cut, its epoch holds all the same:
-  // a coordinator has given it for good before it writes a marker.
+  // A producer without batches is known only from a marker, which may precede `offset`. If it does not and is
+  // truncated, its epoch is still valid, because the coordinator commits an epoch before it writes markers.
   if (entry.batches.length > 0 && batches.length === 0 && !isOpen) return []
   return [{ ...entry, batches, transactionStartOffset: isOpen ? entry.transactionStartOffset : -1 }]
 }

@@ -1,8 +1,9 @@
 /**
- * Moves a partition between two directories of this broker (AlterReplicaLogDirs, KIP-113): copies batch for
- * batch into a future log while the old one goes on serving, and swaps when nothing is missing.
+ * Moves a replica to another log directory of this broker (AlterReplicaLogDirs, KIP-113).
  *
- * It gives way when either log fails or is cut; the swap happens within one turn, so no append falls between.
+ * It copies batches into a future log while the current log keeps serving, and promotes the future log once
+ * it has caught up. It follows truncations, and aborts if either log fails. The promotion takes one turn of
+ * the event loop, so no append can fall in between.
  */
 
 import type { Clock } from '../runtime/clock.ts'
@@ -24,11 +25,11 @@ export class ReplicaMove {
   readonly #topic: string
   readonly #partition: number
   readonly #done: (outcome: MoveOutcome) => void
-  /** Another one is that of another move: the partition was deleted meanwhile, and there is a new one of its name. */
+  /** The future log of this move. A different one belongs to a recreated partition and its own move. */
   readonly #copy: Log | null
   #isOver = false
 
-  /** `createFuture` has been called, now or before a restart. `done` is told of the end, once. */
+  /** The future log must exist, possibly from before a restart. `done` is called once. */
   constructor(
     manager: LogManager,
     clock: Clock,
@@ -48,7 +49,7 @@ export class ReplicaMove {
     this.#step()
   }
 
-  /** Ends the move and drops the copy. */
+  /** Ends the move and deletes the future log. */
   cancel(): void {
     if (this.#isOver) return
     this.#manager.abandonFuture(this.#topic, this.#partition)
@@ -61,19 +62,19 @@ export class ReplicaMove {
     this.#done(outcome)
   }
 
-  /** Other work goes first: a move has no hurry. */
+  /** Yields to other work, because a move has low priority. */
   #later(delayMs = 0): void {
     this.#clock.schedule(delayMs, () => this.#step())
   }
 
   #step(): void {
-    // After a stop the directories may be another process's. The next start goes on with the copy.
+    // After shutdown, another process may own the directories. The next startup resumes the move.
     if (this.#isOver || !this.#manager.isRunning) return
     const source = this.#manager.log(this.#topic, this.#partition)
     const copy = this.#manager.futureLog(this.#topic, this.#partition)
     const isThere = source !== null && copy !== null && copy === this.#copy
     if (!isThere || source.isOffline || copy.isOffline || source.damage !== null) {
-      this.#end({ kind: 'given-up', reason: 'a log or its directory is gone' })
+      this.#end({ kind: 'given-up', reason: 'a log is deleted, offline or corrupt' })
       return
     }
     if (copy.topicId === null && source.topicId !== null) {
@@ -81,16 +82,17 @@ export class ReplicaMove {
       return
     }
     const isOfEarlierTopic = copy.topicId !== null && copy.topicId !== source.topicId
-    // Where the original was lost, the log that was made anew may stand where the copy would go.
+    // If the current log was lost, its replacement may have been created in the target directory.
     if (isOfEarlierTopic || copy.directoryPath === source.directoryPath) {
       this.#manager.abandonFuture(this.#topic, this.#partition)
-      this.#end({ kind: 'given-up', reason: 'the copy is of an earlier log of that name' })
+      this.#end({ kind: 'given-up', reason: 'the future log belongs to an earlier log with the same name' })
       return
     }
     const { logStartOffset: startOffset } = source
     const commonEnd = Math.min(this.#commonEnd(source, copy), source.logEndOffset)
     const hasMore = copy.sizeBytes > 0 || copy.logEndOffset !== startOffset
-    // Of what the source has none of any more (retention, or a cut of all) the copy keeps nothing, producers neither.
+    // The logs no longer overlap, after retention or a full truncation. Reset the future log and its producer
+    // state.
     if (commonEnd <= startOffset && hasMore) copy.truncateFullyAndStartAt(startOffset, () => this.#later())
     else if (commonEnd < copy.logEndOffset) copy.truncateTo(commonEnd, () => this.#later())
     else if (copy.logEndOffset < source.writtenOffset) this.#copyNext(source, copy)
@@ -98,8 +100,9 @@ export class ReplicaMove {
   }
 
   /**
-   * A power cut has taken the topic id of the copy, which may be of an earlier topic of that name: it begins anew. Were the id
-   * missing still when the original is gone, the next start might take the partition for nobody's.
+   * Restarts a future log that lost its topic id in a power loss, since its data may belong to an earlier
+   * topic. The id must be restored before the promotion, or the next startup might treat the partition as
+   * stray.
    */
   #nameTopic(topicId: string, startOffset: number, copy: Log): void {
     copy.truncateFullyAndStartAt(startOffset, () => {
@@ -109,7 +112,7 @@ export class ReplicaMove {
     })
   }
 
-  /** Want of room or descriptors passes; any other failure is that of the log's directory. */
+  /** Returns whether `work` succeeded. A fatal disk error fails the log's directory. */
   #attempt(log: Log, work: () => void): boolean {
     const failure = attempt(work)
     if (failure !== null && !isPassing(failure)) log.state.environment.directoryFailed(failure)
@@ -117,8 +120,9 @@ export class ReplicaMove {
   }
 
   /**
-   * Up to where both can hold the same: the last epoch that both know ends there for both (the source may have been cut and
-   * written on since, also by a leader of records that are older than the copy's). The next step looks at the epoch before.
+   * An upper bound for the divergence point: the end of the last epoch that both logs know. The source may
+   * have been truncated and appended to, even with records of an older epoch. The next step checks the epoch
+   * before.
    */
   #commonEnd(source: Log, copy: Log): number {
     const epoch = Math.min(source.latestLeaderEpoch, copy.latestLeaderEpoch)
@@ -137,20 +141,22 @@ export class ReplicaMove {
     }
     source.read(copy.logEndOffset, options, (outcome) => {
       if (outcome.ok && this.#isOver) return outcome.release()
-      // What does not pass (a directory that failed, damage) ends the move at the next step. A log that is cut in part has nothing.
+      // Retry. After a permanent failure the next step ends the move. A partly truncated log returns no data.
       if (!outcome.ok || outcome.sizeBytes === 0) return this.#later(limits.replicaMoveRetryMs)
-      // The log owns what it appends until it is written; the read buffers are needed back at once.
+      // Copy the bytes: the future log holds them until they are written, and the read buffers must be
+      // released now.
       const bytes = Buffer.concat(outcome.buffers)
       outcome.release()
       const isEmpty = copy.logStartOffset === copy.logEndOffset
-      // The source begins inside a batch (DeleteRecords), which comes whole: the empty copy begins with it.
+      // After DeleteRecords, the source can start inside a batch. The future log must start at that batch's
+      // base offset.
       if (isEmpty && outcome.baseOffset < copy.logEndOffset)
         copy.truncateFullyAndStartAt(outcome.baseOffset, () => this.#append(source, copy, bytes))
       else this.#append(source, copy, bytes)
     })
   }
 
-  /** Of producers whose batches the original holds no longer the batches tell a copy nothing. False: it is tried again. */
+  /** Copies the state of producers whose batches were deleted. Returns false after scheduling a retry. */
   #hasProducers(source: Log, copy: Log): boolean {
     if (copy.sizeBytes > 0) return true
     let known: readonly ProducerEntry[] = []
@@ -163,7 +169,7 @@ export class ReplicaMove {
   }
 
   #append(source: Log, copy: Log, bytes: Buffer): void {
-    // Either may be deleted by now, and its folder gone.
+    // Either log may have been deleted meanwhile.
     if (source.isOffline || copy.isOffline) {
       this.#later()
       return
@@ -172,20 +178,20 @@ export class ReplicaMove {
     const nowMs = this.#clock.wallMs()
     const appended = copy.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
     if (!appended.ok) this.#later(limits.replicaMoveRetryMs)
-    // What found no room finds none right after that either.
+    // Back off after a failed write, because the disk is probably still full.
     else copy.whenDurable((durable) => this.#later(durable ? 0 : limits.replicaMoveRetryMs))
   }
 
-  /** The copy has everything that is written; when nothing more is on its way, it takes over. */
+  /** Promotes the future log once it has caught up and no append is in flight. */
   #finish(source: Log, copy: Log): void {
-    // What is being cut from the original would be back with the copy.
+    // Promoting during a truncation would restore the truncated records.
     const isSettled = !source.isCutting && source.logEndOffset === copy.logEndOffset
     if (!isSettled || copy.durableOffset !== copy.logEndOffset) {
       copy.whenDurable(() => this.#later(1))
       return
     }
     if (copy.logStartOffset < source.logStartOffset) {
-      // On the disk before the original goes, which alone tells what is deleted.
+      // Checkpoint the log start offset first, because only the source records which offsets are deleted.
       copy.setLogStart(source.logStartOffset)
       copy.state.environment.saveLogStarts(() => this.#later())
       return

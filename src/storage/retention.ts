@@ -1,19 +1,19 @@
 /**
- * Decides which of a log's oldest segments may go: by age, by size, or because the log starts behind them.
+ * Decides which of a log's oldest segments to delete, by age, size or log start offset. Does no I/O.
  *
- * Plan: facts in, steps out. Nothing goes that is not below the high watermark, and the log never loses its
- * last segment (a new one is begun first), so offsets are never used twice.
+ * Only segments below the high watermark are deleted. The log rolls before it loses its last segment, so
+ * offsets are never reused.
  */
 import type { LogConfig } from './log-config.ts'
 
 export interface RetainedSegment {
   readonly baseOffset: number
-  /** Base of the next segment, or the log end. */
+  /** The base offset of the next segment, or the log end offset. */
   readonly nextOffset: number
   readonly sizeBytes: number
-  /** Largest timestamp that its records may have; -1 when they have none. */
+  /** An upper bound for the record timestamps, or -1 if the records have none. */
   readonly maxTimestampMs: number
-  /** When its file was last changed; counts where records have no timestamp. */
+  /** The file's modification time, used if the records have no timestamp. */
   readonly modifiedMs: number
 }
 
@@ -23,30 +23,34 @@ export interface RetentionFacts {
   readonly highWatermark: number
   /** Oldest first; the last one is active. */
   readonly segments: readonly RetainedSegment[]
-  /** Where the log ends is not known for sure. */
+  /** The log end offset is uncertain. */
   readonly isDamaged: boolean
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
 }
 
 export interface RetentionPlan {
-  /** How many of the oldest segments go. */
+  /** The number of oldest segments to delete. */
   readonly deleteCount: number
-  /** The active one is among them: a new segment must be begun first. */
+  /** The active segment is deleted too, so the log must roll first. */
   readonly rollsFirst: boolean
-  /** Where the log starts afterwards. */
+  /** The log start offset after the deletion. */
   readonly logStartOffset: number
 }
 
 type Reason = (segment: RetainedSegment, index: number) => boolean
 
-/** How many segments from the oldest on satisfy `reason` and lie below the high watermark. */
+/**
+ * Extends the count from `start` over the segments that satisfy `isDeletable` and lie below the high
+ * watermark.
+ */
 function countFrom(facts: RetentionFacts, start: number, reason: Reason): number {
   const { segments, highWatermark, isDamaged } = facts
   let count = start
   for (let index = start; index < segments.length; index++) {
     const segment = segments[index]
     if (segment === undefined || segment.nextOffset > highWatermark) break
-    // An empty active segment is where the log goes on; behind damage may lie more than the next one would begin with.
+    // Keep an empty active segment. Keep a corrupt log's too: it may hold offsets that a new segment would
+    // reuse.
     if (index === segments.length - 1 && (segment.sizeBytes === 0 || isDamaged)) break
     if (!reason(segment, index)) break
     count = index + 1
@@ -57,7 +61,7 @@ function countFrom(facts: RetentionFacts, start: number, reason: Reason): number
 export function planRetention(facts: RetentionFacts): RetentionPlan {
   const { segments, config, nowMs, logStartOffset } = facts
   const lastIndex = segments.length - 1
-  // The log starts behind them, whatever the policy says (DeleteRecords).
+  // Segments below the log start offset (DeleteRecords) are deleted under any cleanup policy.
   let count = countFrom(
     facts,
     0,

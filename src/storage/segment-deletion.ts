@@ -1,6 +1,6 @@
 /**
- * Takes segments out of a log and removes their files later, as Kafka does: first a name ending in `.deleted`,
- * and after `file.delete.delay.ms` the file itself, so that readers finish in peace.
+ * Deletes segment files as Kafka does: renames them to `.deleted`, and removes them after
+ * `file.delete.delay.ms` so that reads in flight can finish.
  */
 import { type Disk, DiskError } from '../runtime/disk.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
@@ -12,18 +12,20 @@ import { segmentFileName } from './segment-names.ts'
 const DELETED = '.deleted'
 
 /**
- * Renames the segments' files and schedules their removal; the caller takes them out of the list in the same turn. Their
- * producer snapshots go with them, but for the one of a segment that was replaced.
+ * Renames the segments' files and schedules their removal. The caller must remove the segments from the list
+ * in the same turn. Their producer snapshots are deleted too, except the newest and the one at
+ * `replacedOffset`.
  */
 export function deleteSegmentFiles(state: LogState, segments: readonly Segment[], replacedOffset = -1): void {
   const { disk } = state.environment
   const gone: string[] = []
   for (const segment of segments) {
-    // The log goes first, as it would count without its indexes; but beside a replacement it is what tells whose they are.
+    // Normally the log file goes first, because recovery would load it without its indexes. In a swap it goes
+    // last, because its presence shows that the indexes are the old ones.
     const files = segment.pooledFiles()
     for (const file of replacedOffset < 0 ? files.toReversed() : files) {
       if (disk.status(file.path) === null) continue
-      // A cut that is tried again has renamed some before.
+      // A retried truncation has already renamed some files.
       if (!file.path.endsWith(DELETED)) renameOrRemove(disk, file)
       gone.push(file.path)
     }
@@ -35,8 +37,8 @@ export function deleteSegmentFiles(state: LogState, segments: readonly Segment[]
 }
 
 /**
- * Where there is no room for another name the file goes at once, as it may be what takes the room. Who reads it has it open, or
- * asks the log again.
+ * If the disk is too full for the rename, removes the file at once to free space. A reader either has the
+ * file open or restarts its read.
  */
 function renameOrRemove(disk: Disk, file: PooledFile): void {
   const deleted = file.path + DELETED
@@ -51,7 +53,7 @@ function renameOrRemove(disk: Disk, file: PooledFile): void {
 
 function removeLater(state: LogState, segments: readonly Segment[], paths: readonly string[]): void {
   const { clock, disk, events } = state.environment
-  // The folder may bear another name by then.
+  // The partition directory may be renamed before the timer fires.
   const names = paths.map((path) => path.slice(state.folder.length + 1))
   clock.schedule(state.config.fileDeleteDelayMs, () => {
     for (const segment of segments) segment.closeFiles()
@@ -59,8 +61,11 @@ function removeLater(state: LogState, segments: readonly Segment[], paths: reado
       for (const name of names) disk.remove(pathIn(state, name))
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      // The files have lost their names in the log; the next start removes them.
-      events.warn('deleted segment stays on the disk', { path: error.path, code: error.code })
+      // The files no longer belong to the log, so the log directory stays online.
+      events.warn('Could not remove a deleted segment; the next startup will retry', {
+        path: error.path,
+        code: error.code,
+      })
     }
   })
 }

@@ -1,7 +1,4 @@
-/**
- * Builds the offset and time index of a segment anew from its batches (trap 3: they are caches), and tells whether the time
- * index can be believed.
- */
+/** Verifies a segment's time index against its batches, and rebuilds the offset and time indexes. */
 import { DiskError } from '../runtime/disk.ts'
 import { nextOffsetOf } from './batch-facts.ts'
 import type { LogState } from './log-state.ts'
@@ -9,7 +6,10 @@ import type { Segment } from './segment.ts'
 import { scanHeaders } from './segment-scan.ts'
 import type { TimestampOffset } from './time-index.ts'
 
-/** Whether the batch that the entry names has brought that timestamp: a rotten page may say anything. Throws `DiskError`. */
+/**
+ * Whether the batch at the entry's offset has the entry's timestamp. Indexes have no checksum. Throws
+ * `DiskError`.
+ */
 export function isBorneOut(state: LogState, segment: Segment, entry: TimestampOffset): boolean {
   let isRight = false
   scanHeaders(
@@ -26,9 +26,9 @@ export function isBorneOut(state: LogState, segment: Segment, entry: TimestampOf
 }
 
 /**
- * Whether the segment's largest timestamp, by which it grows old, is that of its batches too. It looks at the whole time index
- * and at the batches from the last entry of the offset index on: both may have been built of those before a bad one. Not from
- * the time index's own, or a segment that begins with its youngest record would be read to its end. Throws `DiskError`.
+ * Whether the segment's max timestamp, which retention uses, matches its batches. Checks the whole time index
+ * and the batches after the last offset index entry, because both indexes may end at a corrupt batch.
+ * Scanning from the last time index entry instead could read the whole segment. Throws `DiskError`.
  */
 export function tellsItsLargestTimestamp(state: LogState, segment: Segment): boolean {
   const { last } = segment.timeIndex
@@ -44,14 +44,14 @@ export function tellsItsLargestTimestamp(state: LogState, segment: Segment): boo
 }
 
 /**
- * The largest timestamp of a segment that holds something. Of an index that another process left, the last entry is looked at
- * once; where no batch bears it out both indexes are built anew. Throws `DiskError`.
+ * The max timestamp of a non-empty segment. The last entry of a time index from before startup is verified
+ * once. If it is wrong, both indexes are rebuilt. Throws `DiskError`.
  */
 export function provenMaxTimestampMs(state: LogState, segment: Segment): number {
   if (!segment.isTimeIndexProven && segment.writtenBytes > 0) {
     const { last } = segment.timeIndex
     const isRight = last !== null && isBorneOut(state, segment, last)
-    // What is on its way to the file would be missing from a new index.
+    // Postpone a rebuild while appends are queued, because the new index would miss them.
     if (isRight || state.writtenOffset === state.logEndOffset) segment.isTimeIndexProven = true
     if (!isRight && segment.isTimeIndexProven) rebuildIndexes(state, segment)
   }
@@ -59,8 +59,8 @@ export function provenMaxTimestampMs(state: LogState, segment: Segment): number 
 }
 
 /**
- * Scans the whole segment; false when it is no whole sequence of batches, or cannot be read. Nothing behind a bad one is
- * younger than the file.
+ * Scans the whole segment. Returns false if it is corrupt or unreadable. For the records after a corrupt
+ * batch, the file's modification time serves as the max timestamp.
  */
 export function rebuildIndexes(state: LogState, segment: Segment): boolean {
   const isSealed = segment !== state.segments.active
@@ -73,7 +73,7 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
     if (scanned.fault !== null)
       segment.unreadUntilMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
     if (isSealed) segment.seal()
-    state.environment.events.info('indexes rebuilt', { path: segment.log.path })
+    state.environment.events.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return scanned.fault === null
   } catch (error) {
     if (error instanceof DiskError) return false

@@ -1,11 +1,14 @@
 /**
- * How Kafka names the files of a partition folder: a base offset in twenty digits and a suffix that tells the
- * role, with a second suffix while a file is being deleted or replaced.
+ * Kafka's names for segment files: a 20-digit base offset, a suffix for the file's role, and a second suffix
+ * while the file is being deleted or replaced.
  */
 
 export type SegmentFileRole = 'log' | 'index' | 'timeindex' | 'txnindex' | 'snapshot'
 
-/** `deleted`: to be removed; `cleaned`: compaction under way; `swap`: compaction done, renaming under way. */
+/**
+ * `deleted`: awaits removal. `cleaned`: compaction is writing it. `swap`: complete, and replacing the old
+ * segments.
+ */
 export type SegmentFileStage = 'live' | 'deleted' | 'cleaned' | 'swap'
 
 export interface SegmentFileName {
@@ -23,7 +26,7 @@ export function segmentFileName(offset: number, role: SegmentFileRole): string {
   return `${String(offset).padStart(20, '0')}.${role}`
 }
 
-/** null when the name is none of a segment's. */
+/** Returns null for any other file name. */
 export function parseSegmentFileName(name: string): SegmentFileName | null {
   const match = PATTERN.exec(name)
   if (match === null) return null

@@ -1,9 +1,8 @@
 /**
- * Walks over a segment's batches from a position on, reading ahead in large chunks: what recovery, index
- * rebuilding and cutting have in common.
+ * Scans a segment's batches synchronously in large chunks, for recovery, index rebuilds and truncation.
  *
- * It stops at the first thing that is not a whole, right batch and says where and why; what to do about
- * it is the caller's decision (trap 2).
+ * A scan stops at the first incomplete or invalid batch, and reports the position and the reason. The caller
+ * decides whether that is a torn tail or corruption.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -21,22 +20,21 @@ import type { BufferPool } from './buffer-pool.ts'
 import type { PooledFile } from './open-files.ts'
 import type { LogDamage } from './partition-log.ts'
 
-/** What the 32 bits of an index entry can tell: no batch lies further behind the beginning of its segment. */
+/** Index entries store offsets relative to the segment's base offset, as int32. */
 const RELATIVE_OFFSET_MAX = 0x7fffffff
 
 export interface ScanWish {
   readonly startPosition: number
-  /** Bytes of the segment that belong to it. */
+  /** The size of the segment. */
   readonly endPosition: number
-  /** Batches before it keep their checksums unlooked at. */
+  /** Checksums are verified from this position on. */
   readonly verifyFromPosition: number
-  /** Of the segment: batches begin neither below, nor too far behind. */
+  /** The segment's base offset. */
   readonly offsetMin: number
-  /** Answers false to stop before the batch counts. `chunk` holds the batch at `at` only during the call. */
+  /** Returns false to stop before this batch. `chunk` holds the batch at `at` only during the call. */
   readonly visit: (facts: BatchFacts, chunk: Buffer, at: number) => boolean
 }
 
-/** As much of a segment as a whole scan needs. */
 interface ScannedSegment {
   readonly log: PooledFile
   readonly baseOffset: number
@@ -44,18 +42,20 @@ interface ScannedSegment {
 }
 
 export interface ScanResult {
-  /** The first byte that is not part of a good, visited batch. */
+  /** The position after the last accepted batch. */
   readonly endPosition: number
-  /** The offset that would follow; `offsetMin` when there was no batch. */
+  /** The offset after the last accepted batch, or `offsetMin` if there was none. */
   readonly nextOffset: number
-  /** Why the batch at `endPosition` is bad; null when the scan got to the end or the visitor stopped it. */
+  /**
+   * Why the batch at `endPosition` is invalid. Null if the scan reached the end or the visitor stopped it.
+   */
   readonly fault: string | null
 }
 
 /**
- * The offset up to which a segment that is bad somewhere can be trusted: its first gap, or its first bad batch. A whole page
- * goes wrong at once, and what was misdirected there may begin with whole batches; as no batch tells of which log it is, one
- * behind a gap may be such a stray, in the place of records that compaction had kept. Throws `DiskError`.
+ * The offset of the first gap or invalid batch in a corrupt segment. Corruption affects whole pages, and a
+ * misdirected page may start with valid batches. A batch does not identify its log, so one that follows a gap
+ * may be such a foreign batch. Throws `DiskError`.
  */
 export function trustedUpTo(
   { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
@@ -71,7 +71,7 @@ export function trustedUpTo(
   return scanSegment(log, buffers, wish).nextOffset
 }
 
-/** What a scan that ended at a bad batch of the segment says of the log; null when it met none. Throws `DiskError`. */
+/** The corruption that ended a scan, or null. Throws `DiskError`. */
 export function damageFoundBy(
   scanned: ScanResult,
   segment: ScannedSegment,
@@ -85,7 +85,7 @@ export function damageFoundBy(
   }
 }
 
-/** As `scanSegment`, of all batches from a position on, their checksums unlooked at. */
+/** Like `scanSegment`, from a position to the end and without verifying checksums. */
 export function scanHeaders(
   { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
   buffers: BufferPool,
@@ -100,7 +100,7 @@ export function scanHeaders(
 export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWish): ScanResult {
   let position = wish.startPosition
   let nextOffset = wish.offsetMin
-  // Before the batch that was visited last, and what that one claims of itself.
+  // The scan state before the previous batch, and that batch's base offset and epoch.
   let before = { position, nextOffset, base: nextOffset, epoch: -1 }
   let chunk = buffers.lend(Math.min(limits.readChunkBytes, Math.max(0, wish.endPosition - position)))
   const end = (fault: string | null): ScanResult => ({ endPosition: position, nextOffset, fault })
@@ -119,7 +119,7 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWis
         if (fault !== null) return end(fault)
         if (at + sizeBytes > got) break
         if (position >= wish.verifyFromPosition && !isCrcValid(chunk, at)) {
-          return end(`wrong checksum at offset ${baseOffset(chunk, at)}`)
+          return end(`checksum mismatch at offset ${baseOffset(chunk, at)}`)
         }
         const facts = { ...readBatchFacts(chunk, at), position }
         if (!wish.visit(facts, chunk, at)) return end(null)
@@ -129,8 +129,8 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWis
         position += sizeBytes
       }
       if (at > 0) continue
-      if (got < BATCH_HEADER_BYTES) return end(`${got} bytes are no record batch`)
-      if (chunk.length >= batchSizeBytes(chunk, 0)) return end('the record batch is cut')
+      if (got < BATCH_HEADER_BYTES) return end(`${got} bytes are too few for a record batch`)
+      if (chunk.length >= batchSizeBytes(chunk, 0)) return end('the record batch is incomplete')
       const larger = buffers.lend(batchSizeBytes(chunk, 0))
       buffers.takeBack(chunk)
       chunk = larger
@@ -142,9 +142,9 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWis
 }
 
 /**
- * What is wrong with the batch before this one, as this one shows: no checksum covers the offset at which a batch begins, nor
- * its leader epoch. One that left a gap, and behind which a batch follows that fits without it, is itself the wrong one; so
- * may be one of a later epoch than what follows it.
+ * Checks the previous batch against this one, because checksums cover neither base offset nor leader epoch.
+ * The previous batch is corrupt if it left a gap into which this batch fits. It may be corrupt if its epoch
+ * is higher.
  */
 function faultOfLast(
   last: { readonly nextOffset: number; readonly base: number; readonly epoch: number },
@@ -158,13 +158,13 @@ function faultOfLast(
     const epoch = leaderEpoch(chunk, at)
     return epoch < last.epoch ? `leader epoch ${epoch} after ${last.epoch}` : null
   }
-  // Zeros that a power cut has left tell nothing.
+  // Zeros left by a power loss are no evidence against the previous batch.
   const isBatch = batchSizeBytes(chunk, at) >= BATCH_HEADER_BYTES && magicOf(chunk, at) === MAGIC
   const isOutOfOrder = base < nextOffset && base >= last.nextOffset && last.base > last.nextOffset
-  return isBatch && isOutOfOrder ? `the record batch before ${base} begins at ${last.base}` : null
+  return isBatch && isOutOfOrder ? `the record batch before offset ${base} starts at ${last.base}` : null
 }
 
-/** Length, magic, rising offsets (trap 2). */
+/** Checks the length, the magic and the offsets. */
 function headerFault(
   chunk: Buffer,
   at: number,
@@ -174,13 +174,13 @@ function headerFault(
 ): string | null {
   const sizeBytes = batchSizeBytes(chunk, at)
   if (sizeBytes < BATCH_HEADER_BYTES) return `record batch size ${sizeBytes} is smaller than its header`
-  if (position + sizeBytes > wish.endPosition) return `a record batch of ${sizeBytes} bytes is cut`
+  if (position + sizeBytes > wish.endPosition) return `a record batch of ${sizeBytes} bytes is incomplete`
   if (magicOf(chunk, at) !== MAGIC) return `magic ${magicOf(chunk, at)} instead of ${MAGIC}`
   const base = baseOffset(chunk, at)
   if (base < offsetMin || lastOffsetDelta(chunk, at) < 0) {
-    return `a record batch begins at offset ${base}, below ${offsetMin}`
+    return `a record batch starts at offset ${base}, below ${offsetMin}`
   }
   if (base + lastOffsetDelta(chunk, at) - wish.offsetMin > RELATIVE_OFFSET_MAX)
-    return `a record batch begins at offset ${base}, too far from ${wish.offsetMin}`
+    return `a record batch starts at offset ${base}, too far from ${wish.offsetMin}`
   return null
 }

@@ -1,8 +1,8 @@
 /**
- * Walks over the batches of a segment asynchronously, in chunks, letting other work run in between: for
- * compaction, which must never hold the event loop.
+ * Scans a segment's batches asynchronously in time slices, so that compaction never blocks the event loop.
  *
- * Checksums are verified, and offsets, which no checksum covers: what is rewritten must be what was written.
+ * It verifies checksums, and also offsets, which no checksum covers. Compaction must not rewrite corrupt
+ * data.
  */
 import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid, MAGIC, magicOf } from '../protocol/records/batch.ts'
 import type { Clock } from '../runtime/clock.ts'
@@ -13,7 +13,7 @@ import type { Segment } from './segment.ts'
 import { trustedUpTo } from './segment-scan.ts'
 
 export class BadBatchError extends Error {
-  /** From here on the log is not to be trusted. */
+  /** The first offset that cannot be trusted. */
   readonly offset: number
   constructor(offset: number, reason: string) {
     super(reason)
@@ -22,7 +22,7 @@ export class BadBatchError extends Error {
   }
 }
 
-/** Lets other work run when the slice is used up. */
+/** Yields to the event loop when a time slice is used up. */
 export class Slices {
   readonly #clock: Clock
   #startedMs: number
@@ -32,7 +32,7 @@ export class Slices {
     this.#startedMs = clock.monotonicMs()
   }
 
-  /** null while the slice lasts, so that nothing is awaited for nothing. */
+  /** Returns null while the slice lasts, which saves an await. */
   pause(): Promise<void> | null {
     if (this.#clock.monotonicMs() - this.#startedMs < limits.maintenanceSliceMs) return null
     return new Promise((resolve) => {
@@ -55,8 +55,8 @@ function readChunk(segment: Segment, chunk: Buffer, length: number, position: nu
 }
 
 /**
- * Calls `visit` for each batch of the segment in order; it answers false to stop. Answers whether it got to the
- * end, which it does not when the log loses the segment meanwhile. Rejects with `BadBatchError` or `DiskError`.
+ * Calls `visit` for each batch until it returns false. Returns false if the scan stopped early, which it also
+ * does if the segment is deleted. Rejects with `CorruptBatchError` or `DiskError`.
  */
 export async function streamSegment(
   { segments, logEndOffset, environment: { buffers } }: LogState,
@@ -69,12 +69,12 @@ export async function streamSegment(
   let position = 0
   let nextOffset = segment.baseOffset
   let chunk = buffers.lend(Math.min(limits.compactionChunkBytes, endPosition))
-  // Of a batch whose checksum is wrong the offset is not known either.
+  // The offset in a corrupt batch cannot be trusted either.
   const bad = (what: string): BadBatchError =>
     new BadBatchError(trustedUpTo(segment, buffers), `${what} at ${position} of ${segment.log.path}`)
   try {
     while (position < endPosition) {
-      // Its file may be gone.
+      // The file may already be removed.
       if (segment.isRetired) return false
       const got = await readChunk(segment, chunk, Math.min(chunk.length, endPosition - position), position)
       let at = 0
@@ -85,13 +85,13 @@ export async function streamSegment(
           magicOf(chunk, at) !== MAGIC ||
           position + sizeBytes > endPosition
         ) {
-          throw bad('no record batch')
+          throw bad('invalid record batch header')
         }
         if (at + sizeBytes > got) break
         const facts = readBatchFacts(chunk, at)
-        if (!isCrcValid(chunk, at)) throw bad('wrong checksum')
+        if (!isCrcValid(chunk, at)) throw bad('checksum mismatch')
         if (facts.baseOffset < nextOffset || nextOffsetOf(facts) > endOffset)
-          throw bad(`a batch of offset ${facts.baseOffset}, not within [${nextOffset}, ${endOffset}),`)
+          throw bad(`batch offset ${facts.baseOffset} outside [${nextOffset}, ${endOffset})`)
         nextOffset = nextOffsetOf(facts)
         const answer = visit(facts, chunk, at)
         if (!(typeof answer === 'boolean' ? answer : await answer)) return false
@@ -102,7 +102,7 @@ export async function streamSegment(
       }
       if (at > 0) continue
       if (got < BATCH_HEADER_BYTES || chunk.length >= batchSizeBytes(chunk, 0)) {
-        throw bad('a record batch is cut')
+        throw bad('incomplete record batch')
       }
       const larger = buffers.lend(batchSizeBytes(chunk, 0))
       buffers.takeBack(chunk)

@@ -1,9 +1,11 @@
 /**
- * Puts a cleaned segment in the place of those it was made from, so that a crash at any moment leaves the old
- * ones or the new one, never neither and never both.
+ * Replaces a group of segments with their cleaned segment. A crash leaves either the old segments or the new
+ * one.
  *
- * `.cleaned` while it is written; synced; renamed to `.swap`, the log file last (from then on a restart completes
- * the swap); the old files renamed away; `.swap` renamed to the live names.
+ * 1. Write the new files as `.cleaned` and sync them.
+ * 2. Rename them to `.swap`, the log file last. From here on, a restart completes the swap.
+ * 3. Rename the old files to `.deleted`.
+ * 4. Remove the `.swap` suffix.
  */
 import { toDiskError } from './disk-failures.ts'
 import type { LogState } from './log-state.ts'
@@ -38,19 +40,19 @@ function rename(state: LogState, file: PooledFile, from: string, to: string): vo
 }
 
 /**
- * Gives the files of a segment that has taken its place their own names; one that does not exist yet shall be made under that.
- * Throws `DiskError`.
+ * Gives a swapped-in segment its final file names, including files that do not exist yet. Throws `DiskError`.
  */
 function nameAsLive(state: LogState, segment: Segment): void {
   const files = segment.pooledFiles()
-  // These first, as the others may find no room: one that is made under the name of a draft later makes the whole segment void.
+  // Update these paths first, because the renames may fail on a full disk. A `.cleaned` file created later
+  // would make recovery discard the whole segment.
   for (const file of files) if (file.path.endsWith(CLEANED)) file.renamed(file.path.slice(0, -CLEANED.length))
   for (const file of files) if (file.path.endsWith(SWAP)) rename(state, file, SWAP, '')
 }
 
 /**
- * Ends earlier swaps that had no room for the last names: beside a file that is not finished a restart takes what bears another
- * name than its own for void. Throws `DiskError`.
+ * Completes swaps whose final renames failed on a full disk. This must precede a compaction, because recovery
+ * discards `.swap` files at or above a `.cleaned` file. Throws `DiskError`.
  */
 export function finishSwaps(state: LogState): void {
   const unfinished = state.segments.all.filter(({ log }) => log.path.endsWith(SWAP))
@@ -60,8 +62,8 @@ export function finishSwaps(state: LogState): void {
 }
 
 /**
- * `isValid` tells whether the log still has the replaced segments; it is asked after every wait. Answers whether
- * the swap was made. Rejects with `DiskError`.
+ * `isValid` returns whether the replaced segments are unchanged, and is checked after the syncs. Returns
+ * whether the swap happened. Rejects with `DiskError`.
  */
 export async function swapSegments(
   state: LogState,
@@ -74,7 +76,8 @@ export async function swapSegments(
   for (const file of files) await syncFile(file)
   if (!isValid()) return false
   for (const file of files) rename(state, file, CLEANED, SWAP)
-  // No wait from the first of these names to the last: a restart completes the swap, and would undo a cut that came between.
+  // Do not yield between the first rename and the last. A restart would complete the swap and undo a
+  // truncation that ran in between.
   state.environment.disk.syncDirectorySync(state.folder)
   state.segments.replace(replaced, cleaned)
   for (const segment of replaced) syncer.forget(segment)
@@ -85,7 +88,9 @@ export async function swapSegments(
   return true
 }
 
-/** Removes what an abandoned cleaning left, the log file first: a restart completes a swap that has it. */
+/**
+ * Removes the files of an aborted compaction. The log file goes first, or a restart could complete the swap.
+ */
 export function removeCleaned(state: LogState, cleaned: Segment): void {
   try {
     for (const file of cleaned.pooledFiles().toReversed()) {
@@ -93,7 +98,7 @@ export function removeCleaned(state: LogState, cleaned: Segment): void {
       if (file.path.endsWith(CLEANED) || file.path.endsWith(SWAP)) state.environment.disk.remove(file.path)
     }
   } catch (error) {
-    // The next start removes them.
+    // The next startup removes them.
     toDiskError(error)
   }
 }

@@ -1,9 +1,8 @@
 /**
- * One segment of a log: the file of batches and its three indexes, named by the base offset.
+ * One log segment: a file of record batches and its three indexes, named by the base offset.
  *
- * It counts bytes three ways: assigned (offsets are given), written (in the file), synced (on the disk). It
- * decides when an index gets an entry (Kafka's rule: more than `index.interval.bytes` since the last
- * one), never which batch is appended.
+ * It tracks how many bytes are appended, written and synced. As in Kafka, it adds an index entry after more
+ * than `index.interval.bytes`.
  */
 import { joinPath } from '../runtime/disk.ts'
 import type { BatchFacts } from './batch-facts.ts'
@@ -13,7 +12,7 @@ import { type SegmentFileRole, segmentFileName } from './segment-names.ts'
 import { TimeIndex } from './time-index.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
-/** Which files of the segment stand on the disk, and how large its log is. */
+/** The segment's files as found on disk. */
 export interface SegmentFacts {
   readonly baseOffset: number
   readonly sizeBytes: number
@@ -21,7 +20,7 @@ export interface SegmentFacts {
   readonly hasIndex: boolean
   readonly hasTimeIndex: boolean
   readonly hasTransactionIndex: boolean
-  /** When the file was last changed, as the file system says; for retention of batches without timestamps. */
+  /** The file's modification time, which retention uses for batches without timestamps. */
   readonly modifiedMs: number
 }
 
@@ -34,33 +33,35 @@ export class Segment {
   readonly offsetIndex: OffsetIndex
   readonly timeIndex: TimeIndex
   readonly transactionIndex: TransactionIndex
-  /** Bytes whose offsets are assigned; `writtenBytes` follows. */
+  /** Includes queued appends, unlike `writtenBytes`. */
   sizeBytes: number
   writtenBytes: number
   syncedBytes: number
-  /** Bytes whose checksums this process has seen, from the start on. */
+  /** The length of the prefix whose checksums this process has verified. */
   verifiedBytes = 0
-  /** Bytes that were in the file when this process opened it: they may not be in the page cache. */
+  /** The file size at startup. These bytes may not be in the page cache. */
   coldBytes: number
-  /** The file exists; false between a roll and its first write. */
+  /** Whether the log file exists. False between a roll and the first write. */
   hasLog: boolean
   modifiedMs: number
-  /** Complete indexes, or aborts of the active one, that must be on the disk before a recovery point passes them. */
+  /** The indexes were sealed or got an abort, and must be synced before the recovery point advances. */
   indexesUnsynced = false
-  /** Taken out of the log (retention, truncation, compaction): cursors into it are void. */
+  /** Removed from the log by retention, truncation or compaction. */
   isRetired = false
-  /** The time index is of this process, or was compared with the batches: its last entry can be believed. */
+  /** This process wrote the time index, or verified its last entry against the batches. */
   isTimeIndexProven: boolean
-  /** Behind a bad batch may lie records as young as this; -1 where the indexes tell of all that is there. */
+  /**
+   * An upper bound for the timestamps after a corrupt batch, or -1 if the indexes cover the whole segment.
+   */
   unreadUntilMs = -1
   #bytesSinceEntry = 0
-  /** Largest of what this process has seen here, and of the index once that was read. */
+  /** Covers the batches that this process indexed, and the time index once that is loaded. */
   #maxTimestampMs = -1
   #offsetOfMaxTimestamp = -1
   #isTimeIndexRead: boolean
   #firstTimestampMs = UNKNOWN
 
-  /** `suffix` follows the names of files that are not live yet. */
+  /** `suffix` is appended to the file names of a segment that is not live yet. */
   constructor(files: OpenFiles, folder: string, facts: SegmentFacts, suffix = '') {
     const file = (role: SegmentFileRole): PooledFile =>
       new PooledFile(files, joinPath(folder, segmentFileName(facts.baseOffset, role) + suffix))
@@ -80,7 +81,7 @@ export class Segment {
     if (facts.sizeBytes === 0) this.#firstTimestampMs = -1
   }
 
-  /** The files of a segment that has none yet. */
+  /** A new segment, whose files do not exist yet. */
   static fresh(files: OpenFiles, folder: string, baseOffset: number, nowMs: number): Segment {
     return new Segment(files, folder, {
       baseOffset,
@@ -98,7 +99,7 @@ export class Segment {
     return this.#maxTimestampMs
   }
 
-  /** Last offset of the batch that brought the largest timestamp. */
+  /** The last offset of the batch with the max timestamp. */
   get offsetOfMaxTimestamp(): number {
     if (!this.#isTimeIndexRead) this.#readTimeIndex()
     return this.#offsetOfMaxTimestamp
@@ -112,7 +113,6 @@ export class Segment {
     this.#offsetOfMaxTimestamp = last.offset
   }
 
-  /** Largest timestamp of the first batch: time-based rolling counts from it. NaN while unknown, -1 when empty. */
   get firstTimestampMs(): number {
     return this.#firstTimestampMs
   }
@@ -121,7 +121,7 @@ export class Segment {
     this.#firstTimestampMs = value
   }
 
-  /** Whether offsets up to `lastOffset` still fit the index's 32 bits. */
+  /** Whether `lastOffset` fits into the int32 relative offsets of the indexes. */
   fitsOffset(lastOffset: number): boolean {
     return lastOffset - this.baseOffset <= RELATIVE_OFFSET_MAX
   }
@@ -130,7 +130,7 @@ export class Segment {
     return this.offsetIndex.isFull(indexBytesMax) || this.timeIndex.isFull(indexBytesMax)
   }
 
-  /** A batch stands in the file at `position`; called in order for each. Where an index cannot be opened the next one tries again. */
+  /** Call for each written batch, in order. If an index cannot be opened, the next batch retries. */
   noteBatch(batch: BatchFacts, position: number, indexIntervalBytes: number): void {
     const lastOffset = batch.baseOffset + batch.lastOffsetDelta
     if (batch.maxTimestampMs > this.#maxTimestampMs) {
@@ -151,7 +151,7 @@ export class Segment {
       this.timeIndex.appendIfLater(this.#maxTimestampMs, this.#offsetOfMaxTimestamp)
   }
 
-  /** No batch follows (roll, clean stop): the time index gets its last entry, and both files are complete. */
+  /** Adds the final time index entry and flushes both indexes. No batch may follow. */
   seal(): void {
     if (this.writtenBytes === 0) return
     this.#noteMaxTimestamp()
@@ -160,18 +160,18 @@ export class Segment {
     this.indexesUnsynced = true
   }
 
-  /** Clean stop of the active segment: as `seal`, but an index without an entry needs no file yet. */
+  /** Like `seal`, for the active segment at a clean shutdown. An empty index gets no file. */
   complete(): void {
     if (this.writtenBytes === 0) return
     this.#noteMaxTimestamp()
     for (const { entries } of [this.offsetIndex, this.timeIndex]) {
       if (entries.count > 0) entries.flush()
-      // After a clean stop nobody looks at the batches for what a power cut took of them.
+      // Startup does not rebuild indexes after a clean shutdown, so they must be synced.
       if (entries.isChanged || entries.isBehind) this.indexesUnsynced = true
     }
   }
 
-  /** Forgets all index entries; `noteBatch` for every batch from the start on builds them anew. */
+  /** Clears the offset and time indexes. The caller rebuilds them by calling `indexBatch` for every batch. */
   resetIndexes(): void {
     this.offsetIndex.entries.reset()
     this.timeIndex.entries.reset()
@@ -184,7 +184,7 @@ export class Segment {
     this.#firstTimestampMs = UNKNOWN
   }
 
-  /** The file is cut at `position`; everything is cut with it but the indexes. */
+  /** Truncates the log file at `position`. Does not change the indexes. */
   cutTo(position: number): void {
     if (this.hasLog && this.log.use().sizeBytes() > position) this.log.use().truncateSync(position)
     this.sizeBytes = position
@@ -194,7 +194,7 @@ export class Segment {
     this.coldBytes = Math.min(this.coldBytes, position)
   }
 
-  /** The indexes lose everything at or above `offset`; what is largest is looked up again. */
+  /** Removes index entries at or above `offset`. The max timestamp is reloaded on next use. */
   truncateIndexes(offset: number): void {
     this.offsetIndex.truncateTo(offset)
     this.timeIndex.truncateTo(offset)
@@ -206,14 +206,14 @@ export class Segment {
     if (this.writtenBytes === 0) this.#firstTimestampMs = -1
   }
 
-  /** A batch's timestamp found by scanning behind the last index entry. */
+  /** Records a timestamp found by scanning past the last index entry. */
   raiseMaxTimestamp(timestampMs: number, offset: number): void {
     if (timestampMs <= this.maxTimestampMs) return
     this.#maxTimestampMs = timestampMs
     this.#offsetOfMaxTimestamp = offset
   }
 
-  /** The log file comes last: while it is there, the segment counts. */
+  /** The log file comes last. Its presence determines whether the segment exists. */
   pooledFiles(): readonly PooledFile[] {
     return [
       this.offsetIndex.entries.file,

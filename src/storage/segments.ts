@@ -1,6 +1,4 @@
-/**
- * The segments of one log in order: never empty, the last one is active.
- */
+/** The segments of one log in offset order. The list is never empty, and the last segment is active. */
 import type { Segment } from './segment.ts'
 
 export class Segments {
@@ -46,7 +44,7 @@ export class Segments {
     this.#list.push(segment)
   }
 
-  /** Index of the segment whose range holds `offset` (the last with a base at or below it); -1 below the first. */
+  /** The index of the last segment with a base offset at or below `offset`, or -1. */
   indexOf(offset: number): number {
     let low = 0
     let high = this.#list.length
@@ -60,12 +58,12 @@ export class Segments {
     return low - 1
   }
 
-  /** Where the segment behind that one begins; null where none is. */
+  /** The base offset of the following segment, or null. */
   baseBehind(segment: Segment): number | null {
     return this.#list[this.indexOf(segment.baseOffset) + 1]?.baseOffset ?? null
   }
 
-  /** Takes segments out of the list; the caller deletes their files. At least one must remain. */
+  /** The caller deletes the files. At least one segment must remain. */
   removeAll(retired: ReadonlySet<Segment>): void {
     const rest = this.#list.filter((segment) => !retired.has(segment))
     if (rest.length === 0) throw new Error('a log keeps at least one segment')
@@ -73,7 +71,7 @@ export class Segments {
     this.#list = rest
   }
 
-  /** Puts `replacement` in the place of `replaced` (neighbours, in order). */
+  /** `replaced` must be adjacent and in order. */
   replace(replaced: readonly Segment[], replacement: Segment): void {
     const start = replaced[0] === undefined ? -1 : this.#list.indexOf(replaced[0])
     if (start < 0) throw new Error(`segment ${replacement.baseOffset} replaces none of this log`)
@@ -81,7 +79,6 @@ export class Segments {
     this.#list.splice(start, replaced.length, replacement)
   }
 
-  /** All go, `fresh` is the only one. */
   resetTo(fresh: Segment): void {
     for (const segment of this.#list) segment.isRetired = true
     this.#list = [fresh]

@@ -1,14 +1,14 @@
 /**
- * Which lines of a directory's checkpoint files may be of a log that is gone, while another has its name by now.
+ * Protects a new log from the checkpoint entries of a deleted log with the same name.
  *
- * Recovery point, high watermark and log start of a deleted topic would hide what a new topic of its name holds, should the
- * broker die before the files are written again. So such a log bears a mark in its folder, by which an unclean start knows
- * that none of these lines is about it, until the files have been written without them.
+ * If the broker crashed before the next checkpoint, the old recovery point, high watermark and log start
+ * offset would hide the new log's records. So the new log has a marker file until the checkpoints are
+ * rewritten. After an unclean shutdown, startup ignores the entries of a marked log.
  */
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import type { LogState } from './log-state.ts'
 
-/** Stands in the folder of a log of which the checkpoint files say nothing yet. */
+/** Marks a log that has no checkpoint entries of its own yet. */
 export const NEW_LOG_FILE = '.new'
 
 /** Throws `DiskError`. */
@@ -16,7 +16,7 @@ export function markAsNew(disk: Disk, folder: string): void {
   disk.open(joinPath(folder, NEW_LOG_FILE), 'create').close()
 }
 
-/** The checkpoint files tell of the log. Throws `DiskError`. */
+/** Call once the checkpoint files describe this log. Throws `DiskError`. */
 export function unmark(disk: Disk, state: LogState): void {
   if (!state.isNew) return
   disk.remove(joinPath(state.folder, NEW_LOG_FILE))
@@ -24,7 +24,10 @@ export function unmark(disk: Disk, state: LogState): void {
   state.isNew = false
 }
 
-/** Removes the folder of a log that could not be made. Its mark goes last, as the lines would be about what is left. Throws `DiskError`. */
+/**
+ * Removes the directory of a log whose creation failed. The marker goes last, or the stale entries would
+ * apply to what remains. Throws `DiskError`.
+ */
 export function removeUnfinished(disk: Disk, folder: string): void {
   if (disk.status(folder) === null) return
   for (const { name } of disk.list(folder)) if (name !== NEW_LOG_FILE) disk.remove(joinPath(folder, name))
@@ -32,28 +35,26 @@ export function removeUnfinished(disk: Disk, folder: string): void {
 }
 
 export class StaleLines {
-  /** By folder name: logs that went since the files were last begun to be written. */
+  /** The directory names of the logs removed since the last checkpoint write started. */
   #gone = new Set<string>()
-  /** Those of before, while the files are being written. */
+  /** The names that the write in flight is clearing. */
   #goneBefore = new Set<string>()
 
-  /** A log of that name has gone. */
   gone(name: string): void {
     this.#gone.add(name)
   }
 
-  /** Whether the files may have lines of an earlier log of that name. */
+  /** Whether the checkpoint files may have entries of an earlier log with this name. */
   has(name: string): boolean {
     return this.#gone.has(name) || this.#goneBefore.has(name)
   }
 
-  /** The files are written from now on. */
   writingBegins(): void {
     this.#goneBefore = this.#gone
     this.#gone = new Set()
   }
 
-  /** They are on the disk, or not all of them. */
+  /** `isComplete` is false if any file could not be written. */
   writingEnds(isComplete: boolean): void {
     if (!isComplete) for (const name of this.#goneBefore) this.#gone.add(name)
     this.#goneBefore = new Set()

@@ -1,5 +1,5 @@
 /**
- * How many syncs of one directory run at once: a slow disk must not take every thread of the pool (trap 20).
+ * Limits concurrent work, for example so that the syncs of a slow disk do not occupy the whole thread pool.
  */
 export class SyncSlots {
   readonly #slotsMax: number
@@ -10,7 +10,7 @@ export class SyncSlots {
     this.#slotsMax = slotsMax
   }
 
-  /** Runs `start` now or when a slot is free; it must call `release` once. */
+  /** Runs `start` when a slot is free. The caller must call `release` exactly once. */
   acquire(start: () => void): void {
     if (this.#used >= this.#slotsMax) {
       this.#waiting.push(start)

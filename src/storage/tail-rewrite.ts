@@ -1,20 +1,25 @@
 /**
- * Writes the unproven tail of a log over itself, byte for byte, so that the next sync covers it or fails.
+ * Rewrites a log's unsynced tail in place after a failed sync, so that the next sync either covers it or
+ * fails.
  *
- * After a failed sync the kernel counts the pages as clean though the disk never got them (trap 7; Rebello and others,
- * "Can Applications Recover from fsync Failures?", ATC 2020). The process that saw it ends, but a next one on the same
- * machine reads those pages as if all were well, and its own sync would say so too. A marker in the directory tells it: it
- * needs no sync, for what a power cut takes with it is the cache that it warns of. A cut may be lost like that too, and what it
- * had taken come back behind, or in the place of, what was appended since: each file is cut again where it ends.
+ * After a failed sync, the kernel marks the pages clean although they never reached the disk (Rebello et al.,
+ * "Can Applications Recover from fsync Failures?", ATC 2020). The next process on the same machine would read
+ * those pages from the cache, and its own sync would succeed. A marker file warns that process. The marker
+ * needs no sync, because a power loss that loses it also clears the cache.
+ *
+ * A truncation can be lost in the same way, so each file is also truncated again at its current size.
  */
 import { limits } from '../runtime/limits.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
 
-/** Stands in a directory of which a sync failed, until all its logs have been written over. */
+/** Marks a log directory in which a sync failed, until all of its logs are rewritten. */
 export const SYNC_FAILED_FILE = '.sync-failed'
 
-/** Writes what lies at and above `fromOffset` again; a segment that ends there may have been cut. Throws `DiskError`. */
+/**
+ * Rewrites the log from `fromOffset` on. Includes a segment that ends there, which may have been truncated.
+ * Throws `DiskError`.
+ */
 export function rewriteTail(state: LogState, fromOffset: number): void {
   const { segments } = state
   for (let index = Math.max(0, segments.indexOf(fromOffset - 1)); index < segments.count; index++) {

@@ -1,8 +1,8 @@
 /**
- * The sparse map from timestamp to offset of one segment (`.timeindex`).
+ * The sparse index from timestamp to offset (`.timeindex`).
  *
- * An entry is the largest timestamp so far and, less the base offset, the last offset of the batch that
- * brought it. Kafka's format: int64, int32. The last entry of a closed segment holds its largest timestamp.
+ * In Kafka's format, an entry has the max timestamp so far (int64) and the relative last offset of the batch
+ * that set it (int32). The last entry of a sealed segment holds the segment's max timestamp.
  */
 import { IndexFile } from './index-file.ts'
 import type { PooledFile } from './open-files.ts'
@@ -16,13 +16,13 @@ export interface TimestampOffset {
   readonly offset: number
 }
 
-/** Timestamps are int64 on disk; ours are safe integers, and what is not is clamped, never rounded silently. */
+/** Reads an int64 timestamp, clamped to the safe integer range. */
 export function readTimestamp(bytes: Buffer, start: number): number {
   const value = bytes.readInt32BE(start) * 2 ** 32 + bytes.readUInt32BE(start + 4)
   return Math.min(Number.MAX_SAFE_INTEGER, Math.max(Number.MIN_SAFE_INTEGER, value))
 }
 
-/** The latest time of an int64 is 2^63 as a number of ours, which no int64 can be. */
+/** Clamps to the int64 range. As a number, the largest int64 rounds up to 2^63, which is out of range. */
 export function writeTimestamp(bytes: Buffer, value: number, start: number): void {
   const high = Math.floor(value / 2 ** 32)
   if (high < -HIGH_WORD_LIMIT || high >= HIGH_WORD_LIMIT) {
@@ -42,7 +42,7 @@ export class TimeIndex {
     this.#baseOffset = baseOffset
   }
 
-  /** Adds an entry if its timestamp is larger than the last one's; Kafka's rule. */
+  /** As in Kafka, adds an entry only if its timestamp exceeds that of the last one. */
   appendIfLater(timestampMs: number, offset: number): void {
     const last = this.last
     if (last !== null && (timestampMs <= last.timestampMs || offset <= last.offset)) return
@@ -64,7 +64,7 @@ export class TimeIndex {
     return count === 0 ? null : this.#at(count - 1)
   }
 
-  /** The last entry whose timestamp is below `timestampMs`: the search begins at its offset; null at the start. */
+  /** The last entry with a timestamp below `timestampMs`, or null. */
   lastBefore(timestampMs: number): TimestampOffset | null {
     const index = this.entries.findLast((bytes, start) => readTimestamp(bytes, start) < timestampMs)
     return index < 0 ? null : this.#at(index)
@@ -82,7 +82,7 @@ export class TimeIndex {
     return (this.entries.count + 1) * ENTRY_BYTES > indexBytesMax
   }
 
-  /** Whether every entry rises and none lies at or past `endOffset` (trap 3). */
+  /** Whether the entries increase and all lie below `endOffset`. */
   isSound(endOffset: number): boolean {
     const bytes = this.entries.readAll()
     if (bytes.length % ENTRY_BYTES !== 0) return false

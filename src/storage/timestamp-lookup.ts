@@ -1,6 +1,8 @@
 /**
- * Finds offsets by time (ListOffsets, KIP-33, KIP-734): the time index leads near, the batches tell exactly. No entry of the
- * index is followed that its batch does not bear out.
+ * Finds offsets by timestamp for ListOffsets (KIP-33, KIP-734).
+ *
+ * The time index gives a starting point, and a scan of the batches gives the exact record. An index entry is
+ * verified against its batch before it is used.
  */
 import { batchSizeBytes, leaderEpoch, maxTimestamp } from '../protocol/records/batch.ts'
 import type { ScannedRecord } from '../protocol/records/record-scanner.ts'
@@ -16,7 +18,7 @@ import type { TimestampOffset } from './time-index.ts'
 
 type Found = (found: TimestampedOffset | null, error: string | null) => void
 
-/** Reads on from `fromOffset` until a record satisfies `isWanted`. */
+/** Reads from `fromOffset` until a record satisfies `isWanted`. */
 function search(
   log: Log,
   fromOffset: number,
@@ -78,7 +80,10 @@ function firstIn(
   done(null, null)
 }
 
-/** Before it nothing is as young as that; null where only the whole segment tells. */
+/**
+ * A verified index entry before which all records are older than `timestampMs`. Null means scan the whole
+ * segment.
+ */
 function placeNear(state: LogState, segment: Segment, timestampMs: number): TimestampOffset | null {
   const near = segment.timeIndex.lastBefore(timestampMs)
   if (near === null || near.offset >= state.writtenOffset || isBorneOut(state, segment, near)) return near
@@ -87,7 +92,7 @@ function placeNear(state: LogState, segment: Segment, timestampMs: number): Time
   return segment.timeIndex.lastBefore(timestampMs)
 }
 
-/** Where to begin, or null where nothing is found; what the disk says when it fails. */
+/** Runs an index lookup and turns a disk error into its message. */
 function beginning<T>(find: () => T | null): { readonly place: T | null } | { readonly failure: string } {
   try {
     return { place: find() }
@@ -97,7 +102,7 @@ function beginning<T>(find: () => T | null): { readonly place: T | null } | { re
   }
 }
 
-/** The first record at or past `timestampMs`, by offset. */
+/** Finds the first record, in offset order, with a timestamp at or after `timestampMs`. */
 export function findTimestamp(log: Log, timestampMs: number, done: Found): void {
   const { state, logStartOffset } = log
   const begun = beginning(() => {
@@ -115,7 +120,7 @@ export function findTimestamp(log: Log, timestampMs: number, done: Found): void 
   else search(log, begun.place, timestampMs, isWanted, done)
 }
 
-/** The first record that has the log's largest timestamp. */
+/** Finds the first record with the log's max timestamp. */
 export function findMaxTimestamp(log: Log, done: Found): void {
   const begun = beginning(() => {
     let largest: TimestampOffset | null = null

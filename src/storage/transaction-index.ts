@@ -1,9 +1,10 @@
 /**
- * The aborted transactions whose marker lies in one segment (`.txnindex`), for read_committed consumers.
+ * The index of aborted transactions whose marker is in one segment (`.txnindex`), for read_committed
+ * consumers.
  *
- * Kafka's format, 34 bytes an entry: int16 version, int64 producer id, first offset, last offset (the
- * marker's), last stable offset at that moment. Only segments with an abort marker have the file. Entries
- * rise by last offset.
+ * In Kafka's format, an entry has 34 bytes: an int16 version, then the producer id, first offset, marker
+ * offset and last stable offset as int64. Entries are ordered by marker offset. A segment without aborts has
+ * no file.
  */
 import { IndexFile } from './index-file.ts'
 import type { PooledFile } from './open-files.ts'
@@ -25,7 +26,7 @@ export class TransactionIndex {
     this.entries = new IndexFile(file, ENTRY_BYTES, exists)
   }
 
-  /** Written through at once: aborts are rare, and a reader of the file needs them. */
+  /** Flushes immediately, because aborts are rare and readers of the file need them. */
   append(entry: AbortedTransactionEntry): void {
     const { target, start } = this.entries.extend()
     target.writeInt16BE(VERSION, start)
@@ -47,12 +48,12 @@ export class TransactionIndex {
   }
 
   /**
-   * Collects the transactions that touch [fromOffset, upperOffset) into `found`. Returns true when no later
-   * segment can hold one more: the last stable offset at some marker was already past the range.
+   * Adds the transactions that overlap [fromOffset, upperOffset) to `found`. Returns true if later segments
+   * cannot have more, because the last stable offset at some marker was already past the range.
    */
   collect(fromOffset: number, upperOffset: number, found: AbortedTransactionEntry[]): boolean {
     if (this.entries.isMissing) return false
-    // Entries rise by last offset: those that ended before the range are passed over at once.
+    // Skip the transactions that ended before the range.
     const passed = this.entries.findLast(
       (bytes, start) => Number(bytes.readBigInt64BE(start + 18)) < fromOffset,
     )
@@ -72,7 +73,10 @@ export class TransactionIndex {
     this.entries.truncate(kept)
   }
 
-  /** After an unclean stop: keeps what is told of markers below `offset`. Behind the last of them anything may stand, zeros too. */
+  /**
+   * Keeps the valid entries below `offset` after an unclean shutdown. The rest of the file may hold garbage
+   * or zeros.
+   */
   recoverTo(offset: number): void {
     if (this.entries.isMissing) return
     let kept = 0

@@ -1,8 +1,8 @@
 /**
- * Reads the one record of a control batch: which transaction it ends, and how (KIP-98).
+ * Reads the transaction marker in a control batch (KIP-98).
  *
- * Control records are never compressed. Key: int16 version, int16 type (0 abort, 1 commit, others are no
- * transaction's); value: int16 version, int32 coordinator epoch.
+ * Control records are never compressed. The key has an int16 version and an int16 type (0 abort, 1 commit).
+ * The value has an int16 version and an int32 coordinator epoch.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -16,7 +16,7 @@ import type { TransactionMarker } from './producer-entry.ts'
 const ABORT = 0
 const COMMIT = 1
 
-/** Moves over one varint (at most ten bytes); answers its zigzag value for small ones, and where it ends. */
+/** Reads a zigzag varint of up to ten bytes. The value is exact only if it is a safe integer. */
 function varint(buffer: Buffer, start: number, end: number): { value: number; next: number } | null {
   let value = 0
   for (let at = start, scale = 1; at < end && at < start + 10; at++, scale *= 128) {
@@ -27,7 +27,7 @@ function varint(buffer: Buffer, start: number, end: number): { value: number; ne
   return null
 }
 
-/** Where key and value of the record lie; null when it is cut or malformed. */
+/** Returns null if the record is incomplete or malformed. */
 function keyAndValue(buffer: Buffer, start: number, end: number): { key: Buffer; value: Buffer } | null {
   const length = varint(buffer, start, end)
   if (length === null || length.next + length.value > end) return null
@@ -43,7 +43,7 @@ function keyAndValue(buffer: Buffer, start: number, end: number): { key: Buffer;
   }
 }
 
-/** The marker in the control batch at `position`; null when it is another kind of control record. */
+/** Returns null if the batch at `position` holds another kind of control record. */
 export function readTransactionMarker(buffer: Buffer, position: number): TransactionMarker | null {
   const end = position + batchSizeBytes(buffer, position)
   const record = keyAndValue(buffer, position + BATCH_HEADER_BYTES, end)

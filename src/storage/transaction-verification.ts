@@ -1,8 +1,8 @@
 /**
- * Transactions that wait for their coordinator's word that they include this partition (KIP-890).
+ * Tracks transactions that wait for their coordinator to verify that they include this partition (KIP-890).
  *
- * A guard ties "the coordinator says so" to the append that follows it: an abort between both makes the
- * guard worthless (KAFKA-14884). It decides nothing about producers that already have an open transaction.
+ * A guard links the verification to the append that follows. An abort in between invalidates the guard
+ * (KAFKA-14884). A producer with an open transaction needs no verification.
  */
 import type { ProducerBatch } from './producer-entry.ts'
 import { ErrorCode } from './storage-errors.ts'
@@ -16,7 +16,7 @@ interface Verification {
   readonly guard: VerificationGuard
   readonly startedMs: number
   producerEpoch: number
-  /** The first append that waits; a later one must not overtake it. */
+  /** The sequence of the first waiting append, which later ones must not overtake. */
   lowestSequence: number
 }
 
@@ -24,7 +24,7 @@ export class TransactionVerifications {
   readonly #byProducer = new Map<bigint, Verification>()
   #tokens = 0
 
-  /** The guard under which the producer's appends wait; the same for all that wait at once. */
+  /** Concurrent appends of one producer share a guard. */
   begin(producerId: bigint, producerEpoch: number, baseSequence: number, nowMs: number): VerificationGuard {
     const known = this.#byProducer.get(producerId)
     if (known !== undefined && known.producerEpoch >= producerEpoch) {
@@ -37,7 +37,7 @@ export class TransactionVerifications {
     return guard
   }
 
-  /** null when `batch` may open its transaction under `guard`. */
+  /** Returns an error, or null if `batch` may open its transaction under `guard`. */
   check(
     batch: ProducerBatch,
     guard: VerificationGuard | null,
@@ -58,7 +58,7 @@ export class TransactionVerifications {
     return null
   }
 
-  /** The transaction is open or over: the guard has done its work. */
+  /** Invalidates the guard once the transaction is open or has ended. */
   end(producerId: bigint): void {
     this.#byProducer.delete(producerId)
   }
