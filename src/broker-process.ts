@@ -11,16 +11,12 @@ import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
 import { brokerGreeting } from './greeting.ts'
 import { limits } from './runtime/limits.ts'
 import type { Log } from './runtime/log.ts'
-import { compileAhead } from './runtime/node/compile-ahead.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
-import { takeLowDescriptors } from './runtime/node/listener-descriptors.ts'
 import type { LogLevel } from './runtime/node/log.ts'
 import { createNodeLog } from './runtime/node/log.ts'
-import { keepMemoryTrim } from './runtime/node/trim-memory.ts'
 import { createNodeWorld } from './runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from './runtime/peers.ts'
 import type { Terminal } from './runtime/terminal.ts'
-import type { World } from './runtime/world.ts'
 
 export interface StartOptions {
   readonly configFile: string | null
@@ -81,11 +77,6 @@ async function connectPeers(): Promise<PeerNetwork> {
   return createGrpcPeers()
 }
 
-/** During startup there are no connections, so their share of the descriptors is free. */
-function descriptorsBelowListeners({ descriptorsMax }: World): number {
-  return Math.min(limits.descriptorsBelowListenersMax, descriptorsMax * limits.descriptorsForConnectionsShare)
-}
-
 export async function startBrokerProcess(terminal: Terminal, options: StartOptions): Promise<void> {
   const loaded = load(terminal, options)
   const { config } = loaded
@@ -94,9 +85,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     terminal.errorIsTerminal,
   )
   logConfig(log, loaded)
-  const isInCluster = hasPeers(config)
-  if (isInCluster) compileAhead()
-  const world = createNodeWorld(log, isInCluster ? await connectPeers() : noPeers)
+  const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
   const { createBroker } = await import('./broker/node/broker.ts')
   const broker = createBroker(config, world)
   terminal.stayAlive()
@@ -126,11 +115,8 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     log.error('this node halts: its metadata log has failed', { reason: error.message })
     terminal.exit(1)
   })
-  // Where there is no other broker, clients can only come back to this one.
-  const giveBack = isInCluster ? takeLowDescriptors(descriptorsBelowListeners(world)) : () => {}
   try {
     await broker.start()
-    giveBack()
   } catch (error) {
     // A shutdown aborts the start, which is not a failure.
     if (stoppingSinceMs !== null) return
@@ -139,6 +125,5 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   for (const { host, port } of broker.endpoints)
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)
   if (broker.endpoints.length === 0) await terminal.write(`node ${config.nodeId} takes part in the quorum\n`)
-  keepMemoryTrim(world.clock)
   await terminal.write(brokerGreeting(config, broker.endpoints))
 }

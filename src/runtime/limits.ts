@@ -29,8 +29,6 @@ export const limits = {
   descriptorsForSegmentsShare: 0.4,
   /** Share that removed files may have while their space is being freed. */
   descriptorsForRemovedFilesShare: 0.05,
-  /** Connections that close after the listeners when the process is killed; each costs some microseconds of the start. */
-  descriptorsBelowListenersMax: 1_000,
   /** Segment files that may be open at once, where the system allows as many. */
   openSegmentFilesMax: 4_096,
   /** How often connections are looked over for idle and stalled peers. */
@@ -50,12 +48,6 @@ export const limits = {
   requestsPerSliceMin: 16,
   /** Warnings of one kind that go to the log in one second where they may come in floods; the others are counted. */
   floodWarningsPerSecondMax: 5,
-  /** How often the process looks at its own size. */
-  memoryLookMs: 1_000,
-  /** With less to do than this between two looks it is idle: a node of a quiet cluster has 2 to 4 %. */
-  idleBusyShareMax: 0.05,
-  /** Growth since the last full collection that is worth the next one. */
-  memoryGrowthBytesBeforeTrim: 96 * MiB,
   /** Window of a socket read. */
   readWindowBytes: 256 * KiB,
   /** First receive slab of a connection. */
@@ -147,7 +139,7 @@ export const limits = {
   peerKeepaliveTimeoutMs: 3_000,
   /** How long a call waits for its connection. */
   peerConnectMs: 2_000,
-  /** How long a node whose stream has closed is looked for; who takes no connection by then cannot be reached. */
+  /** How long a node whose stream has closed is probed. */
   peerProbeMs: 200,
   /** How long a connection must last to prove that somebody listens, and the wait before another is tried. */
   presenceProofMs: 30,
@@ -221,27 +213,20 @@ export const limits = {
   leaderDoubtMs: 500,
   /** The same where only a connection that came from it is gone. */
   leaderDoubtBriefMs: 50,
-  /** How long after a change of leaders a client that begins to ask for them most likely asks because of it. */
-  leadersNewMs: 500,
   /** A leader whose followers have not asked it twice within this may have been deposed without knowing. */
   followerContactMs: 1_500,
   /** What is sent to a follower may take as long as over a link that others need too. */
   followerBytesPerMsMin: 50 * KiB,
-  /** A follower that owes its next fetch for longer is silent, unless it usually takes as long; and what it is taken to need at first. */
-  followerSilentMs: 20,
-  followerUsualMsAtFirst: 50,
-  /** For so long it is said again that it is silent. */
-  followerSilentToldMs: 1_000,
-  /** So much later it still must owe it: what has come meanwhile is read by then. */
-  followerSilentProofMs: 4,
+  /** Default and minimum of `replica.silence.timeout.ms`. It is well above ordinary GC and scheduler pauses. */
+  followerSilenceMsMin: 500,
+  /** Time after that timeout in which the leader reads the fetches that have already arrived. */
+  followerSilenceGraceMs: 50,
   /** How long a broker that stops holds back records that others shall take. */
   recordsHeldMs: 100,
   /** How long a broker that stops still answers when others lead what it led. */
   farewellMs: 100,
   /** One Ctrl-C reaches a process from the terminal, from npm and from who started it, all within this. */
   signalEchoMs: 500,
-  /** How long a process may take to die: between the first of its connections that closes and the last. */
-  dyingConnectionsMs: 20,
   /** Lines of what happened to a test cluster; the oldest go. */
   historyLinesMax: 10_000,
 } as const

@@ -5,6 +5,7 @@
  * how much waits. A stream that died stays dead; whoever wants another opens one. Production fills the port with gRPC,
  * tests and the simulator with memory.
  */
+import type { Presence } from './presence.ts'
 
 /** Where a node listens for its peers. */
 export interface PeerAddress {
@@ -74,11 +75,8 @@ export interface PeerNetwork {
   openStream(address: PeerAddress, tls: PeerTls | null, receiver: PeerReceiver): PeerStream
   /** One request, one answer, within `deadlineMs` milliseconds; rejects with `PeerCallError`. */
   call(address: PeerAddress, tls: PeerTls | null, request: Buffer, deadlineMs: number): Promise<Buffer>
-  /**
-   * Whether connections are taken there within `limitMs`: true also of a process that is frozen, so that false says that
-   * it is gone, or cannot be reached.
-   */
-  isListening(address: PeerAddress, limitMs: number): Promise<boolean>
+  /** Checks for `limitMs` whether a process accepts connections at the address. A frozen process still does. */
+  probe(address: PeerAddress, limitMs: number): Promise<Presence>
   /** Lets go of what is kept between calls. */
   close(): void
 }
@@ -92,6 +90,6 @@ export const noPeers: PeerNetwork = {
   serve: alone,
   openStream: alone,
   call: alone,
-  isListening: alone,
+  probe: alone,
   close() {},
 }

@@ -75,8 +75,8 @@ const SETTINGS = {
   'log.message.timestamp.after.max.ms': '9223372036854775807',
 }
 
-/** How long a follower may lack something: so long that nobody leaves the ISR for it, or so short that many do. */
-const LAG_MS_MAX = [30_000, 3_000, 700] as const
+/** How long a follower may lack something: so long that nobody leaves the ISR for it, or so short that many do. Only the default (null) leaves the detection of silent followers on. */
+const LAG_MS_MAX = [null, 3_000, 700] as const
 
 /** How soon a broker of which nothing is heard is fenced: seldom while it is cut off, or often while it goes on as leader. */
 const SESSION_MS_MAX = [2_500, 800] as const
@@ -87,9 +87,10 @@ const CHECKPOINT_MS = [5_000, 300] as const
 function settingsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
+  const lagMs = random.pick(LAG_MS_MAX)
   return {
     ...SETTINGS,
-    'replica.lag.time.max.ms': String(random.pick(LAG_MS_MAX)),
+    ...(lagMs !== null && { 'replica.lag.time.max.ms': String(lagMs) }),
     'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
     'default.replication.factor': String(replicationFactor),

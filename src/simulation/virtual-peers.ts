@@ -14,6 +14,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../runtime/peers.ts'
+import type { Presence } from '../runtime/presence.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 import type { HostLife } from './virtual-network.ts'
 
@@ -125,7 +126,7 @@ export class VirtualPeers {
       serve: (_host, port, handlers) => Promise.resolve(this.#serve(life, port, handlers)),
       openStream: (address, _tls, receiver) => this.#openStream(life, address, receiver),
       call: (address, _tls, request, deadlineMs) => this.#call(life, address, request, deadlineMs),
-      isListening: (address, limitMs) => this.#isListening(life, address, limitMs),
+      probe: (address, limitMs) => this.#probe(life, address, limitMs),
       close() {},
     }
   }
@@ -220,16 +221,16 @@ export class VirtualPeers {
   }
 
   /** A frozen process's kernel takes connections still. */
-  #isListening(life: HostLife, address: PeerAddress, limitMs: number): Promise<boolean> {
+  #probe(life: HostLife, address: PeerAddress, limitMs: number): Promise<Presence> {
     return new Promise((resolve) => {
-      const timer = life.source.schedule(this.#links.nowMs + limitMs, () => resolve(false))
+      const timer = life.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
       const there = this.#links.pipe(life.host, address.host, life.source)
       const back = this.#links.pipe(address.host, life.host, life.source)
       there.send(() => {
         const isServed = this.#serving.has(keyOf(address))
         back.send(() => {
           timer.cancel()
-          resolve(isServed)
+          resolve(isServed ? 'listening' : 'refused')
         })
       })
     })

@@ -13,6 +13,7 @@
  * For each round it prints the longest gap between two acknowledgements on the partitions that the broker led, and on those
  * that it followed, for each kind of writer and for anybody's records; on partitions that it has no copy of; how long the broker, started again, took
  * until it was in every ISR; and the longest that the disk took for one sync of a small file, which no cluster can better.
+ * The script fails when the raw writers' median gap misses its target: 0.5 s after a kill, 3 s after a freeze.
  */
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
@@ -23,7 +24,7 @@ import { DiskWatch } from './disk-watch.ts'
 import { GapWriter } from './gap-writer.ts'
 import { leadersBy, leadersOf, type TopicView } from './leaders-of.ts'
 import { type Direction, NodeNetworks } from './node-networks.ts'
-import { isProgram, numberArgument, pause, until, wordArgument } from './script.ts'
+import { conclude, isProgram, numberArgument, pause, until, wordArgument } from './script.ts'
 import { busySettings, promptSettings, StockGapWriter, type StockSettings } from './stock-gap-writer.ts'
 
 const TOPIC = 'failover'
@@ -55,6 +56,9 @@ const CUT_FAULTS = ['alone', 'deaf', 'mute'] as const
 type CutFault = (typeof CUT_FAULTS)[number]
 const FAULTS = ['kill', 'freeze', 'stop', 'none', ...CUT_FAULTS] as const
 export type Fault = (typeof FAULTS)[number]
+
+/** Longest acceptable median write gap on the partitions that the failed broker led. */
+const TARGET_MS: Partial<Record<Fault, number>> = { kill: 500, freeze: 3_000 }
 
 /** Impatient ones of our own, and stock kafkajs. */
 const USUAL_CLIENTS = ['raw', 'kafkajs'] as const
@@ -276,4 +280,11 @@ if (isProgram(import.meta.url)) {
     clients,
   )
   tellAll(results)
+  const targetMs = TARGET_MS[fault]
+  const gapsMs = results.flatMap(({ gaps }) => gaps.get('raw')?.ledMs ?? [])
+  if (targetMs !== undefined && gapsMs.length > 0) {
+    const medianMs = percentile(gapsMs, 0.5)
+    const summary = `median write gap ${medianMs.toFixed(0)} ms, target ${targetMs} ms`
+    conclude(medianMs > targetMs ? [summary] : [], summary)
+  }
 }

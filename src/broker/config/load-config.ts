@@ -5,6 +5,7 @@ import {
   isIrrelevantConfig,
   unsupportedStaticProblems,
 } from '../../coordination/configs/unsupported-configs.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { COMMAND_LINE, type ConfigEntries, type Diagnostics, valuesOf } from './config-entry.ts'
 import { type ConfigSources, mergeSources } from './config-sources.ts'
@@ -63,6 +64,7 @@ function buildConfig(
   const { problems } = diagnostics
   const statics = valuesOf(entries)
   problems.push(...staticConfigProblems(statics), ...unsupportedStaticProblems(statics))
+  checkSilenceTimeout(statics, problems)
   const nodeId = nodeIdOf(statics, problems)
   const protocols = new SecurityProtocols(statics, diagnostics)
   const allListeners = statics.has('listeners')
@@ -82,6 +84,13 @@ function buildConfig(
     // Tools read node.id through DescribeConfigs, even when it is the default.
     statics: new Map([['node.id', String(nodeId)], ...statics]),
   }
+}
+
+function checkSilenceTimeout(statics: ReadonlyMap<string, string>, problems: string[]): void {
+  const text = statics.get('replica.silence.timeout.ms')
+  const minMs = limits.followerSilenceMsMin
+  if (text !== undefined && !(/^\d{1,9}$/.test(text) && Number(text) >= minMs))
+    problems.push(`replica.silence.timeout.ms: "${text}" is not an integer from ${minMs} to 999999999`)
 }
 
 function nodeIdOf(statics: ReadonlyMap<string, string>, problems: string[]): number {

@@ -22,6 +22,7 @@ import { booleanValue, listValue, numberValue, textValue } from '../../coordinat
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { CompressionType, LogConfig } from '../../storage/log-config.ts'
 
 const NO_CONFIGS: ConfigLookup = new Map<string, string>()
@@ -99,6 +100,15 @@ export class Settings {
       insyncReplicasMin: numberValue(resolveTopicConfig(definition, own, this.#layers)),
       lagMsMax: this.number('replica.lag.time.max.ms'),
     }
+  }
+
+  /**
+   * Shortest time without a fetch after which a follower may leave the ISR. Null when the operator has set
+   * `replica.lag.time.max.ms`, which is then the only timeout.
+   */
+  get followerSilenceMs(): number | null {
+    if (this.isConfigured('replica.lag.time.max.ms')) return null
+    return Number(this.#statics.get('replica.silence.timeout.ms') ?? limits.followerSilenceMsMin)
   }
 
   #layersOf(image: MetadataImage): BrokerConfigLayers {

@@ -20,12 +20,13 @@ import type { Timer } from '../../runtime/clock.ts'
 import { presenceAt } from '../../runtime/presence.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import { ownControllerLeaseMs } from './controller-lease.ts'
 import { settleFeatures } from './settle-features.ts'
 
 /** How long a probe waits for a connection; who is slower is left to the session time-out. */
 const PROBE_MS = 500
-/** What a controller that was replaced has left to be heard of. */
-export const FORMER_LEADER_MS = 1_000
+/** How long a refused connection to the previous controller's broker counts as proof that it is dead. */
+const PROBE_VALID_MS = 1_000
 /** At least so often the sessions are looked at: of a freeze that ends a session most is then seen as lateness. */
 const LOOK_MS = 500
 /** A look at the sessions that comes so late says that this process stood still, and heard nobody. */
@@ -124,14 +125,18 @@ export class ControllerDuties {
     this.#sessions = new BrokerSessions(this.#settings.sessionTimeoutMs())
     const active = [...this.#quorum.image.brokers.values()].filter(({ fenced }) => !fenced)
     const nowMs = this.#world.clock.monotonicMs()
+    const sessionMs = this.#settings.sessionTimeoutMs()
+    // The previous controller's session runs from the last contact with it, but never ends before its lease.
+    const previousHeardMs = Math.max(
+      this.#quorum.leaderContactMs,
+      nowMs + ownControllerLeaseMs(sessionMs) - sessionMs,
+    )
     for (const { id, epoch } of active) {
-      // Who led before has been silent already, or this node would not lead; the others have the whole time-out.
-      const heardMs =
-        id === this.#leaderBefore ? nowMs - this.#settings.sessionTimeoutMs() + FORMER_LEADER_MS : nowMs
+      const heardMs = id === this.#leaderBefore ? previousHeardMs : nowMs
       this.#receive({ type: 'assumed', life: { brokerId: id, brokerEpoch: epoch }, nowMs: heardMs })
     }
     // What was found long ago may have been a mistake: it did not end that leadership.
-    if (this.#goneLeader !== null && nowMs - this.#goneLeader.foundMs < FORMER_LEADER_MS)
+    if (this.#goneLeader !== null && nowMs - this.#goneLeader.foundMs < PROBE_VALID_MS)
       this.#receive({ type: 'nobody-there', life: this.#goneLeader.life })
     for (const { id } of active) if (id !== this.#node.nodeId) this.connectionLost(id)
     this.#armRebalance()

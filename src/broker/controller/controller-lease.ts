@@ -11,9 +11,19 @@ interface Proof {
   readonly endOffset: number
 }
 
+/**
+ * How long the broker on the controller's own node holds its lease after a majority of voters last responded.
+ *
+ * The next controller waits at least this long after its election before it fences that broker for silence. Its own last
+ * contact is no safe bound, because the other voters may have followed the old controller for longer.
+ */
+export function ownControllerLeaseMs(sessionMs: number): number {
+  return Math.max(1_000, sessionMs * 0.4)
+}
+
 export class ControllerLease {
   readonly #appliedOffset: () => number
-  readonly #isController: (nowMs: number) => boolean
+  readonly #isController: (nowMs: number, sessionMs: number) => boolean
   #sinceMs = Number.NEGATIVE_INFINITY
   /** It counts once the image has everything before its offset. */
   #next: Proof | null = null
@@ -22,7 +32,10 @@ export class ControllerLease {
    * `appliedOffset`: one past the last metadata record that the image has. `isController`: this node is the controller, and not
    * only by what it believes.
    */
-  constructor(appliedOffset: () => number, isController: (nowMs: number) => boolean = () => false) {
+  constructor(
+    appliedOffset: () => number,
+    isController: (nowMs: number, sessionMs: number) => boolean = () => false,
+  ) {
     this.#appliedOffset = appliedOffset
     this.#isController = isController
   }
@@ -37,7 +50,7 @@ export class ControllerLease {
   /** Where brokers are fenced that were silent for `sessionMs`. */
   holds(nowMs: number, sessionMs: number): boolean {
     this.#look()
-    return nowMs - this.#sinceMs < sessionMs || this.#isController(nowMs)
+    return nowMs - this.#sinceMs < sessionMs || this.#isController(nowMs, sessionMs)
   }
 
   #look(): void {

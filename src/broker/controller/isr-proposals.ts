@@ -42,6 +42,7 @@ export interface ProposalFacts {
   readonly brokerEpoch: () => bigint
   readonly clock: Clock
   readonly log: Log
+  readonly onProposed?: (proposal: IsrProposal) => void
 }
 
 export class IsrProposals implements PartitionController {
@@ -58,6 +59,7 @@ export class IsrProposals implements PartitionController {
   }
 
   proposeIsr(proposal: IsrProposal): void {
+    this.#facts.onProposed?.(proposal)
     this.#waiting.set(keyOf(proposal.topicId, proposal.partition), proposal)
     this.#schedule()
   }

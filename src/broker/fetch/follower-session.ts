@@ -33,14 +33,13 @@ export class FollowerSession implements ReplicaWatcher {
   readonly #silence: SilenceWatch
   #parked: ParkedFollowerFetch | null = null
 
-  constructor(replica: number, { partitions, quorum, world }: BrokerServices) {
+  constructor(replica: number, { partitions, settings, world }: BrokerServices) {
     this.#replica = replica
     this.#registry = partitions
-    this.#silence = new SilenceWatch(world.clock, (isSilent, isNews) => {
-      // First of all: should it be the controller, then what its partitions propose is for the next one.
-      if (isSilent) quorum.peerSilent(replica)
-      if (!isNews) return
-      world.log.info(isSilent ? 'a follower is silent' : 'a follower is heard again', { follower: replica })
+    this.#silence = new SilenceWatch(world.clock, settings.followerSilenceMs, (isSilent) => {
+      world.log.info(`Follower ${replica} ${isSilent ? 'stopped' : 'resumed'} fetching`, {
+        follower: replica,
+      })
       for (const partition of this.#watched.keys()) partition.followerSilent(replica, isSilent)
     })
   }
@@ -52,7 +51,7 @@ export class FollowerSession implements ReplicaWatcher {
 
   /** A request named these, and forgot those. */
   update(named: readonly WantedPartition[], forgotten: readonly WantedPartition[], byTopicId: boolean): void {
-    this.#silence.asked()
+    this.#silence.onFetch()
     for (const wanted of forgotten) this.#forget(wanted)
     for (const wanted of named) {
       this.#named.add(wanted)
@@ -78,7 +77,7 @@ export class FollowerSession implements ReplicaWatcher {
 
   /** This was told: whatever has more to copy goes to the end of the queue, so that none starves. */
   told({ parts, sizeBytes }: Pick<FetchOutcome, 'parts' | 'sizeBytes'>): void {
-    this.#silence.answered(sizeBytes)
+    this.#silence.onResponse(sizeBytes)
     for (const part of parts) {
       const isDone =
         part.sizeBytes === 0 && !part.isCut && part.errorCode === 0 && part.divergingEpoch === null
@@ -89,7 +88,7 @@ export class FollowerSession implements ReplicaWatcher {
 
   /** The session is over. */
   end(): void {
-    this.#silence.end()
+    this.#silence.close()
     for (const partition of this.#watched.keys()) partition.unwatchAsReplica(this)
     this.#watched.clear()
     this.#partitionOf.clear()

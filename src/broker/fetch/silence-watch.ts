@@ -1,92 +1,79 @@
 /**
- * Whether a follower that owes its next fetch has fallen silent.
+ * Detects a follower that has stopped fetching, so that writes need not wait for `replica.lag.time.max.ms`.
  *
- * One that lives asks again within milliseconds, whatever its disk does (`replica-fetcher.ts`): one that does not is frozen,
- * cut off, or without time for anything. How long it may take follows from what it usually takes, so that a far one, or a busy
- * one, is not taken for silent again and again. It decides nothing, and whoever acts on it must be able to live with a mistake.
+ * A healthy follower sends its next fetch within milliseconds of a response, even when its disk is slow. The timeout is twice
+ * its recent peak delay and never below the configured floor, which keeps distant or busy followers in the ISR.
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 
-/** One that takes so many times longer than usual is silent. */
-const TIMES_USUAL = 2
-/** Of a shorter time than usual so much is learned: a longer one counts at once. */
-const SHARE_LEARNED = 1 / 64
-
-/** `isNews` is false where it is only said again that the follower is silent. */
-type SilenceListener = (isSilent: boolean, isNews: boolean) => void
+const PEAK_FACTOR = 2
+/** How far the peak moves towards a shorter delay. A longer delay replaces it at once. */
+const PEAK_DECAY = 1 / 64
 
 export class SilenceWatch {
   readonly #clock: Clock
-  readonly #listener: SilenceListener
-  /** From when on its next fetch is due. */
-  #owesSinceMs: number | null = null
-  /** At first nothing is known, and a process that has just started is slow. */
-  #usualMs: number = limits.followerUsualMsAtFirst
+  readonly #floorMs: number | null
+  readonly #onChange: (isSilent: boolean) => void
+  /** When the next fetch became due; null while the leader holds a fetch. */
+  #dueMs: number | null = null
+  #peakDelayMs = 0
   #timer: Timer | null = null
-  #silentSinceMs: number | null = null
+  #isSilent = false
 
-  constructor(clock: Clock, listener: SilenceListener) {
+  /** A `floorMs` of null disables the detection. */
+  constructor(clock: Clock, floorMs: number | null, onChange: (isSilent: boolean) => void) {
     this.#clock = clock
-    this.#listener = listener
+    this.#floorMs = floorMs
+    this.#onChange = onChange
   }
 
   get isSilent(): boolean {
-    return this.#silentSinceMs !== null
+    return this.#isSilent
   }
 
-  /** It is sent what it asked for, if only that there is nothing new, and will ask for more when it has taken that in. */
-  answered(sizeBytes: number): void {
-    this.#owesSinceMs = this.#clock.monotonicMs() + sizeBytes / limits.followerBytesPerMsMin
-    if (this.#timer === null) this.#lookIn(this.#patienceMs, false)
+  /** The follower gets time to receive `sizeBytes` before its next fetch is due. */
+  onResponse(sizeBytes: number): void {
+    if (this.#floorMs === null) return
+    this.#dueMs = this.#clock.monotonicMs() + sizeBytes / limits.followerBytesPerMsMin
+    if (this.#timer === null) this.#scheduleCheck(this.#timeoutMs, false)
   }
 
-  /** Its next fetch is here. */
-  asked(): void {
-    if (this.#owesSinceMs === null) return
-    const tookMs = Math.max(0, this.#clock.monotonicMs() - this.#owesSinceMs)
-    this.#owesSinceMs = null
-    this.#usualMs = Math.max(tookMs, this.#usualMs + (tookMs - this.#usualMs) * SHARE_LEARNED)
-    if (!this.isSilent) return
-    this.#silentSinceMs = null
+  onFetch(): void {
+    if (this.#dueMs === null) return
+    const delayMs = Math.max(0, this.#clock.monotonicMs() - this.#dueMs)
+    this.#dueMs = null
+    this.#peakDelayMs = Math.max(delayMs, this.#peakDelayMs + (delayMs - this.#peakDelayMs) * PEAK_DECAY)
+    if (!this.#isSilent) return
+    this.#isSilent = false
+    this.#onChange(false)
+  }
+
+  /** The session has ended, which says nothing about the follower's health. */
+  close(): void {
     this.#timer?.cancel()
-    this.#timer = null
-    this.#listener(false, true)
+    this.#dueMs = null
   }
 
-  /** Nothing more will come this way, which says nothing of the follower. */
-  end(): void {
-    this.#timer?.cancel()
-    this.#owesSinceMs = null
+  get #timeoutMs(): number {
+    return Math.max(this.#floorMs ?? 0, this.#peakDelayMs * PEAK_FACTOR)
   }
 
-  get #patienceMs(): number {
-    return Math.max(limits.followerSilentMs, this.#usualMs * TIMES_USUAL)
-  }
-
-  #lookIn(delayMs: number, isCertain: boolean): void {
+  #scheduleCheck(delayMs: number, isAfterGrace: boolean): void {
     this.#timer = this.#clock.schedule(delayMs, () => {
       this.#timer = null
-      if (this.#owesSinceMs !== null) this.#look(this.#owesSinceMs, isCertain)
+      if (this.#dueMs !== null) this.#check(this.#dueMs, isAfterGrace)
     })
   }
 
-  #look(owesSinceMs: number, isCertain: boolean): void {
-    const leftMs = owesSinceMs + this.#patienceMs - this.#clock.monotonicMs()
-    if (leftMs > 0) this.#lookIn(leftMs, false)
-    // Where this process had no time either, the fetch may be here and not read yet.
-    else if (!isCertain) this.#lookIn(limits.followerSilentProofMs, true)
-    else this.#tell()
-  }
-
-  /** Also a few times more, ever more seldom: a controller that hears nobody is still heard, and forgiven at every word. */
-  #tell(): void {
-    const nowMs = this.#clock.monotonicMs()
-    const isNews = this.#silentSinceMs === null
-    this.#silentSinceMs ??= nowMs
-    const silentMs = nowMs - this.#silentSinceMs
-    if (silentMs < limits.followerSilentToldMs)
-      this.#lookIn(Math.max(silentMs, limits.followerSilentMs), true)
-    this.#listener(true, isNews)
+  #check(dueMs: number, isAfterGrace: boolean): void {
+    const remainingMs = dueMs + this.#timeoutMs - this.#clock.monotonicMs()
+    if (remainingMs > 0) this.#scheduleCheck(remainingMs, false)
+    // After a pause of this process, timers run before the fetch that waits in the socket is read.
+    else if (!isAfterGrace) this.#scheduleCheck(limits.followerSilenceGraceMs, true)
+    else {
+      this.#isSilent = true
+      this.#onChange(true)
+    }
   }
 }

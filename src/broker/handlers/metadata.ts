@@ -4,7 +4,7 @@
  * A topic that is missing and may be created on first use is created inside this very request, and answered
  * with its leader at once: Kafka answers 3, which kafkajs does not retry (observed 5). An invalid name is
  * answered with 17, an unknown id with 100. An answer that names a leader whose connection has just broken waits a moment
- * for its successor (`leader-doubts.ts`).
+ * for its successor (`suspected-leaders.ts`).
  */
 import { asksByIdTooEarly, describeMetadata } from '../../coordination/metadata/describe/describe-metadata.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
@@ -81,14 +81,5 @@ export const metadataHandler = serve(metadata, (request, call) => {
     answerLater(call, createAndDescribe(request, missing, call))
     return
   }
-  const { leaderDoubts } = call.broker
-  const body = (): MetadataResponseInput => describe(request, call)
-  if (request.topics === null || request.topics.length === 0) leaderDoubts.reply(call, body, leadersIn)
-  else
-    leaderDoubts.replyAbout(
-      request.topics.map(({ name }) => name),
-      call,
-      body,
-      leadersIn,
-    )
+  call.broker.leaderDoubts.reply(call, () => describe(request, call), leadersIn)
 })

@@ -9,8 +9,9 @@ import type { Settings } from '../config/settings.ts'
 import { AbsentBrokers } from '../controller/absent-brokers.ts'
 import { controllerCommands } from '../controller/commands.ts'
 import { Controller } from '../controller/controller.ts'
-import { ControllerDuties, FORMER_LEADER_MS } from '../controller/controller-duties.ts'
-import { ControllerLease } from '../controller/controller-lease.ts'
+import { ControllerDuties } from '../controller/controller-duties.ts'
+import { ControllerLease, ownControllerLeaseMs } from '../controller/controller-lease.ts'
+import { IsrChangeLog } from '../controller/isr-change-log.ts'
 import { IsrProposals } from '../controller/isr-proposals.ts'
 import { ProducerIds } from '../controller/producer-id-manager.ts'
 import { VoterKeeper } from '../controller/voter-keeper.ts'
@@ -50,7 +51,13 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
   const { config, world, metrics, settings, storage, quorum } = facts
   const controller = controllerOf(facts)
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
+  const isrChanges = new IsrChangeLog(config.nodeId, world.log)
+  quorum.listen(async (image, delta) => {
+    // Until the broker is registered it replays old changes.
+    if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)
+  })
   const proposals = new IsrProposals({
+    onProposed: (proposal) => isrChanges.onProposed(proposal),
     controller,
     image: () => quorum.image,
     brokerId: config.nodeId,
@@ -62,7 +69,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     if (leaderId >= 0) proposals.controllerChanged()
   })
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
-  const leaderDoubts = new LeaderDoubts(config.nodeId, world.clock)
+  const leaderDoubts = new LeaderDoubts(world.clock)
   quorum.onPeerLost((nodeId) => leaderDoubts.beginBriefly(nodeId))
   const fetchers = new ReplicaFetchers({
     nodeId: config.nodeId,
@@ -83,7 +90,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     controller,
     controllerLease: new ControllerLease(
       () => quorum.appliedOffset,
-      (nowMs) => majority.followedLately(nowMs, FORMER_LEADER_MS),
+      (nowMs, sessionMs) => majority.followedLately(nowMs, ownControllerLeaseMs(sessionMs)),
     ),
     partitions: new PartitionRegistry(config.nodeId, storage.logs, settings, world.clock, metrics, {
       controller: proposals,
@@ -132,7 +139,7 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)
         : undefined,
-      canReach: (host, port) => world.peers.isListening({ host, port }, REACH_MS),
+      canReach: async (host, port) => (await world.peers.probe({ host, port }, REACH_MS)) === 'listening',
       hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
       heardOf: (brokerId, brokerEpoch) => duties.heardOf({ brokerId, brokerEpoch }),
     },

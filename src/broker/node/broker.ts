@@ -195,7 +195,7 @@ class Node implements Broker {
         image,
         delta.topicsDeleted.map((topic) => topic.name),
       )
-    parts.services.leaderDoubts.follow(delta)
+    parts.services.leaderDoubts.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.takeRecords()
   }
 

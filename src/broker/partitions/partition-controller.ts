@@ -6,7 +6,7 @@
  * the quorum has let in would acknowledge records that the next leader lacks (trap 13). So a proposal whose fate
  * is unknown is asked again until it is known; the same proposal twice is harmless, its partition epoch fences it.
  */
-import type { IsrMember } from '../../coordination/replication/partition-leader.ts'
+import type { IsrChangeReason, IsrMember } from '../../coordination/replication/partition-leader.ts'
 
 /** An in-sync set that a leader asks for. */
 export interface IsrProposal {
@@ -19,6 +19,8 @@ export interface IsrProposal {
   readonly isr: readonly IsrMember[]
   /** Followers that lack what is committed: they must not be elected from the eligible ones either. */
   readonly lost: readonly number[]
+  /** Absent when a replica removes itself. */
+  readonly reason?: IsrChangeReason
   /**
    * The controller has refused it for good, with that error code. A proposal that was taken is not answered: the
    * next metadata image brings it. Called at most once; harmless after the leader epoch is over.

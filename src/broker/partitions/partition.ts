@@ -445,7 +445,7 @@ export class Partition implements LogListener {
   }
 
   #propose(effect: Extract<LeaderEffect, { type: 'propose-isr' }>): void {
-    const { leaderEpoch, partitionEpoch, isr, lost } = effect
+    const { leaderEpoch, partitionEpoch, isr, lost, reason } = effect
     const { topic, topicId, index: partition } = this
     const proposal: IsrProposal = {
       topic,
@@ -455,6 +455,7 @@ export class Partition implements LogListener {
       partitionEpoch,
       isr,
       lost,
+      reason,
       // Only the proposal that stands may be refused: the answer to an older one says nothing of it.
       refused: () => {
         if (this.#proposal !== proposal) return

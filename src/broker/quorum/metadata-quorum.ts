@@ -63,11 +63,6 @@ export interface MetadataQuorum {
   submit<Reply>(command: MetadataCommand<Reply>): Promise<Reply>
   /** Is told of every change after the image of now. */
   listen(listener: MetadataListener): void
-  /**
-   * That node owes this one an answer for too long: a hint that it may be frozen, or cut off. If it leads the quorum and a
-   * majority finds so, another one leads soon.
-   */
-  peerSilent(nodeId: number): void
 }
 
 /** Told in turn: leads from an epoch on, then resigns. Neither may throw. */
@@ -85,6 +80,8 @@ export interface ClusterQuorum extends MetadataQuorum {
   readonly isActive: boolean
   /** The epoch in which it is; -1 while it is not. */
   readonly activeEpoch: number
+  /** Monotonic time of the last message from another node as quorum leader; negative infinity before the first. */
+  readonly leaderContactMs: number
   /** One past the last offset of the metadata log that this node serves. */
   readonly appliedOffset: number
   /**

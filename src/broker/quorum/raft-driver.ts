@@ -315,8 +315,10 @@ export class RaftDriver {
     const { links, world } = this.#parts
     const address = links.addressOf(peer)
     if (address === null) return
-    const isListening = await world.peers.isListening(address, limits.peerProbeMs)
-    this.receive({ type: 'probed', peer, isListening })
+    const presence = await world.peers.probe(address, limits.peerProbeMs)
+    // A connect timeout does not prove that the process is dead, so the election timeout decides.
+    if (presence !== 'unreachable')
+      this.receive({ type: 'probed', peer, isListening: presence === 'listening' })
   }
 
   async #install({ snapshot }: Effect<'install-snapshot'>): Promise<void> {

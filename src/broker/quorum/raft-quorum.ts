@@ -6,7 +6,7 @@
  * will make. It decides nothing about Raft, and nothing about metadata. Opened by `openRaftQuorum`.
  */
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
-import type { ReplicaKey, Voter } from '../../coordination/raft/message.ts'
+import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
 import { createRaftNode, type RaftFacts, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
@@ -79,6 +79,7 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #leaderListeners: Array<(leaderId: number, leaderEpoch: number) => void> = []
   readonly #turnListeners: Array<(status: RaftStatus) => void> = []
   readonly #failureListeners: Array<(error: Error) => void> = []
+  leaderContactMs = Number.NEGATIVE_INFINITY
   #server: PeerServer | null = null
   #failure: Error | null = null
   #stopped: Promise<void> | null = null
@@ -102,13 +103,7 @@ export class RaftQuorum implements ClusterQuorum {
       this.#driver.receive({ type: 'timer', timer }),
     )
     this.#links = new PeerLinks(world, voice, {
-      received: (from, message) => {
-        const { endOffset } = this.#driver.status.log
-        this.#contacts.note(from, message, endOffset, world.clock.wallMs())
-        if (message.type === 'append-request') this.#catchUp.hear(message.epoch, message.highWatermark)
-        if (message.type === 'leader-hint') this.#dialled.hinted(message)
-        this.#driver.receive({ type: 'message', from: from.id, message })
-      },
+      received: (from, message) => this.#onMessage(from, message),
       connected: (peer) => this.#driver.receive({ type: 'connected', peer }),
       disconnected: (peer) => {
         this.#driver.receive({ type: 'disconnected', peer })
@@ -150,6 +145,17 @@ export class RaftQuorum implements ClusterQuorum {
     this.#changes = new VoterChanges((event) => this.#driver.receive(event))
     this.#catchUp = new CatchUp(() => this.#catchUpView())
     this.#handOver = new HandOver(world.clock)
+  }
+
+  #onMessage(from: ReplicaKey, message: RaftMessage): void {
+    const { clock } = this.#world
+    this.#contacts.note(from, message, this.#driver.status.log.endOffset, clock.wallMs())
+    if (message.type === 'append-request') {
+      this.leaderContactMs = clock.monotonicMs()
+      this.#catchUp.hear(message.epoch, message.highWatermark)
+    }
+    if (message.type === 'leader-hint') this.#dialled.hinted(message)
+    this.#driver.receive({ type: 'message', from: from.id, message })
   }
 
   #createProposals(): Proposals {
@@ -272,10 +278,6 @@ export class RaftQuorum implements ClusterQuorum {
 
   onPeerLost(listener: (nodeId: number) => void): void {
     this.#lostListeners.push(listener)
-  }
-
-  peerSilent(nodeId: number): void {
-    this.#driver.receive({ type: 'silent', peer: nodeId })
   }
 
   onFailed(listener: (error: Error) => void): void {

@@ -3,11 +3,9 @@
  *
  * When a broker dies, its clients ask another one at once who leads now. For a moment nobody knows, and whoever is sent
  * back to the dead one tries again only after its own back-off: kafkajs lost 0.9 s where the cluster was silent for 0.1.
- * So such an answer waits until the metadata names another leader, or the moment is over. A dying process closes its
- * connections over some milliseconds: a client that comes to ask may have seen it first, and waits that long. All this
+ * So such an answer waits until the metadata names another leader, or the moment is over. All this
  * is a hint: it ends by itself and makes way for whatever waits behind it.
  */
-import type { PartitionImage } from '../../coordination/metadata/image.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { Seats } from '../../runtime/seats.ts'
@@ -19,28 +17,17 @@ type WaitingCall<Response> = Pick<Call<Response>, 'reply'> & {
   readonly connection: Pick<ClientConnection, 'onClosed' | 'onRequestWaiting'>
 }
 
-/** As much of a changed partition as matters here. */
-interface LeaderChange {
-  readonly before: Pick<PartitionImage, 'leader'> | undefined
-  readonly after: Pick<PartitionImage, 'leader'> | undefined
-}
-
 interface DoubtfulAnswer {
   /** Something may be known now. */
   lookAgain(): void
 }
 
 export class LeaderDoubts {
-  readonly #nodeId: number
   readonly #clock: Clock
   readonly #untilMs = new Map<number, number>()
   readonly #waiting = new Seats<DoubtfulAnswer>()
-  /** The topics that a connection's client asked for last. */
-  readonly #asked = new WeakMap<object, readonly (string | null)[]>()
-  #newLeadersUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(nodeId: number, clock: Clock) {
-    this.#nodeId = nodeId
+  constructor(clock: Clock) {
     this.#clock = clock
   }
 
@@ -59,10 +46,7 @@ export class LeaderDoubts {
     if (this.#untilMs.delete(leader)) this.#lookAgain()
   }
 
-  /** The metadata says something new. */
-  follow({ partitionsChanged }: { readonly partitionsChanged: readonly LeaderChange[] }): void {
-    if (partitionsChanged.some(({ before, after }) => before?.leader !== after?.leader))
-      this.#newLeadersUntilMs = this.#clock.monotonicMs() + limits.leadersNewMs
+  onMetadataChanged(): void {
     this.#lookAgain()
   }
 
@@ -72,48 +56,14 @@ export class LeaderDoubts {
     body: () => Response,
     leadersIn: (body: Response) => Iterable<number>,
   ): void {
-    this.#replyAfter(0, call, body, leadersIn)
-  }
-
-  /**
-   * The same to a client that asks for the leaders of `topics`. It may ask because it has lost a leader whose end nobody else
-   * has noticed yet: one that only begins waits as long, once. Not where it has just been told of other topics, nor where
-   * leaders have just changed: then that is why it asks.
-   */
-  replyAbout<Response>(
-    topics: readonly (string | null)[],
-    call: WaitingCall<Response>,
-    body: () => Response,
-    leadersIn: (body: Response) => Iterable<number>,
-  ): void {
-    const { connection } = call
-    const before = this.#asked.get(connection)
-    const isAboutOthers =
-      before !== undefined &&
-      (before.length !== topics.length || topics.some((topic, at) => topic !== before[at]))
-    this.#asked.set(connection, topics)
-    const knowsWhy = isAboutOthers || this.#clock.monotonicMs() < this.#newLeadersUntilMs
-    this.#replyAfter(knowsWhy ? 0 : limits.dyingConnectionsMs, call, body, leadersIn)
+    const first = body()
+    const leftMs = this.#leftMs(leadersIn(first))
+    if (leftMs <= 0) call.reply(first)
+    else this.#wait(call, body, leadersIn, leftMs)
   }
 
   #lookAgain(): void {
     for (const answer of this.#waiting) answer.lookAgain()
-  }
-
-  #replyAfter<Response>(
-    leastMs: number,
-    call: WaitingCall<Response>,
-    body: () => Response,
-    leadersIn: (body: Response) => Iterable<number>,
-  ): void {
-    const first = body()
-    const isLedElsewhere = (): boolean => {
-      for (const leader of leadersIn(first)) if (leader >= 0 && leader !== this.#nodeId) return true
-      return false
-    }
-    const leftMs = Math.max(leastMs > 0 && isLedElsewhere() ? leastMs : 0, this.#leftMs(leadersIn(first)))
-    if (leftMs <= 0) call.reply(first)
-    else this.#wait(call, body, leadersIn, leftMs)
   }
 
   #doubtFor(leader: number, forMs: number): void {

@@ -64,8 +64,6 @@ export type RaftEvent =
   | { readonly type: 'disconnected'; readonly peer: number }
   /** What `probe` found: whether connections are taken where the node listens; if not, its process is gone. */
   | { readonly type: 'probed'; readonly peer: number; readonly isListening: boolean }
-  /** A node owes this one an answer outside the quorum for so long that it may be frozen or cut off: as `disconnected`, a hint. */
-  | { readonly type: 'silent'; readonly peer: number }
   /** The operator, or a stop, wants another leader; null: whoever is furthest. */
   | { readonly type: 'transfer-leadership'; readonly to: number | null }
   /** The operator wants another set of voters; at most one is added, removed or changed. Refused as an effect. */

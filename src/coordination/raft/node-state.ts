@@ -140,11 +140,9 @@ export class NodeState {
    * Of several that find their leader gone the one with the greatest id asks for votes at once, and the others let it:
    * who all ask split the votes. One that is frozen may still have its streams.
    */
-  firstToAsk(goneLeaderId: number | null): ReplicaKey {
-    let first = this.self
-    for (const { id, directoryId } of this.voters.current)
-      if (id > first.id && id !== goneLeaderId && this.#streams.has(id)) first = { id, directoryId }
-    return first
+  asksFirst(goneLeaderId: number | null): boolean {
+    const isConnected = (id: number): boolean => id !== goneLeaderId && this.#streams.has(id)
+    return this.voters.current.every(({ id }) => id <= this.self.id || !isConnected(id))
   }
 
   /** Nothing has ever happened here, and there is a stream to every other voter: nobody needs to be waited for. */
@@ -200,22 +198,6 @@ export class NodeState {
     assert(this.#votedFor === null, 'there is one vote in each epoch')
     this.#votedFor = candidate
     this.#persist(null)
-  }
-
-  /**
-   * Puts the vote on the disk that this node is about to give in the next epoch, so that it need not wait for that later.
-   * Nobody is told, and it may still vote otherwise. Should it start again with neither that vote given nor this taken
-   * back, it has that epoch and that vote, and whoever leads an older epoch then has to be elected anew.
-   */
-  writeVoteAhead(candidate: ReplicaKey): void {
-    const state = { epoch: this.#epoch + 1, votedFor: candidate, leaderId: null }
-    if (this.#unwritten === null && this.#gate.askAhead(state)) this.emit({ type: 'persist-state', state })
-  }
-
-  /** The vote is not needed, for the leader lives: its epoch would end if this node started again with a later one. */
-  takeBackVoteAhead(): void {
-    const state = { epoch: this.#epoch, votedFor: this.#votedFor, leaderId: this.#leaderId }
-    if (this.#unwritten === null && this.#gate.takeBack(state)) this.emit({ type: 'persist-state', state })
   }
 
   statePersisted(state: DurableState): void {
@@ -324,9 +306,6 @@ export class NodeState {
 
   /** The leader's id is written with an epoch or a vote, never alone: nothing that is safe or fast hangs on it. */
   #persist(leaderId: number | null): void {
-    const state = { epoch: this.#epoch, votedFor: this.#votedFor, leaderId }
-    const released = this.#gate.adopt(state)
-    this.#unwritten = released === null ? state : null
-    this.#effects.push(...(released ?? []))
+    this.#unwritten = { epoch: this.#epoch, votedFor: this.#votedFor, leaderId }
   }
 }

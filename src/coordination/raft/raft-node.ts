@@ -154,7 +154,7 @@ class RaftNode implements RaftMachine {
       const isGranted = answerPreVote(this.#node, request, this.#role.hearsLeader)
       this.#pass(
         isGranted
-          ? { type: 'pre-vote-granted', candidate: request.candidate }
+          ? { type: 'pre-vote-granted', candidateId: request.candidate.id }
           : { type: 'pre-vote-refused', request },
       )
       return
@@ -247,7 +247,7 @@ class RaftNode implements RaftMachine {
       }
       case 'pre-candidate':
         node.knowLeader(null)
-        return new PreCandidateRole(node, transition.hastyElections, transition.offered)
+        return new PreCandidateRole(node, transition.hastyElections)
       case 'candidate':
         return new CandidateRole(node, transition.isTransfer)
       case 'leader':

@@ -3,7 +3,6 @@
  *
  * A role never makes another: it names it, so that roles know nothing of each other.
  */
-import type { Ballot } from './ballot.ts'
 import type { RaftEvent } from './event.ts'
 import type { Following } from './following.ts'
 import type { ReplicaKey, SnapshotId } from './message.ts'
@@ -16,8 +15,8 @@ export type FirstWait = 'whole' | 'as-is'
 export type Transition =
   /** Follows a leader, or waits for one: a follower when it is a voter, otherwise an observer. */
   | { readonly to: 'following'; readonly following: Following; readonly timer: FirstWait }
-  /** `hastyElections`: how many more pre-votes come after a short wait; `offered`: who would vote for it, unasked. */
-  | { readonly to: 'pre-candidate'; readonly hastyElections: number; readonly offered?: Ballot }
+  /** `hastyElections`: how many more pre-votes come after a short wait. */
+  | { readonly to: 'pre-candidate'; readonly hastyElections: number }
   | { readonly to: 'candidate'; readonly isTransfer: boolean }
   /** `granted`: who voted for it, by directory. */
   | { readonly to: 'leader'; readonly granted: readonly ReplicaKey[] }
@@ -27,7 +26,7 @@ export type RoleEvent =
   | Exclude<RaftEvent, { type: 'snapshot-installed' }>
   | { readonly type: 'installation-done'; readonly asked: SnapshotId; readonly isInstalled: boolean }
   /** This node would vote for that one, and has told it so. */
-  | { readonly type: 'pre-vote-granted'; readonly candidate: ReplicaKey }
+  | { readonly type: 'pre-vote-granted'; readonly candidateId: number }
   /** This node would not vote for the one that asked, and has told it so. */
   | { readonly type: 'pre-vote-refused'; readonly request: VoteRequest }
 

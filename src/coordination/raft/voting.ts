@@ -46,19 +46,6 @@ export function answerPreVote(node: NodeState, request: VoteRequest, hearsLeader
   return !isRefused
 }
 
-/** The leader is gone, and that voter will ask first: told that it would have this vote, it need not ask whether. */
-export function offerVote(node: NodeState, first: ReplicaKey): void {
-  const { epoch, self: voter } = node
-  node.send(first.id, { type: 'vote-response', epoch, isPreVote: true, voter, granted: true, leaderId: null })
-  letWin(node, first)
-}
-
-/** Gives whoever asked first the time to win: it is about to ask for the vote. */
-export function letWin(node: NodeState, candidate: ReplicaKey): void {
-  node.emit({ type: 'set-timer', timer: 'election', wait: 'soon' })
-  node.writeVoteAhead(candidate)
-}
-
 /** Answers a request for a vote in this node's epoch or an older one; true when the vote was given. */
 export function answerVote(node: NodeState, request: VoteRequest): boolean {
   if (request.epoch < node.epoch) {
@@ -68,7 +55,7 @@ export function answerVote(node: NodeState, request: VoteRequest): boolean {
   const { votedFor } = node
   const isAsFarAsHere = isAsFar(request.log, node.log.end)
   if (votedFor !== null) {
-    // A vote that was written ahead, before a start, was never given: this log may have grown since.
+    // Earlier releases could persist a vote without granting it, and the log may have grown since. So compare the logs again.
     answer(node, request, isAsFarAsHere && isSameReplica(votedFor, request.candidate))
     return false
   }

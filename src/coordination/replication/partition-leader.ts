@@ -89,6 +89,8 @@ export interface IsrMember {
   readonly brokerEpoch: bigint
 }
 
+export type IsrChangeReason = 'caught-up' | 'lagging' | 'silent' | 'lost-records'
+
 export type LeaderEffect =
   /** The high watermark is here now: consumers may read up to it. */
   | { readonly type: 'advance-high-watermark'; readonly offset: number }
@@ -104,6 +106,7 @@ export type LeaderEffect =
       readonly isr: readonly IsrMember[]
       /** Followers whose logs end before what is committed: nobody may elect them. */
       readonly lost: readonly number[]
+      readonly reason: IsrChangeReason
     }
 
 const NOTHING: readonly LeaderEffect[] = []
@@ -292,7 +295,7 @@ export class PartitionLeader {
     const majority = Math.floor((replicas.length - addingReplicas.length) / 2) + 1
     const needed = insyncReplicasNeeded(this.#partition, this.#settings.insyncReplicasMin)
     if (kept.length === isr.length || kept.length < Math.max(majority, needed)) return NOTHING
-    return this.#propose(kept)
+    return this.#propose(kept, 'silent')
   }
 
   #lacksSomething(replica: number): boolean {
@@ -324,6 +327,7 @@ export class PartitionLeader {
     if (logEndOffset >= wanted) return NOTHING
     return this.#propose(
       this.#partition.isr.filter((member) => member !== replica),
+      'lost-records',
       [replica],
     )
   }
@@ -339,7 +343,9 @@ export class PartitionLeader {
       const hasAll = follower.endOffset !== null && follower.endOffset >= this.#endOffset
       if ((hasAll || replica === fetching) && this.#mayComeIn(replica, follower)) newcomers.push(replica)
     }
-    return newcomers.length === 0 ? NOTHING : this.#propose([...this.#partition.isr, ...newcomers])
+    return newcomers.length === 0
+      ? NOTHING
+      : this.#propose([...this.#partition.isr, ...newcomers], 'caught-up')
   }
 
   #mayComeIn(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
@@ -366,17 +372,21 @@ export class PartitionLeader {
       const follower = this.#followers.get(replica)
       return follower === undefined || !lags(follower, this.#endOffset, nowMs, this.#settings.lagMsMax)
     })
-    return kept.length === this.#partition.isr.length ? NOTHING : this.#propose(kept)
+    return kept.length === this.#partition.isr.length ? NOTHING : this.#propose(kept, 'lagging')
   }
 
-  #propose(isr: readonly number[], lost: readonly number[] = []): readonly LeaderEffect[] {
+  #propose(
+    isr: readonly number[],
+    reason: IsrChangeReason,
+    lost: readonly number[] = [],
+  ): readonly LeaderEffect[] {
     this.#proposed = new Set(isr)
     const { leaderEpoch, partitionEpoch } = this.#partition
     const members = isr.map((brokerId) => ({
       brokerId,
       brokerEpoch: this.#brokerEpochs.get(brokerId) ?? -1n,
     }))
-    return [{ type: 'propose-isr', leaderEpoch, partitionEpoch, isr: members, lost }]
+    return [{ type: 'propose-isr', leaderEpoch, partitionEpoch, isr: members, lost, reason }]
   }
 
   #committed({

@@ -27,7 +27,7 @@ import type {
   PeerStream,
   PeerTls,
 } from '../peers.ts'
-import { presenceAt } from '../presence.ts'
+import { type Presence, presenceAt } from '../presence.ts'
 import { createNodeClock } from './clock.ts'
 import { answerCalls, asIs, COMMAND, PeerCalls } from './grpc-calls.ts'
 import { clientCredentials, serverCredentials } from './grpc-credentials.ts'
@@ -215,9 +215,9 @@ class GrpcPeers implements PeerNetwork {
     return this.#callsTo(address, tls).ask(request, deadlineMs)
   }
 
-  async isListening({ host, port }: PeerAddress, limitMs: number): Promise<boolean> {
+  probe({ host, port }: PeerAddress, limitMs: number): Promise<Presence> {
     const world = { clock: this.#clock, network: nodeNetwork }
-    return (await presenceAt(world, host, port, limitMs)) === 'listening'
+    return presenceAt(world, host, port, limitMs)
   }
 
   #callsTo(address: PeerAddress, tls: PeerTls | null): PeerCalls {

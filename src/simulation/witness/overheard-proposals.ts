@@ -34,7 +34,7 @@ export class OverheardProposals {
         this.#hear(request)
         return peers.call(address, tls, request, deadlineMs)
       },
-      isListening: (...question) => peers.isListening(...question),
+      probe: (...question) => peers.probe(...question),
       close: () => peers.close(),
     }
   }

@@ -50,7 +50,7 @@ export class OverheardQuorum {
         return peers.serve(host, port, { accept, answer: (request) => handlers.answer(request) }, tls)
       },
       call: (...request) => peers.call(...request),
-      isListening: (...question) => peers.isListening(...question),
+      probe: (...question) => peers.probe(...question),
       close: () => peers.close(),
     }
   }

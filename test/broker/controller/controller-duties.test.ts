@@ -23,6 +23,7 @@ class Bench {
   readonly #listeners: MetadataListener[] = []
   readonly duties: ControllerDuties
   submitted = 0
+  leaderContactMs = Number.NEGATIVE_INFINITY
   readonly dialled: string[] = []
   /** Where nobody listens; elsewhere nobody answers. */
   readonly refused = new Set<string>()
@@ -36,6 +37,9 @@ class Bench {
         return bench.image
       },
       isActive: true,
+      get leaderContactMs() {
+        return bench.leaderContactMs
+      },
       submit: () => {
         this.submitted++
         return Promise.reject(new Error('no room'))
@@ -205,6 +209,21 @@ describe('the duties of the active controller', () => {
     const before = bench.submitted
     bench.clock.advance(SESSION_MS - 100)
     expect(bench.submitted - before).toBe(fenced)
+  })
+
+  it.each([
+    ['a session timeout after the last contact', 200, SESSION_MS - 200],
+    ['no sooner than its lease allows', 60_000, 1_000],
+  ])('fences the previous controller %s', (_, silentMs, fencedAfterMs) => {
+    const bench = new Bench()
+    bench.resign(2)
+    bench.leaderContactMs = bench.clock.nowMs - silentMs
+    bench.lead()
+    const before = bench.submitted
+    bench.clock.advance(fencedAfterMs)
+    expect(bench.submitted).toBe(before)
+    bench.clock.advance(2)
+    expect(bench.submitted).toBe(before + 1)
   })
 
   it('the session of a broker that is fenced or unregistered is over', async () => {

@@ -4,88 +4,76 @@ import { SilenceWatch } from '../../../src/broker/fetch/silence-watch.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-function scene() {
+function scene(floorMs: number | null = limits.followerSilenceMsMin) {
   const clock = new TestClock()
   const told: boolean[] = []
-  const toldAgainMs: number[] = []
-  const watch = new SilenceWatch(clock, (isSilent, isNews) => {
-    if (isNews) told.push(isSilent)
-    else toldAgainMs.push(clock.nowMs)
-  })
+  const watch = new SilenceWatch(clock, floorMs, (isSilent) => told.push(isSilent))
   /** It asks `tookMs` after each of `times` answers. */
   const asks = (tookMs: number, times = 1, sizeBytes = 0): void => {
     for (let i = 0; i < times; i++) {
-      watch.answered(sizeBytes)
+      watch.onResponse(sizeBytes)
       clock.advance(tookMs)
-      watch.asked()
+      watch.onFetch()
     }
   }
-  return { clock, told, toldAgainMs, watch, asks }
+  return { clock, told, watch, asks }
 }
 
-const SILENT_MS = limits.followerSilentMs + limits.followerSilentProofMs
+const SILENT_MS = limits.followerSilenceMsMin + limits.followerSilenceGraceMs
 
 it('is one that does not ask again in time, until it does', () => {
   const { clock, told, watch, asks } = scene()
   asks(2, 1_000)
-  watch.answered(0)
+  watch.onResponse(0)
   clock.advance(SILENT_MS - 1)
   expect([told, watch.isSilent]).toEqual([[], false])
   clock.advance(1)
   expect([told, watch.isSilent]).toEqual([[true], true])
   clock.advance(60_000)
-  watch.asked()
+  watch.onFetch()
   expect([told, watch.isSilent]).toEqual([[true, false], false])
 })
 
-it('is told again a few times, and not once it is heard', () => {
-  const { clock, toldAgainMs, watch } = scene()
-  watch.answered(0)
+it('never reports silence when it is disabled', () => {
+  const { clock, told, watch } = scene(null)
+  watch.onResponse(0)
   clock.advance(60_000)
-  const times = toldAgainMs.length
-  expect(times).toBeGreaterThan(3)
-  expect(times).toBeLessThan(10)
-  watch.asked()
-  watch.answered(0)
-  clock.advance(1)
-  watch.asked()
-  clock.advance(60_000)
-  expect(toldAgainMs).toHaveLength(times)
+  expect(told).toEqual([])
 })
 
 it('is not one whose fetch is parked here, nor one whose session is over', () => {
   const { clock, told, watch, asks } = scene()
   asks(2)
   clock.advance(60_000)
-  watch.answered(0)
-  watch.end()
+  watch.onResponse(0)
+  watch.close()
   clock.advance(60_000)
   expect(told).toEqual([])
 })
 
 it('is not one whose fetch came while this process stood still', () => {
   const { clock, told, watch } = scene()
-  watch.answered(0)
+  watch.onResponse(0)
   // The timer of a process that wakes up comes before what is to be read.
   clock.nowMs += 5_000
   clock.advance(0)
-  watch.asked()
+  watch.onFetch()
   clock.advance(60_000)
   expect(told).toEqual([])
 })
 
-it('is one only after longer at first, as long as nothing is known of it', () => {
-  const { told, asks } = scene()
-  asks(limits.followerUsualMsAtFirst)
+it('waits for a configured floor', () => {
+  const { told, asks } = scene(5_000)
+  asks(5_000)
   expect(told).toEqual([])
 })
 
 it('is not one that always takes long, after it was mistaken once; and it may become quick again', () => {
   const { clock, told, watch, asks } = scene()
-  asks(200, 1_000)
+  asks(2_000, 1_000)
   expect(told).toEqual([true, false])
   asks(2, 1_000)
-  watch.answered(0)
+  watch.onResponse(0)
   clock.advance(SILENT_MS)
   expect(told).toEqual([true, false, true])
 })
@@ -94,6 +82,6 @@ it('is not one that still takes in what it was sent', () => {
   const { told, asks } = scene()
   const sizeBytes = 8 * 1024 * 1024
   asks(2, 1_000)
-  asks(sizeBytes / limits.followerBytesPerMsMin + limits.followerSilentMs - 1, 1, sizeBytes)
+  asks(sizeBytes / limits.followerBytesPerMsMin + limits.followerSilenceMsMin - 1, 1, sizeBytes)
   expect(told).toEqual([])
 })

@@ -73,7 +73,7 @@ export class ReplicaNode {
       log: silentLog,
       descriptorsMax: 1_000,
     } as unknown as World
-    const leaderDoubts = new LeaderDoubts(id, clock)
+    const leaderDoubts = new LeaderDoubts(clock)
     this.fetchers = new ReplicaFetchers({
       nodeId: id,
       world,
@@ -113,7 +113,7 @@ export class ReplicaNode {
     // The handlers under test ask for no other parts of a broker.
     const services = {
       world,
-      config: { nodeId: id, advertised: new Map() } as unknown as BrokerConfig,
+      config: { hostGateways: [], nodeId: id, advertised: new Map() } as unknown as BrokerConfig,
       metrics: this.metrics,
       settings: this.settings,
       handlers,
@@ -121,7 +121,6 @@ export class ReplicaNode {
       fetchSessions: new FetchSessions(random, () => 100),
       leaderDoubts,
       quorum: {
-        peerSilent() {},
         clusterId: 'cluster',
         get image() {
           return image()

@@ -23,11 +23,12 @@ async function scene() {
 }
 
 it.each([
-  ['', false],
-  [', also when it is the controller', true],
+  ['a follower', false, 700],
+  // The ISR can shrink only after an election.
+  ['the controller', true, 1_800],
 ])(
-  'keeps writers waiting for moments, and is in sync again when it is back%s',
-  async (_, isController) => {
+  'writes continue without %s while it is frozen, and it rejoins the ISR afterwards',
+  async (_, isController, waitMsMax) => {
     const { simulation, client, send } = await scene()
     const frozen = [1, 2, 3].find((node) => (node === client.controllerId) === isController) ?? 0
     const partitions = [0, 1, 2]
@@ -36,7 +37,7 @@ it.each([
     )
     const followed = partitions.filter((partition) => leaders[partition] !== frozen)
     const { queue } = simulation
-    const wakesMs = queue.nowMs + 1_500
+    const wakesMs = queue.nowMs + 2_200
     simulation.node(frozen).freeze(wakesMs)
     const waitedMs: number[] = []
     while (queue.nowMs < wakesMs - 200) {
@@ -44,7 +45,7 @@ it.each([
       await Promise.all(followed.map(send))
       waitedMs.push(queue.nowMs - beganMs)
     }
-    expect(Math.max(...waitedMs)).toBeLessThan(100)
+    expect(Math.max(...waitedMs)).toBeLessThan(waitMsMax)
     await simulation.pass(wakesMs + 500 - queue.nowMs)
     const described = await simulation.settled(describePartitions(client, 'orders'))
     expect(described.map(({ isrNodes }) => isrNodes.length)).toEqual([3, 3, 3])

@@ -3,22 +3,19 @@ import { LeaderDoubts } from '../../../src/broker/replication/suspected-leaders.
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-const HERE = 9
-
 type Wishes = Parameters<LeaderDoubts['reply']>[0]['connection']
 
 /** Who leads, as the metadata has it; and a client that asks. */
 class Scene {
   readonly clock = new TestClock()
-  readonly doubts = new LeaderDoubts(HERE, this.clock)
+  readonly doubts = new LeaderDoubts(this.clock)
   leader = 1
   readonly told: number[] = []
   readonly #closed: (() => void)[] = []
   readonly #requestWaiting: (() => void)[] = []
   #connection: Wishes | null = null
 
-  /** `again`: a client that keeps its connection and names a topic. */
-  ask(again?: string): void {
+  ask(): void {
     const wish = (list: (() => void)[]) => (callback: () => void) => {
       list.push(callback)
       return () => list.splice(list.indexOf(callback), 1)
@@ -29,14 +26,12 @@ class Scene {
     }
     const call = { reply: (leader: number) => void this.told.push(leader), connection: this.#connection }
     const leader = (): number => this.leader
-    if (again === undefined) this.doubts.reply(call, leader, (one) => [one])
-    else this.doubts.replyAbout([again], call, leader, (one) => [one])
+    this.doubts.reply(call, leader, (one) => [one])
   }
 
   elect(leader: number): void {
-    const before = { leader: this.leader }
     this.leader = leader
-    this.doubts.follow({ partitionsChanged: [{ before, after: { leader } }] })
+    this.doubts.onMetadataChanged()
   }
 
   requestWaits(): void {
@@ -128,50 +123,4 @@ it('waits only briefly where a connection that came from the leader is gone, unl
   expect(scene.told).toEqual([1])
   scene.elect(2)
   expect(scene.told).toEqual([1, 2])
-})
-
-it('lets a client that comes to ask wait as long as a process may take to die', () => {
-  const scene = new Scene()
-  scene.ask('orders')
-  scene.clock.advance(limits.dyingConnectionsMs - 1)
-  scene.doubts.begin(1)
-  scene.clock.advance(60)
-  expect(scene.told).toEqual([])
-  scene.elect(2)
-  expect(scene.told).toEqual([2])
-})
-
-it('tells what it was told a moment later when nothing happened, and of something else at once', () => {
-  const scene = new Scene()
-  scene.ask('orders')
-  scene.clock.advance(limits.dyingConnectionsMs - 1)
-  expect(scene.told).toEqual([])
-  scene.clock.advance(1)
-  expect(scene.told).toEqual([1])
-  scene.ask('payments')
-  expect(scene.told).toEqual([1, 1])
-  scene.ask('payments')
-  expect(scene.told).toEqual([1, 1])
-  scene.clock.advance(limits.dyingConnectionsMs)
-  expect(scene.told).toEqual([1, 1, 1])
-})
-
-it('tells a client at once that comes because leaders have just changed', () => {
-  const scene = new Scene()
-  scene.elect(2)
-  scene.clock.advance(limits.leadersNewMs - 1)
-  scene.ask('orders')
-  expect(scene.told).toEqual([2])
-  scene.elect(2)
-  scene.clock.advance(1)
-  scene.ask('orders')
-  expect(scene.told).toEqual([2])
-})
-
-it('knows that it is alive itself', () => {
-  const scene = new Scene()
-  scene.leader = HERE
-  scene.ask('orders')
-  scene.ask('orders')
-  expect(scene.told).toEqual([HERE, HERE])
 })

@@ -331,7 +331,6 @@ export class Simulation {
     if (one === undefined || other === undefined || one === other) return
     const peer = other.id
     if (this.#random.chance(0.3)) one.tell({ type: 'probed', peer, isListening: this.#random.chance(0.2) })
-    else if (this.#random.chance(0.2)) one.tell({ type: 'silent', peer })
     else one.tell({ type: this.#random.chance(0.5) ? 'disconnected' : 'connected', peer })
   }
 

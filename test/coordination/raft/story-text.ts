@@ -107,8 +107,6 @@ export function eventText(event: RaftEvent | 'start'): string {
       return `disconnected from ${event.peer}`
     case 'probed':
       return `found ${event.peer} ${event.isListening ? 'listening' : 'gone'}`
-    case 'silent':
-      return `has no answer of ${event.peer}`
     case 'transfer-leadership':
       return `is to hand over to ${event.to ?? 'the furthest'}`
     case 'change-voters':

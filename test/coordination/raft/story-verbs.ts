@@ -97,8 +97,19 @@ export class Story {
       disconnect: () => this.#stream('disconnected', numbers, true),
       hint: () => this.#stream('disconnected', numbers, false),
       probed: () => this.#probed(step),
-      silent: () => {
-        for (const peer of numbers.slice(1)) world.hostOf(node).tell({ type: 'silent', peer })
+      // The unsolicited pre-vote grant of earlier releases: `offer FROM TO EPOCH`.
+      offer: () => {
+        const [, to = 0, epoch = 0] = numbers
+        const voter = { id: node, directoryId: `d${node}` }
+        const grant = {
+          type: 'vote-response',
+          epoch,
+          isPreVote: true,
+          voter,
+          granted: true,
+          leaderId: null,
+        } as const
+        world.hostOf(to).tell({ type: 'message', from: node, message: grant })
       },
       snapshot: () => this.#snapshot(node, Number(step.part('keep') ?? 0)),
       tear: () => {

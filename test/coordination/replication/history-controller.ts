@@ -29,7 +29,7 @@ import {
   withTopic,
 } from '../metadata/support.ts'
 
-export type Proposal = Omit<Extract<LeaderEffect, { type: 'propose-isr' }>, 'type'>
+export type Proposal = Omit<Extract<LeaderEffect, { type: 'propose-isr' }>, 'type' | 'reason'>
 
 const TOPIC = 't'
 /** Epochs of brokers are offsets: those of the first registrations lie below. */

@@ -140,6 +140,7 @@ describe('the ISR shrinks', () => {
     const [proposal] = machine.receive({ type: 'tick', nowMs: 40_000 })
     expect(proposal).toEqual({
       type: 'propose-isr',
+      reason: 'lagging',
       leaderEpoch: 5,
       partitionEpoch: 7,
       isr: [

@@ -344,9 +344,9 @@ describe('peers over gRPC', () => {
     const silent = createServer()
     await new Promise<void>((resolve) => silent.listen(0, HOST, resolve))
     const address = { host: HOST, port: (silent.address() as AddressInfo).port }
-    expect(await peers.isListening(address, 10_000)).toBe(true)
+    expect(await peers.probe(address, 10_000)).toBe('listening')
     await new Promise((resolve) => silent.close(resolve))
-    expect(await peers.isListening(address, 10_000)).toBe(false)
+    expect(await peers.probe(address, 10_000)).toBe('refused')
   })
 })
 

@@ -28,13 +28,14 @@ export class CandidateRole implements Role {
     this.#node.knowLeader(null, true)
     this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'whole' })
     this.#ballot.ask(false, this.#isTransfer)
-    return this.#countOwn()
+    return null
   }
 
   receive(event: RoleEvent): Transition | null {
     switch (event.type) {
       case 'state-persisted':
-        return this.#countOwn()
+        if (this.#node.isStateDurable) this.#ballot.count(this.#node.self, true)
+        return this.#next()
       case 'message':
         if (event.message.type !== 'vote-response' || event.message.isPreVote) return null
         this.#ballot.count(event.message.voter, event.message.granted)
@@ -47,12 +48,6 @@ export class CandidateRole implements Role {
   }
 
   end(): void {}
-
-  /** Its own vote counts once it is on the disk, where it may have been before it stood. */
-  #countOwn(): Transition | null {
-    if (this.#node.isStateDurable) this.#ballot.count(this.#node.self, true)
-    return this.#next()
-  }
 
   #next(): Transition | null {
     if (this.#ballot.tally === 'won') return { to: 'leader', granted: this.#ballot.granted }

@@ -3,15 +3,13 @@
  *
  * It stands for election when its timer rings. A leader whose stream is gone may be dead: then it is looked for, and only
  * when nobody listens there any more is the timer short, and a pre-vote not refused on its account. One that is frozen
- * or slow still listens; a false hint costs a connection. One that owes this node an answer elsewhere is taken for lost too:
- * should it only be slow, then others still hear it, and the pre-vote costs a question.
+ * or slow still listens; a false hint costs a connection.
  */
-import { Ballot } from '../ballot.ts'
 import type { Following } from '../following.ts'
 import { raftLimits } from '../limits.ts'
 import type { NodeState } from '../node-state.ts'
 import type { FirstWait, Role, RoleEvent, Transition } from '../role.ts'
-import { answerPreVote, letWin, offerVote, type VoteRequest } from '../voting.ts'
+import { answerPreVote, type VoteRequest } from '../voting.ts'
 import { LeaderWatch } from './leader-watch.ts'
 
 export class FollowerRole implements Role {
@@ -21,13 +19,10 @@ export class FollowerRole implements Role {
   #hastyElections = 0
   /** A pre-vote that was refused because of the leader, who has not been heard since. */
   #refused: VoteRequest | null = null
-  /** Votes that others have offered since the leader was last heard. */
-  #offered: Ballot
 
   constructor(node: NodeState, following: Following, firstWait: FirstWait) {
     this.#node = node
     this.#watch = new LeaderWatch(node, following, firstWait)
-    this.#offered = new Ballot(node)
   }
 
   get hearsLeader(): boolean {
@@ -47,8 +42,6 @@ export class FollowerRole implements Role {
     if (this.#watch.take(event)) {
       this.#hastyElections = 0
       this.#refused = null
-      this.#offered = new Ballot(this.#node)
-      this.#node.takeBackVoteAhead()
       return null
     }
     switch (event.type) {
@@ -66,17 +59,11 @@ export class FollowerRole implements Role {
       case 'probed':
         if (event.peer === this.following.leaderId && !event.isListening) this.#loseLeader()
         return null
-      case 'silent':
-        if (event.peer !== this.following.leaderId || !this.hearsLeader) return null
-        this.#loseLeader()
-        // What waits for a leader is to wait for the next one.
-        this.#node.knowLeader(null)
-        return null
       case 'pre-vote-refused':
         if (this.hearsLeader) this.#refused = event.request
         return null
       case 'pre-vote-granted':
-        if (this.#hastyElections > 0) letWin(this.#node, event.candidate)
+        if (this.#hastyElections > 0) this.#watch.wait('soon')
         return null
       default:
         return null
@@ -92,16 +79,13 @@ export class FollowerRole implements Role {
     if (message.type === 'leader-hint' && this.following.leaderId === null && message.leaderId !== null) {
       this.following.attach(message.leaderId)
     }
-    if (message.type === 'vote-response' && message.isPreVote && message.granted) {
-      this.#offered.count(message.voter, true)
-    }
     return null
   }
 
   #ring(): Transition | null {
     this.#watch.lose()
     if (this.#node.installing === null) {
-      return { to: 'pre-candidate', hastyElections: this.#hastyElections, offered: this.#offered }
+      return { to: 'pre-candidate', hastyElections: this.#hastyElections }
     }
     // Its log is about to be another one.
     this.#watch.wait('whole')
@@ -114,13 +98,11 @@ export class FollowerRole implements Role {
     // Who saw it first and asked need not ask again.
     const refused = this.#refused
     this.#refused = null
-    if (refused !== null && answerPreVote(this.#node, refused, false)) letWin(this.#node, refused.candidate)
+    if (refused !== null && answerPreVote(this.#node, refused, false)) this.#watch.wait('soon')
     else this.#waitForTurn()
   }
 
   #waitForTurn(): void {
-    const first = this.#node.firstToAsk(this.following.leaderId)
-    if (first.id === this.#node.self.id) this.#watch.wait('at-once')
-    else offerVote(this.#node, first)
+    this.#watch.wait(this.#node.asksFirst(this.following.leaderId) ? 'at-once' : 'soon')
   }
 }

@@ -8,7 +8,6 @@ import { Ballot, type VoteResponse } from '../ballot.ts'
 import { Following } from '../following.ts'
 import type { NodeState } from '../node-state.ts'
 import type { Role, RoleEvent, Transition } from '../role.ts'
-import { letWin } from '../voting.ts'
 
 export class PreCandidateRole implements Role {
   readonly name = 'pre-candidate'
@@ -19,10 +18,10 @@ export class PreCandidateRole implements Role {
   /** Until the timer rings. */
   #givesWay = false
 
-  constructor(node: NodeState, hastyElections: number, offered = new Ballot(node)) {
+  constructor(node: NodeState, hastyElections: number) {
     this.#node = node
     this.#hastyElections = hastyElections
-    this.#ballot = offered
+    this.#ballot = new Ballot(node)
   }
 
   begin(): Transition | null {
@@ -36,8 +35,6 @@ export class PreCandidateRole implements Role {
       wait: this.#hastyElections > 0 ? 'soon' : 'whole',
     })
     this.#ballot.ask(true, false)
-    // The leader is known to be gone: this will hardly be refused.
-    if (this.#hastyElections > 0) this.#node.writeVoteAhead(this.#node.self)
     return null
   }
 
@@ -52,9 +49,9 @@ export class PreCandidateRole implements Role {
         if (event.timer !== 'election') return null
         return { to: 'pre-candidate', hastyElections: Math.max(0, this.#hastyElections - 1) }
       case 'pre-vote-granted':
-        if (event.candidate.id <= this.#node.self.id) return null
+        if (event.candidateId <= this.#node.self.id) return null
         this.#givesWay = true
-        if (this.#hastyElections > 0) letWin(this.#node, event.candidate)
+        if (this.#hastyElections > 0) this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'soon' })
         return null
       case 'connected':
         this.#attach(event.peer)

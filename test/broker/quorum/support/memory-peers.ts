@@ -13,6 +13,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../../../../src/runtime/peers.ts'
+import type { Presence } from '../../../../src/runtime/presence.ts'
 
 const LATENCY_MS = 1
 
@@ -135,17 +136,17 @@ export class MemoryNetwork {
       serve: (_host, port, handlers) => Promise.resolve(this.#serve(name, port, handlers)),
       openStream: (address, _tls, receiver) => this.#open(name, address, receiver),
       call: (address, _tls, request, deadlineMs) => this.#call(name, address.host, request, deadlineMs),
-      isListening: (address, limitMs) => this.#isListening(name, address.host, limitMs),
+      probe: (address, limitMs) => this.#probe(name, address.host, limitMs),
       close: () => {},
     }
   }
 
   /** A process that is deaf is frozen: connections to it are taken still. */
-  #isListening(from: string, to: string, limitMs: number): Promise<boolean> {
+  #probe(from: string, to: string, limitMs: number): Promise<Presence> {
     return new Promise((resolve) => {
       const isCut = this.#cut.has(`${from}>${to}`) || this.#cut.has(`${to}>${from}`)
-      const isListening = !isCut && this.#servers.has(to)
-      this.#clock.schedule(isCut ? limitMs : 2 * LATENCY_MS, () => resolve(isListening))
+      const presence = this.#servers.has(to) ? 'listening' : 'refused'
+      this.#clock.schedule(isCut ? limitMs : 2 * LATENCY_MS, () => resolve(isCut ? 'unreachable' : presence))
     })
   }
 

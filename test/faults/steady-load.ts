@@ -1,0 +1,72 @@
+/**
+ * Puts three real nodes under steady acks=all load, and fails on any ISR shrink or new quorum epoch in `/metrics`.
+ *
+ *   node test/faults/steady-load.ts --minutes 10
+ */
+import { createTopic } from '../../src/client/admin-topics.ts'
+import { Producer } from '../../src/client/producer.ts'
+import { BrokerCluster } from '../cluster/broker-cluster.ts'
+import { freePort } from '../cluster/free-port.ts'
+import { connectTo } from '../faults/test-client.ts'
+import { conclude, numberArgument, pause } from './script.ts'
+
+const TOPIC = 'steady'
+const PARTITIONS = 12
+/** Each partition's writer pauses this long between records. */
+const SEND_INTERVAL_MS = 20
+const SCRAPE_INTERVAL_MS = 5_000
+const METRICS = ['kafka_server_replicamanager_isrshrinks_total', 'kafka_server_raftmetrics_current_epoch']
+
+/** The values of `METRICS` on every node, by a description of each. */
+async function scrape(ports: readonly number[]): Promise<Map<string, number>> {
+  const values = new Map<string, number>()
+  for (const [index, port] of ports.entries()) {
+    const lines = (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).split('\n')
+    for (const name of METRICS) {
+      const line = lines.find((candidate) => candidate.startsWith(`${name} `))
+      if (line === undefined) throw new Error(`node ${index + 1} does not export ${name}`)
+      values.set(`${name} of node ${index + 1}`, Number(line.slice(name.length)))
+    }
+  }
+  return values
+}
+
+const durationMs = numberArgument('minutes', 10) * 60_000
+const ports = [await freePort(), await freePort(), await freePort()]
+const cluster = await BrokerCluster.start({
+  settingsOf: (node) => ({ 'observability.listener': `127.0.0.1:${ports[node - 1]}` }),
+})
+const client = connectTo(cluster.bootstrap, 60_000)
+const violations: string[] = []
+let acknowledged = 0
+try {
+  await createTopic(client, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3, configs: {} })
+  const producer = new Producer(client, { idempotent: true })
+  const value = Buffer.alloc(1_024, 'x')
+  let previous = await scrape(ports)
+  const startMs = performance.now()
+  const isRunning = (): boolean => performance.now() - startMs < durationMs
+  const write = async (partition: number): Promise<void> => {
+    while (isRunning()) {
+      await producer.send(TOPIC, [{ partition, value }])
+      acknowledged++
+      await pause(SEND_INTERVAL_MS)
+    }
+  }
+  const watch = async (): Promise<void> => {
+    do {
+      await pause(SCRAPE_INTERVAL_MS)
+      const current = await scrape(ports)
+      const seconds = Math.round((performance.now() - startMs) / 1_000)
+      for (const [name, now] of current)
+        if (now !== previous.get(name))
+          violations.push(`after ${seconds} s, ${name} went from ${previous.get(name)} to ${now}`)
+      previous = current
+    } while (isRunning())
+  }
+  await Promise.all([watch(), ...Array.from({ length: PARTITIONS }, (_, partition) => write(partition))])
+} finally {
+  await client.close()
+  await cluster.close()
+}
+conclude(violations, `${acknowledged} records acknowledged, no ISR shrink and no election`)
