@@ -57,7 +57,9 @@ class FilledTopic {
   /** Replicas lie on two of the nodes 1, 2 and 3. */
   async fill(megabytes: number): Promise<void> {
     const partitions = this.#acknowledged.length
-    await createTopic(this.#cluster, { name: TOPIC, partitions, replicationFactor: 2, configs: {} })
+    // With the default min ISR of 2, a topic of two replicas refuses acks=all while one of them is down.
+    const configs = { 'min.insync.replicas': '1' }
+    await createTopic(this.#cluster, { name: TOPIC, partitions, replicationFactor: 2, configs })
     const rounds = Math.ceil((megabytes * 2 ** 20) / (partitions * RECORDS_AT_ONCE * RECORD_BYTES))
     const queue = this.#acknowledged.flatMap((_, partition) =>
       Array.from({ length: rounds }, () => partition),
