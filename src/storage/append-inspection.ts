@@ -4,6 +4,8 @@
  * Client batches follow the rules of Kafka's LogValidator: magic 2, base offset 0, one offset per record, no
  * control batches, and a sequence number with every producer id. `append-validation.ts` checks the records.
  */
+
+import { errorCode } from '../protocol/errors.ts'
 import {
   attributes,
   BATCH_HEADER_BYTES,
@@ -18,19 +20,10 @@ import {
 import { codecOfCode } from '../protocol/records/compression.ts'
 import { hasLinkedLz4Blocks } from '../protocol/records/lz4.ts'
 import { limits } from '../runtime/limits.ts'
+import type { InspectedBatches } from './append-outcome.ts'
 import { type AppendFailure, type AppendOrigin, refuse } from './append-outcome.ts'
 import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
 import type { LogConfig } from './log-config.ts'
-import { ErrorCode } from './storage-errors.ts'
-
-export interface InspectedBatches {
-  readonly ok: true
-  /** The bytes to append: the received buffer, or a new one if a batch was recompressed. */
-  readonly records: Buffer
-  readonly batches: readonly BatchFacts[]
-  /** The size of the complete batches. It is less than the buffer if a replica fetch ended inside a batch. */
-  readonly sizeBytes: number
-}
 
 const COMPRESSION_CODE_MAX = 4
 
@@ -51,15 +44,15 @@ export function inspectHeaders(
   config: LogConfig,
 ): InspectedBatches | AppendFailure {
   if (records.length === 0)
-    return refuse(ErrorCode.INVALID_RECORD, 'an append needs at least one record batch')
+    return refuse(errorCode.INVALID_RECORD, 'an append needs at least one record batch')
   const batches: BatchFacts[] = []
   let recordsBefore = 0
   for (let position = 0; position < records.length; ) {
     const fault = structureFault(records, position)
-    if (fault !== null) return refuse(ErrorCode.CORRUPT_MESSAGE, fault)
+    if (fault !== null) return refuse(errorCode.CORRUPT_MESSAGE, fault)
     if (magicOf(records, position) !== MAGIC) {
       return refuse(
-        ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+        errorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
         `record batches of magic ${magicOf(records, position)} are not supported`,
       )
     }
@@ -77,7 +70,7 @@ export function inspectHeaders(
 
 function tooLarge(sizeBytes: number, config: LogConfig): AppendFailure {
   return refuse(
-    ErrorCode.MESSAGE_TOO_LARGE,
+    errorCode.MESSAGE_TOO_LARGE,
     `The record batch size ${sizeBytes} exceeds the maximum configured value of ${config.maxMessageBytes}.`,
   )
 }
@@ -87,16 +80,16 @@ function inspectHeader(records: Buffer, facts: BatchFacts, config: LogConfig): A
     return tooLarge(facts.sizeBytes, config)
   }
   if (!isCrcValid(records, facts.position)) {
-    return refuse(ErrorCode.CORRUPT_MESSAGE, 'Record is corrupt (checksum of the record batch differs).')
+    return refuse(errorCode.CORRUPT_MESSAGE, 'Record is corrupt (checksum of the record batch differs).')
   }
   if (facts.recordCount <= 0 || facts.lastOffsetDelta !== facts.recordCount - 1) {
     return refuse(
-      ErrorCode.INVALID_RECORD,
+      errorCode.INVALID_RECORD,
       `Batch has an offset range of ${facts.lastOffsetDelta + 1} and a record count of ${facts.recordCount}.`,
     )
   }
   if (compressionCode(records, facts.position) > COMPRESSION_CODE_MAX) {
-    return refuse(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, 'Unknown compression type in the record batch.')
+    return refuse(errorCode.UNSUPPORTED_COMPRESSION_TYPE, 'Unknown compression type in the record batch.')
   }
   return null
 }
@@ -104,31 +97,31 @@ function inspectHeader(records: Buffer, facts: BatchFacts, config: LogConfig): A
 function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: number): AppendFailure | null {
   const { position } = facts
   if (facts.isControl) {
-    return refuse(ErrorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
+    return refuse(errorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
   }
   if (baseOffset(records, position) !== 0) {
     return refuse(
-      ErrorCode.INVALID_RECORD,
+      errorCode.INVALID_RECORD,
       `The baseOffset of the record batch should be 0, but it is ${baseOffset(records, position)}.`,
     )
   }
   if (facts.hasProducer && (facts.baseSequence < 0 || facts.producerEpoch < 0)) {
     return refuse(
-      ErrorCode.INVALID_RECORD,
+      errorCode.INVALID_RECORD,
       `Invalid sequence number ${facts.baseSequence} in a record batch with producerId ${facts.producerId}.`,
     )
   }
   if (facts.isTransactional && !facts.hasProducer) {
-    return refuse(ErrorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
+    return refuse(errorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
   }
   // Only the log cleaner may set the higher attribute bits. A client that set them could hide records from
   // it.
   if ((attributes(records, position) & ~0x1f) !== 0) {
-    return refuse(ErrorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
+    return refuse(errorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
   if (facts.recordCount > limits.recordsPerBatchMax) {
     return refuse(
-      ErrorCode.INVALID_RECORD,
+      errorCode.INVALID_RECORD,
       `The record count ${facts.recordCount} exceeds the limit for one batch.`,
     )
   }
@@ -136,10 +129,10 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
     codecOfCode(compressionCode(records, position)) === 'lz4' &&
     hasLinkedLz4Blocks(records.subarray(position + BATCH_HEADER_BYTES, position + facts.sizeBytes))
   ) {
-    return refuse(ErrorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
+    return refuse(errorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
   }
   if (hasLogAppendTime(records, facts.position)) {
-    return refuse(ErrorCode.INVALID_TIMESTAMP, 'Producer should not set timestamp type to LogAppendTime.', [
+    return refuse(errorCode.INVALID_TIMESTAMP, 'Producer should not set timestamp type to LogAppendTime.', [
       { batchIndex: recordsBefore, message: 'Invalid timestamp type.' },
     ])
   }
@@ -163,13 +156,13 @@ export function inspectReplica(
     if (left < BATCH_HEADER_BYTES || batchSizeBytes(records, position) > left) break
     const fault = structureFault(records, position)
     if (fault !== null || magicOf(records, position) !== MAGIC || !isCrcValid(records, position)) {
-      return refuse(ErrorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
+      return refuse(errorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
     }
     const facts = readBatchFacts(records, position)
     if (facts.leaderEpoch > leaderEpochMax) break
     if (facts.baseOffset < expectedMin || facts.lastOffsetDelta < 0) {
       return refuse(
-        ErrorCode.OFFSET_OUT_OF_RANGE,
+        errorCode.OFFSET_OUT_OF_RANGE,
         `a fetched record batch starts at offset ${facts.baseOffset}, below the log end offset ${expectedMin}`,
       )
     }

@@ -4,7 +4,7 @@
  * An `ok` outcome means that the batches are validated, have offsets and are queued. The log reports the
  * write later, through `LogListener.written`, `durable` or `failed`.
  */
-import type { InspectedBatches } from './append-inspection.ts'
+import type { BatchFacts } from './batch-facts.ts'
 import type { VerificationGuard } from './transaction-verification.ts'
 
 /**
@@ -14,6 +14,15 @@ import type { VerificationGuard } from './transaction-verification.ts'
  * - `replica`: the log keeps the leader's offsets and epochs.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'replica'
+
+export interface InspectedBatches {
+  readonly ok: true
+  /** The bytes to append: the received buffer, or a new one if a batch was recompressed. */
+  readonly records: Buffer
+  readonly batches: readonly BatchFacts[]
+  /** The size of the complete batches. It is less than the buffer if a replica fetch ended inside a batch. */
+  readonly sizeBytes: number
+}
 
 export interface AppendOptions {
   readonly origin: AppendOrigin

@@ -3,17 +3,19 @@
  *
  * `validateInline` is the hot path and needs no promise. What exceeds its budget goes to `validateStreaming`.
  */
+
+import { errorCode } from '../protocol/errors.ts'
 import { batchSizeBytes } from '../protocol/records/batch.ts'
 import { type CompressionCodec, compress } from '../protocol/records/compression.ts'
 import { limits } from '../runtime/limits.ts'
-import { type InspectedBatches, inspectHeaders } from './append-inspection.ts'
+import { inspectHeaders } from './append-inspection.ts'
+import type { InspectedBatches } from './append-outcome.ts'
 import { type AppendFailure, type AppendOptions, refuse } from './append-outcome.ts'
 import { type BatchFacts, readBatchFacts } from './batch-facts.ts'
 import { codecOf, payloadOf, scanInline, wholeBatch, withPayload } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PayloadStreams } from './payload-streams.ts'
 import { RecordInspection } from './record-inspection.ts'
-import { ErrorCode } from './storage-errors.ts'
 
 export type Validation = InspectedBatches | AppendFailure
 
@@ -81,7 +83,7 @@ export function validateBlocking(
   const budget = { bytes: limits.decompressedBatchBytesMax }
   const inspected = origin === 'client' ? inspectInline(headers, config, nowMs, budget) : headers
   if (inspected === null)
-    return refuse(ErrorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
+    return refuse(errorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
   if (!inspected.ok || !needsRecompression(inspected, config)) return inspected
   const parts: Buffer[] = []
   for (const facts of inspected.batches) {
@@ -142,7 +144,7 @@ function joinBatches(parts: readonly Buffer[]): InspectedBatches {
 
 function recompressedTooLarge(sizeBytesMax: number): AppendFailure {
   return refuse(
-    ErrorCode.MESSAGE_TOO_LARGE,
+    errorCode.MESSAGE_TOO_LARGE,
     `With the topic's compression.type, the record batch exceeds the maximum of ${sizeBytesMax} bytes.`,
   )
 }

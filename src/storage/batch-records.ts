@@ -3,6 +3,7 @@ import {
   attributes,
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
+  BatchField,
   batchSizeBytes,
   COMPRESSION_MASK,
   compressionCode,
@@ -20,8 +21,6 @@ import { RecordScanner, type RecordVisitor } from '../protocol/records/record-sc
 import { splitZstdFrames } from '../protocol/records/zstd-frames.ts'
 import { limits } from '../runtime/limits.ts'
 
-const BATCH_LENGTH = 8
-const ATTRIBUTES = 21
 /** An attempt that exceeds its limit is wasted, so it is made only if this ratio would fit. */
 const EXPECTED_COMPRESSION_RATIO = 4
 
@@ -93,8 +92,8 @@ export function scanFailure(failure: CompressionFailure): ScanResult {
 /** A new batch with the header of `batch` and a payload that is compressed with `codec`. */
 export function withPayload(batch: Buffer, codec: CompressionCodec, payload: Buffer): Buffer {
   const result = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), payload])
-  result.writeInt16BE((attributes(batch, 0) & ~COMPRESSION_MASK) | codeOfCodec(codec), ATTRIBUTES)
-  result.writeInt32BE(result.length - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
+  result.writeInt16BE((attributes(batch, 0) & ~COMPRESSION_MASK) | codeOfCodec(codec), BatchField.ATTRIBUTES)
+  result.writeInt32BE(result.length - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
   refreshCrc(result, 0)
   return result
 }

@@ -8,6 +8,7 @@ import {
   attributes,
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
+  BatchField,
   baseTimestamp,
   COMPRESSION_MASK,
   DELETE_HORIZON_BIT,
@@ -44,12 +45,6 @@ export type FilteredBatch =
   | { readonly kind: 'keep' }
   | { readonly kind: 'replace'; readonly bytes: Buffer }
   | { readonly kind: 'fault'; readonly reason: string }
-
-const ATTRIBUTES = 21
-const BATCH_LENGTH = 8
-const BASE_TIMESTAMP = 27
-const MAX_TIMESTAMP = 35
-const RECORD_COUNT = 57
 
 /** The records of a batch that compaction keeps. */
 class Survivors {
@@ -98,10 +93,10 @@ export async function filterBatch(
 /** Keeps only the header, without compression, delete horizon or base timestamp. */
 function emptied(batch: Buffer): FilteredBatch {
   const bytes = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES))
-  bytes.writeInt16BE(attributes(bytes, 0) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT), ATTRIBUTES)
-  bytes.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BATCH_LENGTH)
-  writeTimestamp(bytes, NO_TIMESTAMP, BASE_TIMESTAMP)
-  bytes.writeInt32BE(0, RECORD_COUNT)
+  bytes.writeInt16BE(attributes(bytes, 0) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT), BatchField.ATTRIBUTES)
+  bytes.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
+  writeTimestamp(bytes, NO_TIMESTAMP, BatchField.BASE_TIMESTAMP)
+  bytes.writeInt32BE(0, BatchField.RECORD_COUNT)
   refreshCrc(bytes, 0)
   return { kind: 'replace', bytes }
 }
@@ -123,10 +118,11 @@ async function rebuild(
     transform: survivorCopier(batch, kept, baseMs),
   })
   if (typeof bytes === 'string') return { kind: 'fault', reason: `The batch cannot be rewritten: ${bytes}` }
-  if (newHorizonMs !== null) bytes.writeInt16BE(attributes(bytes, 0) | DELETE_HORIZON_BIT, ATTRIBUTES)
-  writeTimestamp(bytes, baseMs, BASE_TIMESTAMP)
-  writeTimestamp(bytes, kept.maxTimestampMs, MAX_TIMESTAMP)
-  bytes.writeInt32BE(kept.count, RECORD_COUNT)
+  if (newHorizonMs !== null)
+    bytes.writeInt16BE(attributes(bytes, 0) | DELETE_HORIZON_BIT, BatchField.ATTRIBUTES)
+  writeTimestamp(bytes, baseMs, BatchField.BASE_TIMESTAMP)
+  writeTimestamp(bytes, kept.maxTimestampMs, BatchField.MAX_TIMESTAMP)
+  bytes.writeInt32BE(kept.count, BatchField.RECORD_COUNT)
   refreshCrc(bytes, 0)
   return { kind: 'replace', bytes }
 }

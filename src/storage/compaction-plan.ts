@@ -4,7 +4,9 @@
  * This is the counterpart of Kafka's LogCleanerManager. It excludes the active segment, offsets at or above
  * the last stable offset, and segments younger than `min.compaction.lag.ms`.
  */
+
 import type { LogConfig } from './log-config.ts'
+import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
 
 export interface CleanableSegment {
   readonly baseOffset: number
@@ -97,7 +99,7 @@ export function groupSegments<T extends CleanableSegment>(
       first !== undefined &&
       sizeBytes + segment.sizeBytes <= config.segmentBytes &&
       indexBytes + segment.indexBytes <= config.segmentIndexBytes &&
-      segment.nextOffset - first.baseOffset <= 0x7fffffff
+      segment.nextOffset - first.baseOffset <= RELATIVE_OFFSET_MAX
     if (!fits) {
       group = []
       groups.push(group)

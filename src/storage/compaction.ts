@@ -5,22 +5,22 @@
  * log start on, into new segments that replace the old ones. Both run in time slices, and abort safely if the
  * log is truncated or deleted.
  */
-import { baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../protocol/records/batch.ts'
+import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { BatchFacts } from './batch-facts.ts'
 import { wholeBatch } from './batch-records.ts'
-import { cleanableSegments } from './compaction-facts.ts'
 import { type BatchFate, type FilteredBatch, filterBatch } from './compaction-filter.ts'
+import type { CleanableSegment } from './compaction-plan.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
 import { KeyOffsets, keyedVisitor } from './key-offsets.ts'
 import type { LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
 import { Segment } from './segment.ts'
+import { provenMaxTimestampMs } from './segment-indexes.ts'
 import { Slices, streamSegment } from './segment-stream.ts'
 import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
-import type { AbortedTransactionEntry } from './transaction-index.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
 /**
@@ -48,6 +48,24 @@ interface Latest {
   readonly keys: KeyOffsets
   /** The map covers the offsets below this one. All later records are retained. */
   readonly endOffset: number
+}
+
+/** Describes every segment except the active one. Throws `DiskError`. */
+export function cleanableSegments(state: LogState): (CleanableSegment & { readonly segment: Segment })[] {
+  const { all } = state.segments
+  return all.slice(0, -1).map((segment, index) => ({
+    segment,
+    baseOffset: segment.baseOffset,
+    nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
+    sizeBytes: segment.sizeBytes,
+    indexBytes: segment.offsetIndex.entries.count * segment.offsetIndex.entries.entryBytes,
+    get maxTimestampMs() {
+      return provenMaxTimestampMs(state, segment)
+    },
+    get firstTimestampMs() {
+      return segment.firstTimestampMs
+    },
+  }))
 }
 
 export class Compaction {
@@ -80,7 +98,9 @@ export class Compaction {
     if (groups.flat().some(({ segment }) => segment.writtenBytes < segment.sizeBytes))
       return this.#result(null)
     // Include aborts above the cleanable range: the last segment is copied in full, and so is its index.
-    const transactions = new CompactionTransactions(this.#aborted(0, this.#state.logEndOffset))
+    const transactions = new CompactionTransactions(
+      this.#state.segments.abortedTransactions(0, this.#state.logEndOffset),
+    )
     for (const group of groups) {
       const segments = group.map(({ segment }) => segment)
       if (!(await this.#cleanGroup(segments, latest, transactions))) return this.#result(null)
@@ -97,23 +117,16 @@ export class Compaction {
     }
   }
 
-  #aborted(fromOffset: number, upperOffset: number): AbortedTransactionEntry[] {
-    const { segments } = this.#state
-    const found: AbortedTransactionEntry[] = []
-    for (let i = Math.max(0, segments.indexOf(fromOffset)); i < segments.count; i++) {
-      if (segments.at(i)?.transactionIndex.collect(fromOffset, upperOffset, found) === true) break
-    }
-    return found
-  }
-
   /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
   async #learn(plan: CleaningPlan): Promise<Latest | null> {
     const { segments } = this.#state
     const keys = new KeyOffsets(plan.endOffset - plan.firstDirtyOffset)
-    const transactions = new CompactionTransactions(this.#aborted(plan.firstDirtyOffset, plan.endOffset))
+    const transactions = new CompactionTransactions(
+      this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
+    )
     let endOffset = plan.firstDirtyOffset
     let isFull = false
-    const dirty = segments.all.slice(Math.max(0, segments.indexOf(plan.firstDirtyOffset)))
+    const dirty = segments.from(plan.firstDirtyOffset)
     for (const segment of dirty) {
       if (isFull || segment.baseOffset >= plan.endOffset) break
       const visit = async (facts: BatchFacts, chunk: Buffer, at: number): Promise<boolean> => {
@@ -218,8 +231,7 @@ export class Compaction {
       CLEANED,
     )
     for (const file of cleaned.pooledFiles()) environment.disk.remove(file.path)
-    cleaned.log.useOrCreate()
-    cleaned.hasLog = true
+    cleaned.createFile()
     return cleaned
   }
 
@@ -239,7 +251,7 @@ export class Compaction {
         return output.add(facts, Buffer.from(batch))
       case 'replace': {
         const maxTimestampMs = maxTimestamp(filtered.bytes, 0)
-        const recordCount = filtered.bytes.readInt32BE(57)
+        const recordCount = filtered.bytes.readInt32BE(BatchField.RECORD_COUNT)
         this.#recordsDropped += facts.recordCount - recordCount
         return output.add(
           { ...facts, sizeBytes: filtered.bytes.length, recordCount, maxTimestampMs },

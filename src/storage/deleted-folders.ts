@@ -7,13 +7,15 @@
  */
 import { type DiskError, joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
+import type { World } from '../runtime/world.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
-import type { StorageWorld } from './directories/log-manager.ts'
 import { attempt, isPassing, toDiskError } from './disk-failures.ts'
 import { disown } from './disowned-folder.ts'
 import { suffixedFolderName } from './folder-names.ts'
 import type { Log } from './log.ts'
 import { folderRenamed } from './log-state.ts'
+
+type DeletionWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log'>
 
 export interface FolderOwner {
   readonly isRunning: boolean
@@ -24,10 +26,10 @@ export interface FolderOwner {
 }
 
 export class DeletedFolders {
-  readonly #world: StorageWorld
+  readonly #world: DeletionWorld
   readonly #owner: FolderOwner
 
-  constructor(world: StorageWorld, owner: FolderOwner) {
+  constructor(world: DeletionWorld, owner: FolderOwner) {
     this.#world = world
     this.#owner = owner
   }

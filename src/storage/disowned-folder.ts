@@ -8,8 +8,7 @@
  */
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
-import { PARTITION_METADATA_FILE } from './log-files.ts'
-import { encodePartitionMetadata } from './partition-metadata.ts'
+import { encodePartitionMetadata, PARTITION_METADATA_FILE } from './log-files.ts'
 
 /** A well-formed id, so that Kafka (4.3.1) treats the directory as stray instead of failing. */
 export const DELETED_TOPIC_ID = 'sluice-deleted-replicA'

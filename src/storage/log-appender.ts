@@ -4,16 +4,13 @@
  * It checks duplicates, sequences and transactions against the producer state, and decides when to roll.
  * Apart from loading metadata of the active segment after a restart, it does no I/O.
  */
-import {
-  BATCH_HEADER_BYTES,
-  maxTimestamp,
-  setBaseOffset,
-  setLeaderEpoch,
-  setLogAppendTime,
-} from '../protocol/records/batch.ts'
+
+import { errorCode } from '../protocol/errors.ts'
+import { setBaseOffset, setLeaderEpoch, setLogAppendTime } from '../protocol/records/batch.ts'
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { type InspectedBatches, inspectReplica } from './append-inspection.ts'
+import { inspectReplica } from './append-inspection.ts'
+import type { InspectedBatches } from './append-outcome.ts'
 import {
   type AppendFailure,
   type AppendOptions,
@@ -26,9 +23,9 @@ import { type BatchFacts, nextOffsetOf } from './batch-facts.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogWriter } from './log-writer.ts'
+import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import type { ProducerChange } from './producer-state.ts'
-import { RELATIVE_OFFSET_MAX, Segment } from './segment.ts'
-import { ErrorCode } from './storage-errors.ts'
+import { Segment } from './segment.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 import type { TransactionVerifications } from './transaction-verification.ts'
 
@@ -39,8 +36,6 @@ export interface RollListener {
    */
   rolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void
 }
-
-const headerScratch = Buffer.allocUnsafe(BATCH_HEADER_BYTES)
 
 export class LogAppender {
   readonly #state: LogState
@@ -62,7 +57,7 @@ export class LogAppender {
 
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     if (this.#writer.queuedBytes + records.length > limits.pendingAppendBytesPerLogMax) {
-      return refuse(ErrorCode.REQUEST_TIMED_OUT, 'too many appends to this log are waiting for the disk')
+      return refuse(errorCode.REQUEST_TIMED_OUT, 'too many appends to this log are waiting for the disk')
     }
     return options.origin === 'replica'
       ? this.#appendReplica(records, options)
@@ -107,7 +102,7 @@ export class LogAppender {
     for (const batch of batches) {
       const verdict = this.#state.producers.examine(batch)
       if (!batch.hasProducer || verdict.kind !== 'duplicate')
-        return refuse(ErrorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
+        return refuse(errorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
       lastOffset = Math.max(lastOffset, verdict.original.lastOffset)
       baseOffset = Math.min(baseOffset, verdict.original.lastOffset - verdict.original.offsetDelta)
     }
@@ -259,7 +254,7 @@ export class LogAppender {
   #failed(error: DiskError, changes: readonly ProducerChange[]): AppendFailure {
     for (const change of changes.toReversed()) this.#state.producers.undo(change)
     if (!isPassing(error)) this.#state.environment.directoryFailed(error)
-    return refuse(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
+    return refuse(errorCode.KAFKA_STORAGE_ERROR, error.message)
   }
 
   /** Returns the segment for this append, rolling first if necessary. Throws `DiskError`. */
@@ -288,7 +283,7 @@ export class LogAppender {
     const { compacts, maxCompactionLagMs, segmentMs } = this.#state.config
     // The active segment is never compacted, so it must roll within the maximum compaction lag.
     const ageMsMax = compacts ? Math.min(segmentMs, maxCompactionLagMs) : segmentMs
-    const began = this.#firstTimestamp(active)
+    const began = active.firstTimestampMs
     return began >= 0 && timestampMs - began > ageMsMax - this.#jitterMs(active, ageMsMax)
   }
 
@@ -301,15 +296,6 @@ export class LogAppender {
       hash = (hash * 31 + (character.codePointAt(0) ?? 0)) % 65_521
     }
     return Math.floor((hash / 65_521) * jitterMax)
-  }
-
-  #firstTimestamp(segment: Segment): number {
-    if (Number.isNaN(segment.firstTimestampMs)) {
-      const got =
-        segment.writtenBytes === 0 ? 0 : segment.log.use().readSync(headerScratch, 0, BATCH_HEADER_BYTES, 0)
-      segment.firstTimestampMs = got === BATCH_HEADER_BYTES ? maxTimestamp(headerScratch, 0) : -1
-    }
-    return segment.firstTimestampMs
   }
 
   roll(baseOffset: number, nowMs: number, changes: readonly ProducerChange[]): void {

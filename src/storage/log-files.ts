@@ -6,12 +6,12 @@
  * topic of the same name would adopt the data. A stale epoch checkpoint is harmful once its batches are
  * deleted, because the log would report a false history and be truncated for it.
  */
+import { isUuid } from '../protocol/uuid.ts'
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../runtime/disk.ts'
 import { readSmallFile, replaceFileSync } from './atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from './checkpoint.ts'
 import { failedSync, isPassing, toDiskError } from './disk-failures.ts'
 import { type LogState, pathIn } from './log-state.ts'
-import { decodePartitionMetadata, encodePartitionMetadata } from './partition-metadata.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
 import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
@@ -145,4 +145,17 @@ export function syncTopicId(state: LogState, done: (error: DiskError | null) => 
     file.close()
     done(failedSync(error))
   })
+}
+
+/** The format of `partition.metadata`. Kafka writes no final newline. */
+const PARTITION_METADATA_PATTERN = /^version: 0\r?\ntopic_id: ([A-Za-z0-9_-]{22})\s*$/
+
+export function encodePartitionMetadata(topicId: string): Buffer {
+  return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
+}
+
+/** Returns the topic id, or null if the content is malformed. */
+export function decodePartitionMetadata(content: Buffer): string | null {
+  const topicId = PARTITION_METADATA_PATTERN.exec(content.toString('utf8'))?.[1]
+  return topicId !== undefined && isUuid(topicId) ? topicId : null
 }

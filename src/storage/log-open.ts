@@ -2,6 +2,7 @@
  * Creates a log, or loads one from its partition directory: resolves leftover files, reads the metadata files
  * and runs recovery.
  */
+
 import { joinPath } from '../runtime/disk.ts'
 import { AtomicFile } from './atomic-file.ts'
 import { DELETED_TOPIC_ID, removeDisowned } from './disowned-folder.ts'
@@ -21,6 +22,7 @@ import {
 import { firstDamage, mendEpochs, type RecoveryFacts, recoverLog } from './log-recovery.ts'
 import type { LogState } from './log-state.ts'
 import { PooledFile } from './open-files.ts'
+import { snapshotOffsets } from './producer-replay.ts'
 import { ProducerState } from './producer-state.ts'
 import { Segment, type SegmentFacts } from './segment.ts'
 import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
@@ -62,9 +64,8 @@ export function createLog(
   // Create the marker first, so that it survives any power loss that another file survives.
   if (hasNamesake) markAsNew(environment.disk, identity.folder)
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
-  segment.log.useOrCreate()
-  segment.hasLog = true
-  const state = newState(environment, identity, config, [segment], new LeaderEpochs())
+  segment.createFile()
+  const state = newState(environment, identity, config, [segment])
   state.logStartOffset = startOffset
   state.logEndOffset = startOffset
   state.writtenOffset = startOffset
@@ -111,18 +112,17 @@ export function openLog(
   if (segments.length === 0) {
     const startOffset = facts.logStartOffset ?? 0
     const fresh = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
-    fresh.log.useOrCreate()
-    fresh.hasLog = true
+    fresh.createFile()
     segments.push(fresh)
   }
-  const state = newState(environment, identity, config, segments, new LeaderEpochs())
+  const state = newState(environment, identity, config, segments)
   // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
   // crash.
   state.isNew = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(facts.logStartOffset ?? 0, state.segments.first.baseOffset)
-  const recovered = recoverLog(state, facts, epochs !== null, snapshotsIn(files))
+  const recovered = recoverLog(state, facts, epochs !== null, snapshotOffsets(state, files))
   state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
   const damage = firstDamage(recovered.damage, mendEpochs(state))
   state.epochs.truncateFromStart(state.logStartOffset)
@@ -152,7 +152,6 @@ function newState(
   identity: LogIdentity,
   config: LogConfig,
   segments: readonly Segment[],
-  epochs: LeaderEpochs,
 ): LogState {
   return {
     environment,
@@ -161,7 +160,7 @@ function newState(
     folder: identity.folder,
     config,
     segments: new Segments(segments),
-    epochs,
+    epochs: new LeaderEpochs(),
     epochFile: new AtomicFile(environment.disk, joinPath(identity.folder, LEADER_EPOCH_FILE)),
     producers: new ProducerState(),
     logStartOffset: 0,
@@ -237,13 +236,4 @@ function segmentsIn(files: readonly FolderFile[]): SegmentFacts[] {
     })
   }
   return segments.sort((a, b) => a.baseOffset - b.baseOffset)
-}
-
-function snapshotsIn(files: readonly FolderFile[]): number[] {
-  const offsets: number[] = []
-  for (const file of files) {
-    const parsed = parseSegmentFileName(file.name)
-    if (parsed?.role === 'snapshot' && parsed.stage === 'live') offsets.push(parsed.offset)
-  }
-  return offsets.sort((a, b) => b - a)
 }

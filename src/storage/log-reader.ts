@@ -1,10 +1,4 @@
-/**
- * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
- *
- * The tail is in the page cache and is read synchronously. Older data is read asynchronously, and data from
- * before startup has its checksums verified on first read. A corrupt batch is never served. Leading batches
- * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
- */
+import { errorCode } from '../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -12,7 +6,6 @@ import { type ChunkEnd, walkBatches } from './batch-walk.ts'
 import { isPassing } from './disk-failures.ts'
 import type { LogState } from './log-state.ts'
 import type { LogDamage } from './partition-log.ts'
-import { ReadCursors } from './read-cursors.ts'
 import {
   type LogSlice,
   lentSlice,
@@ -22,7 +15,6 @@ import {
 } from './read-outcome.ts'
 import type { Segment } from './segment.ts'
 import { trustedUpTo } from './segment-scan.ts'
-import { ErrorCode } from './storage-errors.ts'
 
 export interface ReaderOwner {
   /** A batch at or after `offset` is corrupt. The log serves nothing from that offset on. */
@@ -62,16 +54,16 @@ export class LogReader {
     const { isOffline, damage } = this.owner.log
     const damagedFrom = damage?.offset ?? Number.POSITIVE_INFINITY
     if (isOffline) {
-      done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
+      done(readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
       return
     }
     if (!(fromOffset >= state.logStartOffset && fromOffset <= state.logEndOffset)) {
       const range = `[${state.logStartOffset}, ${state.logEndOffset}]`
-      done(readFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is outside the range ${range}`))
+      done(readFailure(errorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is outside the range ${range}`))
       return
     }
     if (fromOffset >= damagedFrom) {
-      done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${damagedFrom}`))
+      done(readFailure(errorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${damagedFrom}`))
       return
     }
     const bound = Math.min(options.upperBoundOffset, state.writtenOffset, damagedFrom)
@@ -315,7 +307,7 @@ class ReadJob {
     const trusted = trustedUpTo(this.#segment, state.environment.buffers)
     const offset = Math.min(trusted, Math.max(this.#nextOffset, this.#fromOffset))
     owner.foundDamage(offset, `${reason} (${this.#segment.log.path} near ${this.#position})`)
-    this.#done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, reason))
+    this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
     return false
   }
 
@@ -328,6 +320,44 @@ class ReadJob {
       return
     }
     if (!isPassing(error)) this.#reader.owner.diskFailed(error)
-    this.#done(readFailure(ErrorCode.KAFKA_STORAGE_ERROR, error.message))
+    this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, error.message))
+  }
+}
+
+const PLACES_MAX = 8
+
+interface Place {
+  readonly offset: number
+  readonly segment: Segment
+  readonly position: number
+}
+
+/**
+ * Caches the file positions at which recent reads ended, so that sequential readers need no index lookup.
+ *
+ * A few entries suffice for the followers and consumers at the tail. The oldest entry is overwritten.
+ */
+class ReadCursors {
+  #places: Place[] = []
+  #next = 0
+
+  /** The position in `segment` at which to continue reading from `offset`, or -1 if unknown. */
+  find(offset: number, segment: Segment): number {
+    for (const place of this.#places) {
+      if (place.offset === offset && place.segment === segment) return place.position
+    }
+    return -1
+  }
+
+  remember(offset: number, segment: Segment, position: number): void {
+    const same = this.#places.findIndex((place) => place.offset === offset && place.segment === segment)
+    if (same >= 0) return
+    this.#places[this.#next] = { offset, segment, position }
+    this.#next = (this.#next + 1) % PLACES_MAX
+  }
+
+  clear(): void {
+    this.#places = []
+    this.#next = 0
   }
 }

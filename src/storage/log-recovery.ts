@@ -363,7 +363,7 @@ export function mendEpochs(state: LogState): LogDamage | null {
 function replayEpochs(state: LogState): LogDamage | null {
   const { segments, environment, logStartOffset } = state
   let damage: LogDamage | null = null
-  for (const segment of segments.all.slice(Math.max(0, segments.indexOf(logStartOffset)))) {
+  for (const segment of segments.from(logStartOffset)) {
     const scanned = scanHeaders(segment, environment.buffers, 0, (facts) => {
       bringEpoch(state, facts)
       return true

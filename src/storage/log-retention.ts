@@ -1,10 +1,11 @@
 /** Executes the retention plan of one log. */
-import { retainedSegments } from './compaction-facts.ts'
+
 import { syncOrDropEpochs } from './log-files.ts'
-import { moveLogStart } from './log-prefix.ts'
 import type { LogState } from './log-state.ts'
+import { moveLogStart } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
 import { syncProducers } from './removed-producers.ts'
+import type { RetainedSegment } from './retention.ts'
 import { planRetention, type RetentionPlan } from './retention.ts'
 import type { Segment } from './segment.ts'
 import { deleteSegmentFiles } from './segment-deletion.ts'
@@ -61,8 +62,7 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
   if (!active.hasLog) {
     // The name of the active segment preserves the log end offset, so it must be durable before the others
     // are deleted.
-    active.log.useOrCreate()
-    active.hasLog = true
+    active.createFile()
     environment.disk.syncDirectorySync(state.folder)
   }
   syncProducers(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
@@ -86,4 +86,18 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
     logStartOffset: state.logStartOffset,
   })
   return freedBytes
+}
+
+/** Timestamps are loaded lazily, because each one costs a read per segment. */
+function retainedSegments(state: LogState): RetainedSegment[] {
+  const { all } = state.segments
+  return all.map((segment, index) => ({
+    baseOffset: segment.baseOffset,
+    nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
+    sizeBytes: segment.sizeBytes,
+    modifiedMs: segment.modifiedMs,
+    get maxTimestampMs() {
+      return Math.max(segment.maxTimestampMs, segment.unreadUntilMs)
+    },
+  }))
 }

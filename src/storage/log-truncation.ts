@@ -1,13 +1,8 @@
-/**
- * The steps of a truncation: plan it, apply it to segments, indexes, epochs and producer state, and sync it.
- * `LogTruncator` calls them once no I/O is in flight and the recovery point on disk is lowered.
- *
- * The removal of segments is always synced. Otherwise a power loss could restore one beside newer appends.
- */
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { nextOffsetOf } from './batch-facts.ts'
-import { awaitAll, isPassing } from './disk-failures.ts'
+import { awaitAll, isPassing, toDiskError } from './disk-failures.ts'
+import type { LogCheckpointing } from './log-checkpointing.ts'
 import { saveEpochs } from './log-files.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
@@ -17,6 +12,140 @@ import { Segment } from './segment.ts'
 import { deleteSegmentFiles } from './segment-deletion.ts'
 import { rebuildIndexes } from './segment-indexes.ts'
 import { damageFoundBy, type ScanResult, scanHeaders } from './segment-scan.ts'
+
+export interface CutLog {
+  readonly state: LogState
+  readonly syncer: LogSyncer
+  readonly checkpointing: LogCheckpointing
+  readonly isOffline: boolean
+  readonly isClosing: boolean
+  readonly damage: LogDamage | null
+}
+
+export interface CuttingOwner {
+  diskFailed(error: DiskError): void
+  foundDamage(offset: number, reason: string): void
+  logStartMoved(): void
+  /** Runs `callback` when no write or sync is in flight. */
+  whenQuiet(callback: () => void): void
+  forgetPlaces(): void
+  /** The truncation removed the corrupt data. */
+  healed(): void
+}
+
+interface CutWish {
+  /** The highest recovery point that may be on disk when `truncate` runs. */
+  readonly recoveryPoint: number
+  /** `truncate` removes files without syncing the directory. */
+  readonly removesFiles: boolean
+  readonly cut: () => void
+}
+
+export class LogCutting {
+  readonly #log: CutLog
+  readonly #owner: CuttingOwner
+  #isUnderWay = false
+
+  constructor(log: CutLog, owner: CuttingOwner) {
+    this.#log = log
+    this.#owner = owner
+  }
+
+  get isUnderWay(): boolean {
+    return this.#isUnderWay
+  }
+
+  /** Removes everything at and above `offset`. `done` receives whether anything was removed. */
+  cutTo(offset: number, done: (isCut: boolean) => void): void {
+    this.#isUnderWay = true
+    this.#owner.whenQuiet(() => this.#begin(offset, done))
+  }
+
+  #begin(offset: number, done: (isCut: boolean) => void): void {
+    const { state, syncer, isOffline, isClosing, damage } = this.#log
+    const isAbove = offset >= state.logEndOffset && damage === null
+    // Remove epochs that start at or above the offset, even if no record is removed (KAFKA-10706).
+    if (isAbove) state.epochs.truncateFromEnd(offset)
+    if (isAbove || isOffline || isClosing) {
+      this.#end(() => done(false))
+      return
+    }
+    let plan: CutPlan | RefusedCut
+    try {
+      plan = planCut(state, offset, damage !== null)
+    } catch (error) {
+      this.#endure(toDiskError(error), () => this.#begin(offset, done), done)
+      return
+    }
+    if (plan.type === 'refused') {
+      this.#owner.foundDamage(plan.damage.offset, plan.damage.reason)
+      this.#end(() => done(false))
+      return
+    }
+    const removesFiles = plan.type === 'shorten' && plan.removesFiles
+    const cut = (): void => this.#judge(carryOutCut(state, syncer, plan))
+    this.#cut({ recoveryPoint: plan.endOffset, removesFiles, cut }, done)
+  }
+
+  /** Removes everything and continues with an empty log at `offset`. */
+  restartAt(offset: number, done: () => void): void {
+    this.#isUnderWay = true
+    this.#owner.whenQuiet(() => {
+      if (this.#log.isOffline) {
+        this.#end(done)
+        return
+      }
+      const restart = (): void => {
+        restartLog(this.#log.state, this.#log.syncer, offset)
+        this.#owner.healed()
+      }
+      this.#cut({ recoveryPoint: 0, removesFiles: false, cut: restart }, done)
+    })
+  }
+
+  /** `found` is the corruption that the truncation itself detected. */
+  #judge(unread: LogDamage | null): void {
+    const { state, damage } = this.#log
+    // Corruption below the new log end offset remains.
+    if (damage !== null && damage.offset >= state.logEndOffset) this.#owner.healed()
+    if (unread !== null) this.#owner.foundDamage(unread.offset, unread.reason)
+  }
+
+  #end(done: () => void): void {
+    this.#isUnderWay = false
+    done()
+  }
+
+  #cut(wish: CutWish, done: (isCut: boolean) => void): void {
+    const { recoveryPoint, removesFiles, cut } = wish
+    const { state, checkpointing } = this.#log
+    const startBefore = state.logStartOffset
+    checkpointing.lowerRecoveryPoint(recoveryPoint, () => {
+      if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
+      state.cuts++
+      this.#owner.forgetPlaces()
+      const failure = checkpointing.attemptCut(cut)
+      // The steps are idempotent, so a retry repeats all of them.
+      if (failure !== null) return this.#endure(failure, () => this.#cut(wish, done), done)
+      if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
+      settleCut(
+        state,
+        removesFiles,
+        (error) => this.#owner.diskFailed(error),
+        () => this.#end(() => done(true)),
+      )
+    })
+  }
+
+  #endure(failure: DiskError, again: () => void, done: (isCut: boolean) => void): void {
+    if (isPassing(failure)) {
+      this.#log.state.environment.clock.schedule(limits.syncRetryMs, again)
+      return
+    }
+    this.#owner.diskFailed(failure)
+    this.#end(() => done(false))
+  }
+}
 
 /** The log restarts empty at `endOffset`. */
 interface Restart {
@@ -39,13 +168,13 @@ interface Shortening {
 }
 
 /** No checkpoint on disk may exceed `endOffset` when the plan is executed. */
-export type CutPlan = Restart | Shortening
+type CutPlan = Restart | Shortening
 
 /**
  * The data to retain turned out to be corrupt. Truncating would also drop the records between the corruption
  * and the requested offset, which other replicas rely on.
  */
-export interface RefusedCut {
+interface RefusedCut {
   readonly type: 'refused'
   readonly damage: LogDamage
 }
@@ -60,7 +189,7 @@ interface LargestTimestamp {
  * batch or a compaction gap. `isCorrupt` means that corrupt data may start exactly at `offset`. Throws
  * `DiskError`.
  */
-export function planCut(state: LogState, offset: number, isDamaged: boolean): CutPlan | RefusedCut {
+function planCut(state: LogState, offset: number, isDamaged: boolean): CutPlan | RefusedCut {
   assertOffset(offset)
   const { segments, logStartOffset, environment } = state
   const restart: Restart = { type: 'restart', endOffset: offset }
@@ -134,7 +263,7 @@ function keptBelow(
  * Executes a plan, and can be retried after a failure. Returns any corruption found in the retained data.
  * Throws `DiskError`.
  */
-export function carryOutCut(state: LogState, syncer: LogSyncer, plan: CutPlan): LogDamage | null {
+function carryOutCut(state: LogState, syncer: LogSyncer, plan: CutPlan): LogDamage | null {
   // Retention may have deleted the segment since the plan was made.
   if (plan.type === 'shorten' && !plan.last.isRetired) return shortenLog(state, syncer, plan)
   restartLog(state, syncer, plan.endOffset)
@@ -194,7 +323,7 @@ function shortenSegment(
 /**
  * Removes everything and continues with an empty log at `offset`. Syncs the directory. Throws `DiskError`.
  */
-export function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
+function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
   assertOffset(offset)
   const { segments, environment } = state
   removeSnapshots(state, snapshotOffsets(state))
@@ -203,8 +332,7 @@ export function restartLog(state: LogState, syncer: LogSyncer, offset: number): 
   const fresh = Segment.fresh(environment.files, state.folder, offset, environment.clock.wallMs())
   deleteSegmentFiles(state, old)
   segments.resetTo(fresh)
-  fresh.log.useOrCreate()
-  fresh.hasLog = true
+  fresh.createFile()
   environment.disk.syncDirectorySync(state.folder)
   state.epochs.clear()
   state.producers.clear()
@@ -224,7 +352,7 @@ export function restartLog(state: LogState, syncer: LogSyncer, offset: number): 
  * After a leader change, a follower usually drops a batch or two while producers wait. That case costs one
  * sync.
  */
-export function settleCut(
+function settleCut(
   state: LogState,
   removesFiles: boolean,
   diskFailed: (error: DiskError) => void,

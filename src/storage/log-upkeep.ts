@@ -1,7 +1,6 @@
 /** Runs retention and compaction on one log, and reports disk errors and corruption to that log. */
 import type { DiskError } from '../runtime/disk.ts'
-import { Compaction, type CompactionResult, UnreadableBatchError } from './compaction.ts'
-import { cleanableSegments } from './compaction-facts.ts'
+import { Compaction, type CompactionResult, cleanableSegments, UnreadableBatchError } from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import { syncEpochs } from './log-files.ts'
@@ -46,10 +45,13 @@ export class LogUpkeep {
     try {
       return work()
     } catch (error) {
-      const failure = toDiskError(error)
-      if (!isPassing(failure)) this.#owner.diskFailed(failure)
+      this.#onDiskError(toDiskError(error))
       return null
     }
+  }
+
+  #onDiskError(error: DiskError): void {
+    if (!isPassing(error)) this.#owner.diskFailed(error)
   }
 
   /** Returns the number of bytes freed. */
@@ -94,10 +96,7 @@ export class LogUpkeep {
     } catch (error) {
       if (error instanceof BadBatchError) this.#owner.foundDamage(error.offset, error.message)
       else if (error instanceof UnreadableBatchError) this.#cannotClean(error)
-      else {
-        const failure = toDiskError(error)
-        if (!isPassing(failure)) this.#owner.diskFailed(failure)
-      }
+      else this.#onDiskError(toDiskError(error))
       return null
     }
   }

@@ -114,8 +114,8 @@ export class LogWriter {
     const sizeBytes = last.position + last.bytes.length - position
     const buffers = run.map((append) => append.bytes)
     try {
-      const file = segment.hasLog ? segment.log.use() : segment.log.useOrCreate()
-      segment.hasLog = true
+      if (!segment.hasLog) segment.createFile()
+      const file = segment.log.use()
       if (sizeBytes <= limits.syncWriteBytesMax) {
         file.writeSync(buffers, position)
         this.#succeed(run, sizeBytes)

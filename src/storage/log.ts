@@ -4,18 +4,19 @@
  *
  * An append whose write fails is rolled back without a trace.
  */
+
+import { errorCode } from '../protocol/errors.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { type AppendOptions, type AppendOutcome, refuse } from './append-outcome.ts'
 import { LogAppender } from './log-appender.ts'
 import { LogCheckpointing } from './log-checkpointing.ts'
 import type { LogConfig } from './log-config.ts'
-import { LogCutting } from './log-cutting.ts'
 import { writeTopicId } from './log-files.ts'
 import { deafListener, type LogListener } from './log-listener.ts'
-import { moveLogStart } from './log-prefix.ts'
 import { LogReader } from './log-reader.ts'
-import { folderRenamed, type LogState } from './log-state.ts'
+import { folderRenamed, type LogState, moveLogStart } from './log-state.ts'
 import { LogSyncer } from './log-syncer.ts'
+import { LogCutting } from './log-truncation.ts'
 import { LogUpkeep, type UpkeepOwner } from './log-upkeep.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
 import type { LogDamage, PartitionLog, ProducerDescription } from './partition-log.ts'
@@ -29,9 +30,7 @@ import type {
   TimestampedOffset,
 } from './read-outcome.ts'
 import { rebuildIndexes } from './segment-indexes.ts'
-import { ErrorCode } from './storage-errors.ts'
 import { findMaxTimestamp, findTimestamp } from './timestamp-lookup.ts'
-import type { AbortedTransactionEntry } from './transaction-index.ts'
 import { TransactionVerifications, type VerificationGuard } from './transaction-verification.ts'
 
 export interface OpenedState {
@@ -83,8 +82,7 @@ export class Log implements PartitionLog {
     })
     if (!opened.wasClean) {
       // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
-      const from = Math.max(0, state.segments.indexOf(opened.durableOffset - 1))
-      for (const segment of state.segments.all.slice(from)) this.syncer.noteWritten(segment)
+      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.noteWritten(segment)
       this.syncer.noteNames()
     }
     this.checkpointing = new LogCheckpointing(state, this.syncer, opened.recoveryPoint, (error) =>
@@ -197,8 +195,8 @@ export class Log implements PartitionLog {
     const before = this.state.logEndOffset
     try {
       if (this.isCutting) throw new Error(`append to ${this.state.folder} during a truncation`)
-      if (this.#isOffline || this.isClosing) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
-      if (this.#damage !== null) return refuse(ErrorCode.KAFKA_STORAGE_ERROR, this.#damage.reason)
+      if (this.#isOffline || this.isClosing) return refuse(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
+      if (this.#damage !== null) return refuse(errorCode.KAFKA_STORAGE_ERROR, this.#damage.reason)
       return this.#appender.append(records, options)
     } finally {
       if (this.state.logEndOffset === before) options.released?.()
@@ -247,7 +245,7 @@ export class Log implements PartitionLog {
     const { code } = error
     environment.appendsTakenBack.tell({ topic, partition, fromOffset: first.baseOffset, code })
     this.#failDurableWaiters(first.baseOffset)
-    this.#listener.failed(first.baseOffset, ErrorCode.KAFKA_STORAGE_ERROR)
+    this.#listener.failed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
   }
 
   #durable(offset: number): void {
@@ -365,11 +363,7 @@ export class Log implements PartitionLog {
   }
 
   abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] {
-    const { segments } = this.state
-    const found: AbortedTransactionEntry[] = []
-    for (let i = Math.max(0, segments.indexOf(fromOffset)); i < segments.count; i++) {
-      if (segments.at(i)?.transactionIndex.collect(fromOffset, upperOffset, found) === true) break
-    }
+    const found = this.state.segments.abortedTransactions(fromOffset, upperOffset)
     return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
   }
 

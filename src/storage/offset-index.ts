@@ -8,7 +8,8 @@ import { IndexFile } from './index-file.ts'
 import type { PooledFile } from './open-files.ts'
 
 const ENTRY_BYTES = 8
-const RELATIVE_OFFSET_MAX = 0x7fffffff
+/** Index entries store offsets relative to the segment's base offset, as int32. */
+export const RELATIVE_OFFSET_MAX = 0x7fffffff
 
 export interface OffsetPosition {
   readonly offset: number

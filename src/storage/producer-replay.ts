@@ -9,12 +9,15 @@ import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
 import { damageFoundBy, scanSegment } from './segment-scan.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
-/** The offsets of the producer snapshots, newest first. */
-export function snapshotOffsets(state: LogState): number[] {
+/** The offsets of the producer snapshots among `files`, newest first. */
+export function snapshotOffsets(
+  state: LogState,
+  files: readonly { readonly name: string }[] = state.environment.disk.list(state.folder),
+): number[] {
   const offsets: number[] = []
-  for (const entry of state.environment.disk.list(state.folder)) {
-    const name = parseSegmentFileName(entry.name)
-    if (name !== null && name.role === 'snapshot' && name.stage === 'live') offsets.push(name.offset)
+  for (const file of files) {
+    const name = parseSegmentFileName(file.name)
+    if (name?.role === 'snapshot' && name.stage === 'live') offsets.push(name.offset)
   }
   return offsets.sort((a, b) => b - a)
 }
@@ -36,7 +39,7 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
     break
   }
   const nowMs = environment.clock.wallMs()
-  for (const segment of segments.all.slice(Math.max(0, segments.indexOf(fromOffset)))) {
+  for (const segment of segments.from(fromOffset)) {
     if (segment.baseOffset >= offset) break
     if (segment.writtenBytes === 0) continue
     scanSegment(segment.log, environment.buffers, {
@@ -113,9 +116,7 @@ export function replayProducers(
 ): LogDamage | null {
   const { segments, environment } = state
   const nowMs = environment.clock.wallMs()
-  for (let i = Math.max(0, segments.indexOf(fromOffset)); i < segments.count; i++) {
-    const segment = segments.at(i)
-    if (segment === undefined) continue
+  for (const segment of segments.from(fromOffset)) {
     const { transactionIndex } = segment
     const isLost = transactionIndex.entries.isMissing && Number.isFinite(provenOffset)
     const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, provenOffset)

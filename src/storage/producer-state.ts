@@ -5,6 +5,8 @@
  * It classifies a batch as new, duplicate or out of order. Every change can be undone in reverse order,
  * because a write may fail and a leader change may truncate uncommitted batches. It does no I/O.
  */
+
+import { errorCode } from '../protocol/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import {
   beginningOf,
@@ -17,7 +19,6 @@ import {
   withBatch,
   withMarker,
 } from './producer-entry.ts'
-import { ErrorCode } from './storage-errors.ts'
 
 export type ProducerVerdict =
   | { readonly kind: 'append' }
@@ -101,7 +102,7 @@ export class ProducerState {
     if (original !== null) return { kind: 'duplicate', original }
     if (batch.producerEpoch < entry.producerEpoch) {
       return refuse(
-        ErrorCode.INVALID_PRODUCER_EPOCH,
+        errorCode.INVALID_PRODUCER_EPOCH,
         `Epoch of producer ${batch.producerId} is ${batch.producerEpoch}, which is smaller than the last seen epoch ${entry.producerEpoch}`,
       )
     }
@@ -109,7 +110,7 @@ export class ProducerState {
       return batch.baseSequence === 0
         ? this.#examineTransaction(batch, entry)
         : refuse(
-            ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+            errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
             `Invalid sequence number for new epoch of producer ${batch.producerId}: ${batch.producerEpoch} (request epoch), ${batch.baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
           )
     }
@@ -117,7 +118,7 @@ export class ProducerState {
     const expected = lastSequence === 0x7fffffff ? 0 : lastSequence + 1
     if (batch.baseSequence === expected) return this.#examineTransaction(batch, entry)
     return refuse(
-      ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+      errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
       `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${lastSequence} (current end sequence number)`,
     )
   }
@@ -125,7 +126,7 @@ export class ProducerState {
   #examineTransaction(batch: ProducerBatch, entry: ProducerEntry): ProducerVerdict {
     if (batch.isTransactional || entry.transactionStartOffset < 0) return APPEND
     return refuse(
-      ErrorCode.INVALID_TXN_STATE,
+      errorCode.INVALID_TXN_STATE,
       `Expected transactional write from producer ${batch.producerId} while its transaction is open`,
     )
   }
@@ -140,13 +141,13 @@ export class ProducerState {
         : marker.producerEpoch < entry.producerEpoch
     if (fenced) {
       return refuse(
-        ErrorCode.INVALID_PRODUCER_EPOCH,
+        errorCode.INVALID_PRODUCER_EPOCH,
         `Epoch of producer ${marker.producerId} in the marker is ${marker.producerEpoch}, the last seen epoch ${entry.producerEpoch}`,
       )
     }
     if (marker.coordinatorEpoch < entry.coordinatorEpoch) {
       return refuse(
-        ErrorCode.TRANSACTION_COORDINATOR_FENCED,
+        errorCode.TRANSACTION_COORDINATOR_FENCED,
         `Invalid coordinator epoch for producer ${marker.producerId}: ${marker.coordinatorEpoch} (zombie), ${entry.coordinatorEpoch} (current)`,
       )
     }

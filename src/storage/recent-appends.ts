@@ -6,12 +6,23 @@
  */
 import { limits } from '../runtime/limits.ts'
 import type { RecordsMemory } from './append-outcome.ts'
-import type { LogState } from './log-state.ts'
-import type { QueuedAppend } from './log-writer.ts'
 import { type LogSlice, lentSlice } from './read-outcome.ts'
 
+/** The part of `LogState` that the cache uses. */
+interface CachedLog {
+  readonly cuts: number
+  isReadAlong: boolean
+}
+
+interface WrittenAppend {
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly bytes: Buffer
+  readonly memory: RecordsMemory | undefined
+}
+
 interface RecentAppend {
-  readonly log: LogState
+  readonly log: CachedLog
   /** The log's truncation count at the time of the write. A later truncation invalidates the entry. */
   readonly cuts: number
   readonly baseOffset: number
@@ -30,7 +41,7 @@ export class RecentAppends {
   #keptBytes = 0
 
   /** Caches a written append if the log has tail readers. */
-  keep(log: LogState, append: QueuedAppend): void {
+  keep(log: CachedLog, append: WrittenAppend): void {
     const { memory, bytes, baseOffset, endOffset } = append
     if (memory === undefined || !log.isReadAlong) return
     // Copy a small append, so that a slow reader does not retain the whole receive buffer.
@@ -56,7 +67,7 @@ export class RecentAppends {
   }
 
   /** Reads [fromOffset, boundOffset) up to the size limit. Returns null if the file would return more. */
-  read(log: LogState, fromOffset: number, boundOffset: number, sizeBytesMax: number): LogSlice | null {
+  read(log: CachedLog, fromOffset: number, boundOffset: number, sizeBytesMax: number): LogSlice | null {
     const found: RecentAppend[] = []
     let nextOffset = fromOffset
     let sizeBytes = 0

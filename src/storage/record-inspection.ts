@@ -3,21 +3,21 @@
  *
  * Rejected records are reported by index (KIP-467).
  */
-import { NO_TIMESTAMP, refreshCrc } from '../protocol/records/batch.ts'
+
+import { errorCode } from '../protocol/errors.ts'
+import { BatchField, NO_TIMESTAMP, refreshCrc } from '../protocol/records/batch.ts'
 import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { limits } from '../runtime/limits.ts'
 import { type AppendFailure, type RecordError, refuse } from './append-outcome.ts'
 import type { BatchFacts } from './batch-facts.ts'
 import type { ScanResult } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
-import { ErrorCode } from './storage-errors.ts'
 import { writeTimestamp } from './time-index.ts'
 
-const MAX_TIMESTAMP = 35
 const SCAN_ERROR_CODES = {
-  corrupt: ErrorCode.CORRUPT_MESSAGE,
-  malformed: ErrorCode.INVALID_RECORD,
-  'too-large': ErrorCode.MESSAGE_TOO_LARGE,
+  corrupt: errorCode.CORRUPT_MESSAGE,
+  malformed: errorCode.INVALID_RECORD,
+  'too-large': errorCode.MESSAGE_TOO_LARGE,
 } as const
 
 /** Inspects one batch, whose base offset is 0. */
@@ -61,11 +61,11 @@ export class RecordInspection implements RecordVisitor {
     if (!scan.ok) return refuse(SCAN_ERROR_CODES[scan.failure], scan.reason)
     const [first] = this.#errors
     if (first !== undefined) {
-      const code = this.#hasInvalidTimestamp ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.INVALID_RECORD
+      const code = this.#hasInvalidTimestamp ? errorCode.INVALID_TIMESTAMP : errorCode.INVALID_RECORD
       return refuse(code, `One or more records have been rejected. ${first.message}`, this.#errors)
     }
     if (facts.maxTimestampMs !== this.#maxTimestampMs) {
-      writeTimestamp(batch, this.#maxTimestampMs, MAX_TIMESTAMP)
+      writeTimestamp(batch, this.#maxTimestampMs, BatchField.MAX_TIMESTAMP)
       refreshCrc(batch, 0)
       facts.maxTimestampMs = this.#maxTimestampMs
     }

@@ -4,6 +4,7 @@
  * A scan stops at the first incomplete or invalid batch, and reports the position and the reason. The caller
  * decides whether that is a torn tail or corruption.
  */
+
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
@@ -17,11 +18,9 @@ import {
 import { limits } from '../runtime/limits.ts'
 import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
 import type { BufferPool } from './buffer-pool.ts'
+import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import type { PooledFile } from './open-files.ts'
 import type { LogDamage } from './partition-log.ts'
-
-/** Index entries store offsets relative to the segment's base offset, as int32. */
-const RELATIVE_OFFSET_MAX = 0x7fffffff
 
 export interface ScanWish {
   readonly startPosition: number
@@ -124,7 +123,7 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWis
         const facts = { ...readBatchFacts(chunk, at), position }
         if (!wish.visit(facts, chunk, at)) return end(null)
         before = { position, nextOffset, base: facts.baseOffset, epoch: facts.leaderEpoch }
-        nextOffset = facts.baseOffset + facts.lastOffsetDelta + 1
+        nextOffset = nextOffsetOf(facts)
         at += sizeBytes
         position += sizeBytes
       }

@@ -4,9 +4,10 @@
  * It tracks how many bytes are appended, written and synced. As in Kafka, it adds an index entry after more
  * than `index.interval.bytes`.
  */
+import { BATCH_HEADER_BYTES, maxTimestamp } from '../protocol/records/batch.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { BatchFacts } from './batch-facts.ts'
-import { OffsetIndex } from './offset-index.ts'
+import { OffsetIndex, RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import { type OpenFiles, PooledFile } from './open-files.ts'
 import { type SegmentFileRole, segmentFileName } from './segment-names.ts'
 import { TimeIndex } from './time-index.ts'
@@ -24,7 +25,6 @@ export interface SegmentFacts {
   readonly modifiedMs: number
 }
 
-export const RELATIVE_OFFSET_MAX = 0x7fffffff
 const UNKNOWN = Number.NaN
 
 export class Segment {
@@ -113,12 +113,19 @@ export class Segment {
     this.#offsetOfMaxTimestamp = last.offset
   }
 
+  /** The max timestamp of the first batch, or -1 if the segment is empty. Loaded on first use. Throws `DiskError`. */
   get firstTimestampMs(): number {
+    if (Number.isNaN(this.#firstTimestampMs)) {
+      const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES)
+      const bytesRead = this.writtenBytes === 0 ? 0 : this.log.use().readSync(header, 0, header.length, 0)
+      this.#firstTimestampMs = bytesRead === header.length ? maxTimestamp(header, 0) : -1
+    }
     return this.#firstTimestampMs
   }
 
-  set firstTimestampMs(value: number) {
-    this.#firstTimestampMs = value
+  /** Creates the log file, which a new segment otherwise gets at its first write. Throws `DiskError`. */
+  createFile(): void {
+    this.createFile()
   }
 
   /** Whether `lastOffset` fits into the int32 relative offsets of the indexes. */

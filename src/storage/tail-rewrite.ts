@@ -21,10 +21,7 @@ export const SYNC_FAILED_FILE = '.sync-failed'
  * Throws `DiskError`.
  */
 export function rewriteTail(state: LogState, fromOffset: number): void {
-  const { segments } = state
-  for (let index = Math.max(0, segments.indexOf(fromOffset - 1)); index < segments.count; index++) {
-    const segment = segments.at(index)
-    if (segment === undefined) continue
+  for (const segment of state.segments.from(fromOffset - 1)) {
     const isProvenInPart = fromOffset > segment.baseOffset
     rewriteSegment(state, segment, isProvenInPart ? segment.offsetIndex.floor(fromOffset).position : 0)
     segment.log.use().truncateSync(segment.writtenBytes)

@@ -9,18 +9,20 @@ import type { ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { type ScanResult, scanInline, wholeBatch } from './batch-records.ts'
-import type { Log } from './log.ts'
 import type { LogState } from './log-state.ts'
+import type { PartitionLog } from './partition-log.ts'
 import type { TimestampedOffset } from './read-outcome.ts'
 import type { Segment } from './segment.ts'
 import { isBorneOut, provenMaxTimestampMs, rebuildIndexes } from './segment-indexes.ts'
 import type { TimestampOffset } from './time-index.ts'
 
+type SearchedLog = Pick<PartitionLog, 'logStartOffset' | 'payloads' | 'read'> & { readonly state: LogState }
+
 type Found = (found: TimestampedOffset | null, error: string | null) => void
 
 /** Reads from `fromOffset` until a record satisfies `isWanted`. */
 function search(
-  log: Log,
+  log: SearchedLog,
   fromOffset: number,
   minTimestampMs: number,
   isWanted: (record: ScannedRecord) => boolean,
@@ -53,7 +55,7 @@ function* candidateBatches(buffers: readonly Buffer[], minTimestampMs: number): 
 
 /** Finds the first wanted record. Calls back synchronously unless a batch has to be streamed. */
 function firstIn(
-  log: Log,
+  log: SearchedLog,
   batches: Iterator<Buffer>,
   isWanted: (record: ScannedRecord) => boolean,
   done: Found,
@@ -103,7 +105,7 @@ function beginning<T>(find: () => T | null): { readonly place: T | null } | { re
 }
 
 /** Finds the first record, in offset order, with a timestamp at or after `timestampMs`. */
-export function findTimestamp(log: Log, timestampMs: number, done: Found): void {
+export function findTimestamp(log: SearchedLog, timestampMs: number, done: Found): void {
   const { state, logStartOffset } = log
   const begun = beginning(() => {
     const segment = state.segments.all.find(
@@ -121,7 +123,7 @@ export function findTimestamp(log: Log, timestampMs: number, done: Found): void 
 }
 
 /** Finds the first record with the log's max timestamp. */
-export function findMaxTimestamp(log: Log, done: Found): void {
+export function findMaxTimestamp(log: SearchedLog, done: Found): void {
   const begun = beginning(() => {
     let largest: TimestampOffset | null = null
     for (const segment of log.state.segments.all) {

@@ -4,8 +4,9 @@
  * A guard links the verification to the append that follows. An abort in between invalidates the guard
  * (KAFKA-14884). A producer with an open transaction needs no verification.
  */
+
+import { errorCode } from '../protocol/errors.ts'
 import type { ProducerBatch } from './producer-entry.ts'
-import { ErrorCode } from './storage-errors.ts'
 
 export interface VerificationGuard {
   readonly producerId: bigint
@@ -45,13 +46,13 @@ export class TransactionVerifications {
     const known = this.#byProducer.get(batch.producerId)
     if (known === undefined || guard === null || known.guard.token !== guard.token) {
       return {
-        errorCode: ErrorCode.INVALID_TXN_STATE,
+        errorCode: errorCode.INVALID_TXN_STATE,
         message: 'Record was not part of an ongoing transaction',
       }
     }
     if (batch.producerEpoch === known.producerEpoch && batch.baseSequence > known.lowestSequence) {
       return {
-        errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        errorCode: errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
         message: `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${known.lowestSequence} (earliest seen sequence)`,
       }
     }

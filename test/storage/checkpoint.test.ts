@@ -9,7 +9,7 @@ import {
 import { decodeCleanShutdown, encodeCleanShutdown } from '../../src/storage/clean-shutdown.ts'
 import { decodeMetaProperties, encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts'
 import { parseFolderName, suffixedFolderName } from '../../src/storage/folder-names.ts'
-import { decodePartitionMetadata, encodePartitionMetadata } from '../../src/storage/partition-metadata.ts'
+import { decodePartitionMetadata, encodePartitionMetadata } from '../../src/storage/log-files.ts'
 import { TestWorld } from './support/world.ts'
 
 describe('checkpoint files', () => {

@@ -229,7 +229,7 @@ describe('writing to a log', () => {
     world.append(log, testBatch())
     world.settle()
     log.truncateTo(1, () => {})
-    expect(() => world.append(log, testBatch())).toThrow(/being cut/)
+    expect(() => world.append(log, testBatch())).toThrow(/during a truncation/)
     world.settle()
     expect(world.append(log, testBatch())).toMatchObject({ ok: true, baseOffset: 1 })
     log.close(() => {})

@@ -2,9 +2,10 @@
  * What clients, the transaction coordinator and a leader append in a random life: plain records, producers, some of them in
  * transactions, with sequences that wrap and times at their limits.
  */
+
+import { errorCode } from '../../../src/protocol/errors.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { sequenceAfter } from '../../../src/storage/producer-entry.ts'
-import { ErrorCode } from '../../../src/storage/storage-errors.ts'
 import { markerBatch, type TestBatch, testBatch } from './batches.ts'
 import type { ModelBatch, ModelProducer, PartitionModel } from './partition-model.ts'
 
@@ -94,7 +95,7 @@ export class RandomAppends {
       const { baseOffset } = outcome
       const checksum = bytes.readUInt32BE(17)
       model.append({ ...sent, kind: 'data', baseOffset, leaderEpoch: moment.leaderEpoch, checksum })
-    } else if (outcome.ok || outcome.errorCode !== ErrorCode.KAFKA_STORAGE_ERROR)
+    } else if (outcome.ok || outcome.errorCode !== errorCode.KAFKA_STORAGE_ERROR)
       throw new Error(`producer ${producerId}: ${outcome.ok ? 'new, and a duplicate' : outcome.message}`)
   }
 
