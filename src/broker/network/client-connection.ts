@@ -51,6 +51,8 @@ export class ClientConnection implements ExchangeOwner {
   readonly id: number
   readonly listenerName: string
   readonly socket: Connection
+  /** The broker does not authenticate clients. */
+  readonly principal: string = 'User:ANONYMOUS'
   /** What the client says of itself in ApiVersions (KIP-511). */
   softwareName = 'unknown'
   softwareVersion = 'unknown'

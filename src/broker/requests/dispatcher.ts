@@ -1,65 +1,87 @@
 /**
- * From a frame to its handler and back: reads the header, checks that the version is served, decodes,
- * calls the handler, encodes its answer.
+ * Decodes a request frame, passes it through the interceptors to its handler, and encodes the response.
  *
- * A frame that cannot be understood closes its connection, as Kafka does; only ApiVersions is answered at
- * any version (KIP-511). An exception of a handler is a bug: it is told, and costs that connection only.
+ * As in Kafka, a malformed or unsupported request closes the connection. Only ApiVersions gets a response at any
+ * version (KIP-511). An exception from a handler is a bug: it is logged and closes only that connection.
  */
 import { compile } from '../../protocol/codec/compile.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { decodeRequestHeader, encodeResponse } from '../../protocol/header.ts'
+import { decodeRequestHeader, encodeResponse, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
+import type { Api } from '../../protocol/schema/message.ts'
 import { FloodWarnings } from '../../runtime/flood-warnings.ts'
-import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/append-outcome.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Exchange } from '../network/exchange.ts'
-import type { Call, Handler } from './call.ts'
+import type { Call, Handler, SupportedApi } from './call.ts'
+import type { RequestContext, RequestInterceptor } from './interceptor.ts'
+import { requestMetrics } from './request-metrics.ts'
 
 interface DispatcherServices {
   readonly world: Pick<World, 'clock' | 'log'>
   readonly metrics: MetricsRegistry
 }
 
-interface Route<Services> {
-  readonly handler: Handler<Services>
-  readonly requests: Counter
-  readonly latency: Histogram
-}
-
-function tellBug(broker: DispatcherServices, api: string, error: unknown): void {
+function logInternalError({ world }: DispatcherServices, api: Api, error: unknown): void {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-  broker.world.log.error('a request failed by a bug', { api, error: text })
+  world.log.error('a request failed by a bug', { api: api.name, error: text })
 }
 
-/** One request under way, tied to its place in the connection's order. */
-class OpenCall<Services extends DispatcherServices> implements Call<unknown, Services> {
+class DispatchedCall<Services extends DispatcherServices> implements Call<unknown, Services>, RequestContext {
+  readonly api: Api
   readonly apiVersion: number
   readonly clientId: string | null
   readonly connection: ClientConnection
   readonly broker: Services
-  readonly #route: Route<Services>
   readonly #correlationId: number
   readonly #exchange: Exchange
+  readonly #interceptors: readonly RequestInterceptor[]
   #frameKept = false
 
   constructor(
-    route: Route<Services>,
-    header: { apiVersion: number; correlationId: number; clientId: string | null },
+    api: Api,
+    header: RequestHeader,
     connection: ClientConnection,
     exchange: Exchange,
     broker: Services,
+    interceptors: readonly RequestInterceptor[],
   ) {
+    this.api = api
     this.apiVersion = header.apiVersion
     this.clientId = header.clientId
     this.connection = connection
     this.broker = broker
-    this.#route = route
     this.#correlationId = header.correlationId
     this.#exchange = exchange
+    this.#interceptors = interceptors
+  }
+
+  get listenerName(): string {
+    return this.connection.listenerName
+  }
+
+  get clientAddress(): string {
+    return this.connection.socket.remoteAddress
+  }
+
+  get principal(): string {
+    return this.connection.principal
+  }
+
+  get requestSizeBytes(): number {
+    return this.#exchange.frame.length
+  }
+
+  get receivedMs(): number {
+    return this.#exchange.receivedMs
+  }
+
+  get memory(): RecordsMemory {
+    return this.#exchange.memory
   }
 
   get frameKept(): boolean {
@@ -67,34 +89,30 @@ class OpenCall<Services extends DispatcherServices> implements Call<unknown, Ser
   }
 
   reply(body: unknown, sent?: () => void): void {
-    const { api } = this.#route.handler
-    let answer: Buffer[]
+    let response: Buffer[]
     try {
-      answer = encodeResponse(api, this.apiVersion, this.#correlationId, body as never)
+      let intercepted = body
+      for (const interceptor of this.#interceptors)
+        if (interceptor.onResponse !== undefined) intercepted = interceptor.onResponse(intercepted, this)
+      response = encodeResponse(this.api, this.apiVersion, this.#correlationId, intercepted as never)
     } catch (error) {
-      // Caught here, for a late answer has no caller who would: it must not cost more than this connection.
-      tellBug(this.broker, api.name, error)
+      // A delayed response runs outside `dispatch`, where an exception would crash the broker.
+      logInternalError(this.broker, this.api, error)
       this.connection.close('internal error')
       sent?.()
       return
     }
-    this.#finish()
-    this.#exchange.complete(answer, sent)
+    this.#complete(response, sent)
   }
 
   replyNothing(): void {
-    this.#finish()
-    this.#exchange.complete([])
+    this.#complete([])
   }
 
   hangUp(reason: string): void {
     this.connection.close(reason)
-    // Who kept it may have batches in it that are on their way to the disk.
+    // A handler that kept the frame may still be writing batches from it.
     if (!this.#frameKept) this.#exchange.releaseFrame()
-  }
-
-  get memory(): RecordsMemory {
-    return this.#exchange.memory
   }
 
   keepFrame(): () => void {
@@ -102,38 +120,36 @@ class OpenCall<Services extends DispatcherServices> implements Call<unknown, Ser
     return () => this.#exchange.releaseFrame()
   }
 
-  #finish(): void {
-    this.#route.latency.observe(this.broker.world.clock.monotonicMs() - this.#exchange.receivedMs)
+  #complete(response: Buffer[], sent?: () => void): void {
+    for (const interceptor of this.#interceptors) interceptor.onComplete?.(this)
+    this.#exchange.complete(response, sent)
   }
 }
 
 export class Dispatcher<Services extends DispatcherServices> {
-  readonly #routes = new Map<number, Route<Services>>()
+  readonly #handlers: ReadonlyMap<number, Handler<Services>>
+  readonly #interceptors: readonly RequestInterceptor[]
   readonly #broker: Services
-  readonly #refusals: FloodWarnings
+  readonly #rejections: FloodWarnings
 
-  constructor(broker: Services, handlers: readonly Handler<Services>[]) {
+  constructor(
+    broker: Services,
+    handlers: readonly Handler<Services>[],
+    interceptors: readonly RequestInterceptor[] = [],
+  ) {
+    const { clock, log } = broker.world
     this.#broker = broker
-    this.#refusals = new FloodWarnings(broker.world.clock, broker.world.log, 'request refused')
-    for (const handler of handlers) {
-      const labels = { request: handler.api.name }
-      this.#routes.set(handler.api.key, {
-        handler,
-        requests: broker.metrics.counter('kafka_network_requests_total', 'Requests by API.', labels),
-        latency: broker.metrics.histogram(
-          'kafka_network_request_time_ms',
-          'From the last byte of a request to its answer, in milliseconds.',
-          labels,
-        ),
-      })
-    }
+    this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
+    // Metrics come first, so that they also count the requests that another interceptor rejects.
+    this.#interceptors = [requestMetrics(broker.metrics, clock, handlers), ...interceptors]
+    this.#rejections = new FloodWarnings(clock, log, 'request refused')
   }
 
   bringsRecords(frame: Buffer): boolean {
     return frame.length >= 2 && frame.readInt16BE(0) === produce.key
   }
 
-  /** Records and good-byes, which a client may send last. Anything else it may have asked again elsewhere since. */
+  /** A client may send Produce or LeaveGroup and disconnect at once. It may have retried any other request elsewhere. */
   outlivesClient(frame: Buffer): boolean {
     return this.bringsRecords(frame) || (frame.length >= 2 && frame.readInt16BE(0) === leaveGroup.key)
   }
@@ -141,54 +157,55 @@ export class Dispatcher<Services extends DispatcherServices> {
   dispatch(connection: ClientConnection, exchange: Exchange): void {
     const header = decodeRequestHeader(exchange.frame)
     if (!header.ok) {
-      this.#refuse(connection, exchange, `unreadable request header: ${header.error.message}`)
+      this.#reject(connection, exchange, `unreadable request header: ${header.error.message}`)
       return
     }
     const { apiKey, apiVersion } = header.value
-    const route = this.#routes.get(apiKey)
-    if (route === undefined) {
-      this.#refuse(connection, exchange, `API ${apiKey} is not served`)
+    const handler = this.#handlers.get(apiKey)
+    if (handler === undefined) {
+      this.#reject(connection, exchange, `API ${apiKey} is not served`)
       return
     }
-    const { versions } = route.handler
+    const { api, versions } = handler
     if (apiVersion < versions.min || apiVersion > versions.max) {
-      if (apiKey === apiVersions.key) this.#answerVersionMismatch(route, header.value.correlationId, exchange)
-      else this.#refuse(connection, exchange, `${route.handler.api.name} version ${apiVersion} is not served`)
+      if (apiKey === apiVersions.key)
+        this.#replyUnsupportedVersion(handler, header.value.correlationId, exchange)
+      else this.#reject(connection, exchange, `${api.name} version ${apiVersion} is not served`)
       return
     }
-    const request = compile(route.handler.api.request, apiVersion).decode(exchange.frame, header.position)
+    const request = compile(api.request, apiVersion).decode(exchange.frame, header.position)
     if (!request.ok) {
-      this.#refuse(
-        connection,
-        exchange,
-        `unreadable ${route.handler.api.name} request: ${request.error.message}`,
-      )
+      this.#reject(connection, exchange, `unreadable ${api.name} request: ${request.error.message}`)
       return
     }
-    route.requests.add()
-    const call = new OpenCall(route, header.value, connection, exchange, this.#broker)
+    const call = new DispatchedCall(api, header.value, connection, exchange, this.#broker, this.#interceptors)
     try {
-      route.handler.handle(request.value, call)
+      if (this.#admits(request.value, call)) handler.handle(request.value, call)
     } catch (error) {
-      tellBug(this.#broker, route.handler.api.name, error)
+      logInternalError(this.#broker, api, error)
       call.hangUp('internal error')
     }
     if (!call.frameKept) exchange.releaseFrame()
   }
 
-  /** Version 0, error 35 and the range of ApiVersions itself: what every client can read (KIP-511). */
-  #answerVersionMismatch(route: Route<Services>, correlationId: number, exchange: Exchange): void {
-    const { min, max } = route.handler.advertised
-    const answer = encodeResponse(apiVersions, 0, correlationId, {
-      errorCode: errorCode.UNSUPPORTED_VERSION,
-      apiKeys: [{ apiKey: apiVersions.key, minVersion: min, maxVersion: max }],
-    })
-    exchange.releaseFrame()
-    exchange.complete(answer)
+  #admits(request: unknown, call: DispatchedCall<Services>): boolean {
+    for (const interceptor of this.#interceptors)
+      if (interceptor.onRequest?.(request, call) === false) return false
+    return true
   }
 
-  #refuse(connection: ClientConnection, exchange: Exchange, reason: string): void {
-    this.#refusals.tell({ peer: connection.socket.remoteAddress, reason })
+  /** Responds at version 0, which every client can read, with the supported range of ApiVersions (KIP-511). */
+  #replyUnsupportedVersion({ advertised }: SupportedApi, correlationId: number, exchange: Exchange): void {
+    const response = encodeResponse(apiVersions, 0, correlationId, {
+      errorCode: errorCode.UNSUPPORTED_VERSION,
+      apiKeys: [{ apiKey: apiVersions.key, minVersion: advertised.min, maxVersion: advertised.max }],
+    })
+    exchange.releaseFrame()
+    exchange.complete(response)
+  }
+
+  #reject(connection: ClientConnection, exchange: Exchange, reason: string): void {
+    this.#rejections.tell({ peer: connection.socket.remoteAddress, reason })
     exchange.releaseFrame()
     connection.close(reason)
   }
