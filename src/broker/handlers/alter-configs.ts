@@ -1,4 +1,7 @@
-/** AlterConfigs (33), versions 0–2: replaces all settings of a resource; in force on every live broker when it is answered. */
+/**
+ * AlterConfigs (33), versions 0–2: replaces all configs of a resource. Responds once every live broker has
+ * applied them.
+ */
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import { decided } from '../controller/command.ts'
@@ -7,7 +10,7 @@ import { checkCordons } from './cordon-check.ts'
 import { refusedResources } from './refused-resources.ts'
 
 export const alterConfigsCommand = decided(alterConfigs, {
-  // A broker's own settings are changed by asking that very broker, whoever decides.
+  // A per-broker config must be sent to that broker, so validate against the node that received the request.
   decide: (image, request, { node, takenBy }) =>
     decideAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
   refuse: refusedResources,

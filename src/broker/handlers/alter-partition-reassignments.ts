@@ -1,4 +1,4 @@
-/** AlterPartitionReassignments (45), versions 0–1: moves replicas, or takes a move back (KIP-455). */
+/** AlterPartitionReassignments (45), versions 0–1: starts or cancels reassignments (KIP-455). */
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { decided } from '../controller/command.ts'

@@ -1,4 +1,7 @@
-/** AlterReplicaLogDirs (34), versions 1–2: moves replicas between log directories; answered when the move has begun. */
+/**
+ * AlterReplicaLogDirs (34), versions 1–2: moves replicas between log directories. Responds once the moves
+ * have started.
+ */
 import {
   type AlterReplicaLogDirsResponseInput,
   alterReplicaLogDirs,

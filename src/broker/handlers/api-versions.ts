@@ -1,10 +1,10 @@
 /**
- * ApiVersions (18), versions 0–5: what is served here, derived from the handlers that exist, in ascending
- * order of keys; and the features of the cluster from version 3 on.
+ * ApiVersions (18), versions 0–5: the APIs that have a handler, sorted by key, and from version 3 the
+ * cluster's features.
  *
- * A bad client software name is refused with 42 and an empty list (KIP-511). Version 3 hides supported
- * features whose minimum is 0, for its readers take them for invalid; version 4 shows all. A client that
- * names another cluster or node than this one (version 5, KIP-1242) is told to bootstrap again.
+ * An invalid client software name gets INVALID_REQUEST and an empty list (KIP-511). Version 3 omits supported
+ * features whose minimum is 0, because its clients reject them. A client that expects another cluster or node
+ * gets REBOOTSTRAP_REQUIRED (version 5, KIP-1242).
  */
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -17,7 +17,6 @@ const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
-/** One entry for each API, ascending. */
 function entries(handlers: readonly SupportedApi[]): ApiVersionsResponseInput['apiKeys'] {
   return handlers
     .map((handler) => ({

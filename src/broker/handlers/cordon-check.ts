@@ -1,7 +1,6 @@
 /**
- * What only the broker itself can judge of settings that are changed: whether it has the directories that are to be cordoned.
- *
- * Resources that it refuses go no further; all others are the active controller's to decide.
+ * Validates `cordoned.log.dirs` on the broker itself, because the controller does not know the broker's
+ * directory paths.
  */
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -14,7 +13,7 @@ interface RequestedResource {
   readonly configs: readonly { readonly name: string; readonly value: string | null }[]
 }
 
-/** The resources that may go on, and the answers for those that may not. */
+/** Returns the resources to forward to the controller, and error responses for the others. */
 export function checkCordons<R extends RequestedResource>(broker: BrokerServices, resources: readonly R[]) {
   const { nodeId, logDirectories } = broker.config
   const goOn: R[] = []

@@ -1,4 +1,4 @@
-/** CreatePartitions (37), versions 0–3: grows topics; answered when every live broker serves the new partitions. */
+/** CreatePartitions (37), versions 0–3. Responds once every live broker serves the new partitions. */
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { decided } from '../controller/command.ts'

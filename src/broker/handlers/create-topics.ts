@@ -1,6 +1,6 @@
 /**
- * CreateTopics (19), versions 2–7: decided by the active controller, answered when every live broker serves the new
- * topics, so that a client finds on its next request what it created (observed 6).
+ * CreateTopics (19), versions 2–7. The active controller decides. The response waits until every live broker
+ * serves the new topics, so that the client's next request finds them.
  */
 import { decideCreateTopics } from '../../coordination/metadata/decide/create-topics.ts'
 import {

@@ -1,4 +1,7 @@
-/** DeleteGroups (42), versions 0–3: each group at its own coordinator, the results in the order asked (KIP-229). */
+/**
+ * DeleteGroups (42), versions 0–3: passes each group to its coordinator and returns the results in request
+ * order (KIP-229).
+ */
 import { type DeleteGroupsResponseInput, deleteGroups } from '../../protocol/messages/delete-groups.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

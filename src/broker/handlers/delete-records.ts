@@ -1,9 +1,9 @@
 /**
- * DeleteRecords (21), versions 0–2: moves the log start of partitions forward; -1 means the high watermark.
+ * DeleteRecords (21), versions 0–2: advances the log start offset. An offset of -1 means the high watermark.
  *
- * Past the high watermark is out of range (1); on a topic that is only compacted it is a policy violation
- * (44), for the cleaner alone removes records there. The answer is the new low watermark, given when no replica that
- * lives holds the records any more (KIP-107), or 7 when the request's time is over before.
+ * An offset above the high watermark is OFFSET_OUT_OF_RANGE. A compact-only topic gets POLICY_VIOLATION,
+ * because only the cleaner removes its records. The response carries the new low watermark and waits until
+ * every live replica has deleted the records (KIP-107), or until the request times out.
  */
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -20,10 +20,10 @@ interface Answer {
 
 const HIGH_WATERMARK = -1n
 const NO_OFFSET = -1n
-/** Replicas tell where their logs begin with their fetches; it is looked at this often. */
+/** How often to check the log start offsets that followers report in their fetches. */
 const LOOK_MS = 20
 
-/** Deletes, and answers the offset before which nothing may be left anywhere, or an error code. */
+/** Deletes on the leader. Returns the offset that the low watermark must reach, or an error code. */
 function deleteBefore(partition: Partition, asked: bigint): { offset: number } | { errorCode: number } {
   const { log } = partition
   if (isInternalTopic(partition.topic)) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION }
@@ -34,7 +34,7 @@ function deleteBefore(partition: Partition, asked: bigint): { offset: number } |
   return { offset: Number(offset) }
 }
 
-/** One request until every replica has deleted, or its time is over. */
+/** A request that waits for every replica to delete, or for its timeout. */
 class DeletionInFlight {
   readonly #call: Call<DeleteRecordsResponseInput>
   readonly #topics: { readonly name: string; readonly partitions: Answer[] }[] = []
@@ -71,7 +71,7 @@ class DeletionInFlight {
     return answer
   }
 
-  /** Answers when nothing is open any more; looks again a little later otherwise. */
+  /** Responds if no partition is pending, and otherwise schedules the next check. */
   look(): void {
     const { brokerEpochs } = this.#call.broker.partitions
     const { clock } = this.#call.broker.world

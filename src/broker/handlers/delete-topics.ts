@@ -1,6 +1,6 @@
 /**
- * DeleteTopics (20), versions 1–6, by name or id: answered when every live broker has let go of the topics. Their
- * folders are renamed at once and removed after `file.delete.delay.ms`.
+ * DeleteTopics (20), versions 1–6, by name or id. Responds once every live broker has applied the deletion.
+ * The partition directories are renamed immediately and removed after `file.delete.delay.ms`.
  */
 import { decideDeleteTopics } from '../../coordination/metadata/decide/delete-topics.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'

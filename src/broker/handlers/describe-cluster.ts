@@ -1,4 +1,7 @@
-/** DescribeCluster (60), versions 0–2: id, controller and brokers as the client's listener shows them (KIP-700). */
+/**
+ * DescribeCluster (60), versions 0–2: the cluster id, the controller, and the brokers on the client's
+ * listener (KIP-700).
+ */
 import { describeCluster as describe } from '../../coordination/metadata/describe/describe-cluster.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { clientView } from './common/client-view.ts'

@@ -1,4 +1,7 @@
-/** DescribeConfigs (32), versions 1–4: settings with value, source, synonyms and type, from the image. */
+/**
+ * DescribeConfigs (32), versions 1–4: each config's value, source, synonyms and type, from the metadata
+ * image.
+ */
 import { describeConfigs as describe } from '../../coordination/metadata/describe/describe-configs.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { serve } from './common/handler.ts'

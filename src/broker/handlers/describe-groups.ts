@@ -8,7 +8,7 @@ export const describeGroupsHandler = serve(describeGroups, (request, call) => {
   const operations = request.includeAuthorizedOperations ? allOperations.group : null
   call.reply({
     throttleTimeMs: 0,
-    // One that is named twice is told once: a small request could ask for gigabytes.
+    // Deduplicate, or a small request could produce a response of gigabytes.
     groups: [...new Set(request.groups)].map((groupId) => {
       const coordinator = call.broker.groups.of(groupId)
       const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode

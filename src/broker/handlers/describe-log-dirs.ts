@@ -1,6 +1,6 @@
 /**
- * DescribeLogDirs (35), versions 1–5: every log directory with its replicas, their sizes, and the space that is
- * left. A directory that failed answers 56 for itself (KIP-113, KIP-827); a cordoned one says so (KIP-1066).
+ * DescribeLogDirs (35), versions 1–5: each log directory with its replicas, their sizes, its free space
+ * (KIP-113, KIP-827) and whether it is cordoned (KIP-1066). A failed directory gets KAFKA_STORAGE_ERROR.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -15,7 +15,7 @@ import { serve } from './common/handler.ts'
 type Result = DescribeLogDirsResponseInput['results'][number]
 type Topic = Result['topics'][number]
 
-/** Whether a replica was asked for; null asks for all, but never for the metadata log. */
+/** A null topic list selects every replica except the metadata log. */
 function wantedReplicas(request: DescribeLogDirsRequest): (replica: ReplicaDescription) => boolean {
   if (request.topics === null) return (replica) => replica.topic !== METADATA_TOPIC
   const wanted = new Set(
@@ -59,7 +59,7 @@ function resultOf(
 export const describeLogDirsHandler = serve(describeLogDirs, (request, call) => {
   const wanted = wantedReplicas(request)
   const { logs, quorum, config } = call.broker
-  // As the controller has it: from then on nothing new is placed there.
+  // Report the controller's view, because that is what stops new replicas from being placed there.
   const cordoned = quorum.image.brokers.get(config.nodeId)?.cordonedDirectories ?? []
   const idOf = new Map(logs.directories.map(({ path, properties }) => [path, properties?.directoryId ?? '']))
   call.reply({

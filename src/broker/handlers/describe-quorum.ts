@@ -1,6 +1,6 @@
 /**
- * DescribeQuorum (55), versions 0–2: who leads the metadata quorum and how far its voters and observers are, as the leader
- * itself knows it (KIP-595, KIP-836).
+ * DescribeQuorum (55), versions 0–2: the metadata quorum's leader, and its view of the progress of voters and
+ * observers (KIP-595, KIP-836).
  */
 import { errorCode } from '../../protocol/errors.ts'
 import {

@@ -1,4 +1,6 @@
-/** DescribeTopicPartitions (75), version 0: topics page by page, with eligible leader replicas (KIP-966). */
+/**
+ * DescribeTopicPartitions (75), version 0: paginated topic metadata with eligible leader replicas (KIP-966).
+ */
 import { describeTopicPartitions as describe } from '../../coordination/metadata/describe/describe-topic-partitions.ts'
 import { describeTopicPartitions } from '../../protocol/messages/describe-topic-partitions.ts'
 import { clientView } from './common/client-view.ts'

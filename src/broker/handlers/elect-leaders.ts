@@ -1,4 +1,7 @@
-/** ElectLeaders (43), versions 0–2: preferred or unclean leaders, decided by the active controller (KIP-460). */
+/**
+ * ElectLeaders (43), versions 0–2: preferred or unclean leader elections, run by the active controller
+ * (KIP-460).
+ */
 import { decideElectLeaders } from '../../coordination/metadata/decide/elect-leaders.ts'
 import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
 import { decided } from '../controller/command.ts'

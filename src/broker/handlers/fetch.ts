@@ -1,9 +1,10 @@
 /**
- * Fetch (1), versions 4–18: by name up to 12, by topic id from 13 (KIP-516), with sessions (KIP-227).
+ * Fetch (1), versions 4–18, with sessions (KIP-227). Topics are named by id from version 13 (KIP-516).
  *
- * A follower's fetch is `FollowerFetch`'s. A consumer's is answered at once when there is enough, an error, or no time to
- * wait; else it is parked on its partitions and woken by their high watermarks. Only whole batches, the first one always (KIP-74). Above `min_bytes`
- * only bytes count that the reader may see.
+ * `FollowerFetch` serves followers. A consumer's fetch completes immediately if it has `min_bytes`, an error,
+ * or no time to wait. Otherwise it is parked until a high watermark advances. Only bytes that the consumer
+ * may read count towards `min_bytes`. A response holds whole batches, and includes the first one whatever its
+ * size (KIP-74).
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
@@ -28,32 +29,34 @@ import { type Call, serve } from './common/handler.ts'
 type OpenContext = Exclude<FetchContext, { kind: 'error' }>
 
 const READ_COMMITTED = 1
-/** From here on a consumer tells its rack, and knows that a follower may serve it (KIP-392). */
+/** From this version a consumer sends its rack and accepts reading from a follower (KIP-392). */
 const FIRST_VERSION_WITH_RACK = 11
 const FIRST_VERSION_WITH_TOPIC_IDS = 13
-/** From here on an answer tells who leads what is led elsewhere (KIP-951). */
+/** From this version a response can carry leader hints (KIP-951). */
 const FIRST_VERSION_WITH_LEADERS = 16
 const NO_SESSION = 0
 
-/** What a parked fetch saw of a partition. */
+/** The state of a partition when the fetch was parked. */
 interface Seen {
-  /** Log size whose bytes are all counted. */
+  /** The log size up to which bytes have been counted. */
   sizeBytes: number
-  /** The log held some by then that nobody might read yet, and that are counted nowhere. */
+  /**
+   * The log had bytes above the high watermark. They are not counted, and become readable without the log
+   * growing.
+   */
   readonly hadUnreadable: boolean
   readonly highWatermark: number
   readonly leaderEpoch: number
-  /** Where it waits at the partition. */
+  /** The handle for `unwatch`. */
   readonly seat: number
 }
 
-/** One fetch of a consumer until it is answered. */
 class FetchInFlight implements PartitionWatcher {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #wanted: readonly WantedPartition[]
   readonly #bounds: FetchBounds
-  /** As the reader asks; memory may have less for it. */
+  /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
   readonly #minBytes: number
   readonly #deadlineMs: number
@@ -115,7 +118,8 @@ class FetchInFlight implements PartitionWatcher {
     if (seen === undefined) return
     const { sizeBytes, hadUnreadable, highWatermark, leaderEpoch } = seen
     const sizeBytesNow = partition.log.sizeBytes
-    // Any batch is enough for most clients, and the size does not tell of it where retention or compaction took as much as came.
+    // For most clients any batch is enough. The log size can hide a new batch if retention or compaction
+    // removed as many bytes.
     const isEnough = this.#minBytes <= BATCH_HEADER_BYTES && partition.log.highWatermark > highWatermark
     if (isEnough || sizeBytesNow < sizeBytes || leaderEpoch !== partition.leaderEpoch) {
       this.#wake()
@@ -127,7 +131,9 @@ class FetchInFlight implements PartitionWatcher {
     else if (hadUnreadable) this.#lookSoon()
   }
 
-  /** There may be enough; but all that came is not read again for every batch. */
+  /**
+   * Enough bytes may be readable now. Check after a delay, to avoid reading everything again for each batch.
+   */
   #lookSoon(): void {
     this.#lookTimer ??= this.#call.broker.world.clock.schedule(limits.fetchLookAgainMs, () => {
       this.#lookTimer = null
@@ -154,10 +160,10 @@ class FetchInFlight implements PartitionWatcher {
         leaderEpoch: part.partition.leaderEpoch,
         seat: part.partition.watch(this),
       })
-      // It may have moved while a cold read of another partition was under way.
+      // The high watermark may have advanced while another partition was being read from disk.
       hasMoved ||= log.highWatermark !== part.highWatermark
     }
-    // Not before all are watched: who is woken leaves its places, and would keep those that it took after that.
+    // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.
     if (hasMoved) this.#wake()
   }
 
@@ -201,7 +207,7 @@ class FetchInFlight implements PartitionWatcher {
     )
   }
 
-  /** An incremental answer mentions only what the fetcher does not know yet. */
+  /** An incremental response includes only the partitions that changed. */
   #partsForSession(session: FetchSession, parts: readonly FetchedPart[]): readonly FetchedPart[] {
     const { fetchSessions } = this.#call.broker
     return parts.filter((part) => {
@@ -225,7 +231,7 @@ class FetchInFlight implements PartitionWatcher {
   }
 }
 
-/** The replica that fetches; null for a consumer. */
+/** Returns null for a consumer. */
 function replicaOf(request: FetchRequest): FetchingReplica | null {
   const { replicaId, replicaEpoch } = request.replicaState
   if (replicaId >= 0) return { id: replicaId, brokerEpoch: replicaEpoch }
@@ -236,7 +242,7 @@ function refuse(call: Call<FetchResponseInput>, code: number): void {
   call.reply({ throttleTimeMs: 0, errorCode: code, sessionId: NO_SESSION, responses: [] })
 }
 
-/** Sessions of followers, each for as long as its connection lives. */
+/** A follower's session lasts as long as its connection. */
 const followerSessions = new WeakMap<FetchSession, FollowerSession>()
 
 function followerSessionOf(
@@ -268,7 +274,7 @@ function fetchAsReplica(
   replica: FetchingReplica,
 ): void {
   const { broker } = call
-  // Nobody may fetch as a node that does not exist, or as this one (CVE-2018-1288).
+  // Reject a client that claims to be an unknown broker or this one (CVE-2018-1288).
   const isKnown = broker.partitions.image?.brokers.has(replica.id) === true
   if (!isKnown || replica.id === broker.config.nodeId) {
     refuse(call, errorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -1,10 +1,10 @@
 /**
- * FindCoordinator (10), versions 0–6: the node that leads the group's partition of `__consumer_offsets`, which
- * is made when the first client asks.
+ * FindCoordinator (10), versions 0–6: the leader of the group's `__consumer_offsets` partition. The first
+ * request creates that topic.
  *
- * An answer that names a node whose connection has just broken waits a moment for its successor (`leader-doubts.ts`).
- * Not done: transactions (type 1) and share groups (type 2); their coordinators do not exist yet, which is
- * answered with 15.
+ * If the connection to the coordinator has just broken, the response waits briefly for a new leader
+ * (`suspected-leaders.ts`). Transaction and share coordinators do not exist yet, so those key types get
+ * COORDINATOR_NOT_AVAILABLE.
  */
 import {
   coordinatorKind,

@@ -1,4 +1,4 @@
-/** Heartbeat (12), versions 0–4: the member lives, and hears whether a rebalance wants it. */
+/** Heartbeat (12), versions 0–4: renews a member's session and reports whether the group is rebalancing. */
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

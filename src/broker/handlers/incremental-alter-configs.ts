@@ -1,6 +1,6 @@
 /**
- * IncrementalAlterConfigs (44), versions 0–1: changes single settings; in force on every live broker when it is
- * answered (KIP-339).
+ * IncrementalAlterConfigs (44), versions 0–1: changes individual configs (KIP-339). Responds once every live
+ * broker has applied them.
  */
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
@@ -10,7 +10,7 @@ import { checkCordons } from './cordon-check.ts'
 import { refusedResources } from './refused-resources.ts'
 
 export const incrementalAlterConfigsCommand = decided(incrementalAlterConfigs, {
-  // A broker's own settings are changed by asking that very broker, whoever decides.
+  // A per-broker config must be sent to that broker, so validate against the node that received the request.
   decide: (image, request, { node, takenBy }) =>
     decideIncrementalAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
   refuse: refusedResources,

@@ -1,7 +1,4 @@
-/**
- * Every API that this broker serves: the list from which ApiVersions is derived. An API or version that does
- * not stand here is neither advertised nor answered.
- */
+/** The handlers of all APIs that the broker serves. ApiVersions is derived from this list. */
 
 import { alterConfigsHandler } from './alter-configs.ts'
 import { alterPartitionReassignmentsHandler } from './alter-partition-reassignments.ts'

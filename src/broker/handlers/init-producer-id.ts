@@ -23,7 +23,8 @@ function refused(code: number): InitProducerIdResponseInput {
 
 async function newProducer(broker: BrokerServices): Promise<InitProducerIdResponseInput> {
   const outcome = await broker.producerIds.next()
-  // Nobody to ask just now, or this broker is about to register again: the code after which every client comes again.
+  // The controller is unreachable, or this broker is about to register again. Every client retries on this
+  // code.
   if ('errorCode' in outcome) return refused(errorCode.COORDINATOR_LOAD_IN_PROGRESS)
   return { throttleTimeMs: 0, errorCode: 0, producerId: outcome.producerId, producerEpoch: 0 }
 }

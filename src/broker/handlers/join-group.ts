@@ -1,12 +1,12 @@
 /**
- * JoinGroup (11), versions 0–9: parked until the rebalance it belongs to is complete. The decision and all its
- * timers are the coordinator's.
+ * JoinGroup (11), versions 0–9. The coordinator holds the response until the join phase of the rebalance
+ * completes.
  */
 import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'
 
-/** A version 4 UUID in its dashed form, as member ids end in (KIP-394). */
+/** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
   bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40
   bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80

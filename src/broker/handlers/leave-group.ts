@@ -1,4 +1,6 @@
-/** LeaveGroup (13), versions 0–5: members go at once, several in one request from version 3 on (KIP-345). */
+/**
+ * LeaveGroup (13), versions 0–5: removes members immediately, several per request from version 3 (KIP-345).
+ */
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

@@ -1,4 +1,4 @@
-/** ListConfigResources (74), versions 0–1: resources that have settings (KIP-714, KIP-1142). */
+/** ListConfigResources (74), versions 0–1: the resources that have configs (KIP-714, KIP-1142). */
 import { listConfigResources as list } from '../../coordination/metadata/describe/list-config-resources.ts'
 import { listConfigResources } from '../../protocol/messages/list-config-resources.ts'
 import { serve } from './common/handler.ts'

@@ -1,4 +1,7 @@
-/** ListGroups (16), versions 0–5: the groups that this broker coordinates, by state and type if asked. */
+/**
+ * ListGroups (16), versions 0–5: the groups that this broker coordinates, optionally filtered by state and
+ * type.
+ */
 import { listGroups as list } from '../../coordination/groups/describe/list-groups.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'

@@ -1,10 +1,11 @@
 /**
- * ListOffsets (2), versions 1–11: latest (-1), earliest (-2), largest timestamp (-3, KIP-734), earliest local
- * (-4), tiered (-5), pending upload (-6), or the first record at or after a time.
+ * ListOffsets (2), versions 1–11: latest (-1), earliest (-2), max timestamp (-3, KIP-734), earliest local
+ * (-4), latest tiered (-5), earliest pending upload (-6), or the first record at or after a timestamp.
  *
- * Latest is the high watermark, the last stable offset for committed readers, the end of the log for replicas. While a
- * new leader does not know how far its predecessors committed, what is latest is not told (78). A special timestamp that
- * the request's version did not know is refused with 35 for its partition; one that no record reaches answers -1.
+ * Latest is the high watermark, the last stable offset for read_committed, and the log end offset for
+ * replicas. A new leader whose high watermark may lag the previous leader's returns OFFSET_NOT_AVAILABLE. A
+ * special timestamp that the request version lacks gets UNSUPPORTED_VERSION for its partition. A timestamp
+ * later than every record returns offset -1.
  */
 import { repeatedPartitions } from '../../coordination/repeated-partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -26,20 +27,19 @@ const LARGEST_TIMESTAMP = -3n
 const EARLIEST_LOCAL = -4n
 const TIERED = -5n
 const PENDING_UPLOAD = -6n
-/** Of an int64; as a number it is 2^63, which would be the earliest one on the wire. */
+/** The int64 maximum. As a double it rounds to 2^63, which would wrap to the minimum on the wire. */
 const LATEST_TIME = 2n ** 63n - 1n
 const READ_COMMITTED = 1
 const FIRST_VERSION_WITH_EPOCH = 4
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5
 
-/** Who asks, and how. */
 interface Asking {
   readonly version: number
   readonly readCommitted: boolean
   readonly isReplica: boolean
 }
 
-/** First version that knows each special timestamp. */
+/** First version that supports each special timestamp. */
 const SINCE = new Map([
   [LARGEST_TIMESTAMP, 7],
   [EARLIEST_LOCAL, 8],
@@ -58,7 +58,7 @@ function failure(asked: Asked, code: number): Answer {
 }
 
 function atOffset(asked: Asked, partition: Partition, offset: number): Answer {
-  // An epoch that no record tells is the current one at the end, and unknown elsewhere.
+  // If the log has no epoch for the offset, use the current epoch at the end of the log and -1 elsewhere.
   const known = partition.log.leaderEpochOf(offset)
   const leaderEpoch = known < 0 && offset >= partition.log.highWatermark ? partition.leaderEpoch : known
   return {
@@ -92,11 +92,11 @@ function isKnown(timestamp: bigint, version: number): boolean {
   return since !== undefined && version >= since
 }
 
-/** Answers one partition through `done`, at once where no file must be read. */
+/** Calls `done` synchronously unless a file must be read. */
 function lookUp(partition: Partition, asked: Asked, asking: Asking, done: (answer: Answer) => void): void {
   const { log } = partition
   const upperOffset = upperOffsetFor(partition, asking)
-  // What is latest may be more than is known here to be committed.
+  // The previous leader may have committed more than this leader's high watermark shows.
   const latestIsUnknown = !asking.isReplica && partition.isHighWatermarkBehind
   const unknown =
     asking.version >= FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE
@@ -137,7 +137,7 @@ function answer(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput
   const settled = (): void => {
     if (--open === 0) call.reply({ throttleTimeMs: 0, topics })
   }
-  // Each naming would be read for, and Kafka refuses them all.
+  // Kafka rejects every occurrence of a repeated partition. Each one would otherwise cost a read.
   const isRepeated = repeatedPartitions(request.topics)
   request.topics.forEach((topic, topicIndex) => {
     const answers = topics[topicIndex]?.partitions ?? []
@@ -166,7 +166,7 @@ function answer(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput
   settled()
 }
 
-/** Versions before 4 cannot carry an epoch, and it may not be dropped by the codec unasked. */
+/** Versions before 4 have no leader epoch, and the codec refuses to drop a non-default value. */
 function spelled(found: Answer, version: number): Answer {
   return version >= FIRST_VERSION_WITH_EPOCH ? found : { ...found, leaderEpoch: -1 }
 }

@@ -1,4 +1,6 @@
-/** ListPartitionReassignments (46), version 0: the moves under way, from this node's own image. */
+/**
+ * ListPartitionReassignments (46), version 0: the reassignments in progress, from this node's metadata image.
+ */
 import { listPartitionReassignments as list } from '../../coordination/metadata/describe/list-partition-reassignments.ts'
 import { listPartitionReassignments } from '../../protocol/messages/list-partition-reassignments.ts'
 import { serve } from './common/handler.ts'

@@ -1,4 +1,7 @@
-/** OffsetCommit (8), versions 2–10: a group's positions, answered when they are durable. By topic id from 10. */
+/**
+ * OffsetCommit (8), versions 2–10. Responds once the offsets are committed in the log. Topics are named by id
+ * from version 10.
+ */
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

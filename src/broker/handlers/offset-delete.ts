@@ -1,4 +1,6 @@
-/** OffsetDelete (47), version 0: forgets committed offsets that no member subscribes to (KIP-496). */
+/**
+ * OffsetDelete (47), version 0: deletes committed offsets of topics that no member subscribes to (KIP-496).
+ */
 import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

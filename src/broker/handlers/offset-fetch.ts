@@ -1,8 +1,9 @@
 /**
- * OffsetFetch (9), versions 1–10: what groups have committed; several groups from 8 on, by topic id from 10.
+ * OffsetFetch (9), versions 1–10: committed offsets, for several groups from version 8 and by topic id from
+ * version 10.
  *
- * Answered when everything that the coordinator had decided before is committed, so that nobody reads an
- * offset that a crash could still take back.
+ * The response waits until the coordinator's earlier writes have committed, so a client never reads an offset
+ * that a crash could lose.
  */
 import {
   type AskedGroup,

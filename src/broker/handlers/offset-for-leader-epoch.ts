@@ -1,7 +1,7 @@
 /**
- * OffsetForLeaderEpoch (23), versions 2–4: where a leader epoch ends in our log (KIP-101, KIP-320), so that
- * a reader finds out whether its history is ours. The epoch in force ends at the high watermark for a consumer, and at
- * the end of the log for a replica.
+ * OffsetForLeaderEpoch (23), versions 2–4: the end offset of a leader epoch, with which a reader detects log
+ * divergence (KIP-101, KIP-320). The current epoch ends at the high watermark for a consumer, and at the log
+ * end offset for a replica.
  */
 import {
   type OffsetForLeaderEpochResponseInput,

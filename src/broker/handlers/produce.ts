@@ -1,10 +1,10 @@
 /**
- * Produce (0), versions 3–13, advertised from 0 because librdkafka looks for it there (KAFKA-18659).
+ * Produce (0), versions 3–13. Advertised from version 0, because librdkafka requires that (KAFKA-18659).
  *
- * Batches are validated and appended at once, without a promise, unless they are expensive to decompress or recompress.
- * acks=0 gets no response; acks=1 waits for the leader's log, acks=all for the high watermark. Several batches of one
- * partition in one request are appended together. Refused here: unknown acks (21), transactional
- * records without a transactional id (53), topics that the cluster itself writes (17).
+ * Batches are validated and appended synchronously unless they are expensive to decompress or recompress.
+ * acks=0 gets no response, acks=1 waits for the leader's log, and acks=all waits for the high watermark. A
+ * request's batches for one partition are appended together. This handler rejects invalid acks, transactional
+ * records without a transactional id, and writes to internal topics.
  */
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -30,15 +30,15 @@ type PartitionResponse = NonNullable<ProduceResponseInput['responses'][number]['
 const NO_OFFSET = -1n
 const ACKS_NONE = 0
 const ACKS_ALL = -1
-/** From here on an answer tells who leads what is led elsewhere (KIP-951). */
+/** From this version a response can carry leader hints (KIP-951). */
 const FIRST_VERSION_WITH_LEADERS = 10
 const FIRST_VERSION_WITH_TOPIC_IDS = 13
 
-/** What one partition's part came to; filled in as answers arrive. */
+/** The result for one partition, updated as its append progresses. */
 interface Part {
   readonly topic: TopicData
   readonly index: number
-  /** Its records are in the log, and not known to count yet. */
+  /** The records are appended but not yet acknowledged. */
   isWaiting: boolean
   errorCode: number
   message: string | null
@@ -48,7 +48,7 @@ interface Part {
   recordErrors: readonly { batchIndex: number; message: string }[]
 }
 
-/** One produce request until its last partition has settled. */
+/** A Produce request, until all its partitions have a result. */
 class ProduceInFlight {
   readonly #call: Call<ProduceResponseInput>
   readonly #acks: number
@@ -145,12 +145,12 @@ class ProduceInFlight {
     this.#note(part, partition, outcome)
   }
 
-  /** No more of the request is looked at, also where a bug has ended that. */
+  /** Drops the handler's reference to the frame. Must also run if an append threw. */
   tried(): void {
     this.#sliceReleased()
   }
 
-  /** All partitions have been tried; answers now or when the last one settles. */
+  /** Call after the last append. Responds now, or when the last partition is acknowledged. */
   begun(timeoutMs: number): void {
     if (this.#acks === ACKS_NONE) {
       this.#endWithoutAnswer()
@@ -169,7 +169,8 @@ class ProduceInFlight {
       const { partitions } = this.#call.broker
       part.errorCode = outcome.errorCode
       part.message = outcome.message
-      // A producer gives up for that; a deposed leader says it where its successor has the sequences that it lacks.
+      // This error is fatal to a producer, and a deposed leader may only be missing sequences that the new
+      // leader has.
       if (outcome.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && !partitions.surelyLeads(partition))
         part.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
       part.recordErrors = outcome.recordErrors
@@ -200,8 +201,8 @@ class ProduceInFlight {
   }
 
   /**
-   * Records that are in the log but not counted in time must come again; others must not, for not every producer is
-   * idempotent.
+   * Times out only the unacknowledged partitions. Retrying the others would duplicate records of
+   * non-idempotent producers.
    */
   #expire(): void {
     if (this.#answered) return
@@ -213,7 +214,7 @@ class ProduceInFlight {
     if (--this.#keptSlices === 0) this.#releaseFrame()
   }
 
-  /** Nobody reads an answer, so an error closes the connection: the only sign that the client can see. */
+  /** With acks=0, closing the connection is the only way to signal an error to the client. */
   #endWithoutAnswer(): void {
     const failed = this.#parts.find((part) => part.errorCode !== 0)
     if (failed === undefined) this.#call.replyNothing()
@@ -277,7 +278,10 @@ function refuseAll(request: ProduceRequest, call: Call<ProduceResponseInput>, co
   })
 }
 
-/** Whether transactional records come without the id of their transaction; of several batches the first one tells. */
+/**
+ * True if the request has transactional records but no transactional id. Checks the first batch of each
+ * partition.
+ */
 function lacksTransactionalId(request: ProduceRequest): boolean {
   if (request.transactionalId !== null) return false
   return request.topicData.some((topic) =>

@@ -1,7 +1,9 @@
 /**
- * AddRaftVoter (80), RemoveRaftVoter (81) and UpdateRaftVoter (82): the voters of the metadata quorum, one change at a
- * time, carried out by its leader and answered when the change is committed (KIP-853). A voter that nobody reaches would
- * count against every majority, so a new one is dialled first; one that lags is given the time of the request to catch up.
+ * AddRaftVoter (80), RemoveRaftVoter (81) and UpdateRaftVoter (82). The quorum leader changes one voter at a
+ * time and responds when the change commits (KIP-853).
+ *
+ * An unreachable voter would count against every majority, so the leader first connects to a new voter. A
+ * lagging node has until the request's timeout to catch up.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { type AddRaftVoterRequest, addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
@@ -18,7 +20,7 @@ interface Verdict {
   readonly errorMessage: string | null
 }
 
-/** How often a node that lags is looked at again within the time of the request. */
+/** How many times a lagging node is checked within the request's timeout. */
 const CATCH_UP_LOOKS_MAX = 10
 const DONE: Verdict = { errorCode: 0, errorMessage: null }
 
@@ -32,7 +34,7 @@ interface Asked {
   readonly voterDirectoryId: string
 }
 
-/** What may be taken a moment later is refused as Kafka does it, with an error after which clients try again. */
+/** Transient failures get a retriable error code, as in Kafka. */
 function willPass({ reason }: VotersRefused): boolean {
   return reason === 'not-leader' || reason === 'change-in-progress' || reason === 'not-caught-up'
 }
@@ -43,7 +45,7 @@ function validate({ clusterId, voterId }: Asked, ownClusterId: string | null): V
   return voterId < 0 ? refused(errorCode.INVALID_REQUEST, `${voterId} is not a valid voter id`) : null
 }
 
-/** Changes the set to what `next` makes of it; a verdict of `next` is the answer. */
+/** Changes the voter set to the result of `next`. If `next` returns an error, returns that instead. */
 async function change(
   { quorum }: ControllerFacts,
   request: Asked,
@@ -76,34 +78,37 @@ function isSame(voter: QuorumReplica, { voterId, voterDirectoryId }: Asked): boo
   return voter.id === voterId && voter.directoryId === voterDirectoryId
 }
 
-/** The observer that shall vote, reached as the request says; or why it cannot. */
+/** Returns the observer to promote, with the endpoints from the request, or an error. */
 function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): QuorumReplica | Verdict {
   const { voters, observers } = quorum.status
   if (voters.some(({ id }) => id === request.voterId))
-    return refused(errorCode.DUPLICATE_VOTER, `node ${request.voterId} is a voter already`)
+    return refused(errorCode.DUPLICATE_VOTER, `node ${request.voterId} is already a voter`)
   const known = observers.find((observer) => isSame(observer, request))
   if (known === undefined)
     return refused(
       errorCode.INVALID_REQUEST,
-      `node ${request.voterId} with that directory does not follow the quorum`,
+      `node ${request.voterId} with that directory id is not an observer of the quorum`,
     )
   return { ...known, endpoints: request.listeners }
 }
 
-/** What is said of a new voter that this leader cannot dial; null when it answers everywhere. */
+/** Returns an error if the leader cannot connect to one of the new voter's listeners, and null otherwise. */
 async function unreachableVoter(
   facts: ControllerFacts,
   { listeners }: AddRaftVoterRequest,
 ): Promise<Verdict | null> {
   for (const { name, host, port } of listeners) {
     if (await facts.canReach(host, port)) continue
-    const advice = `start it with --listen ${name}://${host}:${port}, an address that every voter reaches`
-    return refused(errorCode.INVALID_REQUEST, `nothing answers at ${host}:${port}; ${advice}`)
+    const advice = `start it with --listen ${name}://${host}:${port}, an address that every voter can reach`
+    return refused(errorCode.INVALID_REQUEST, `cannot connect to ${host}:${port}; ${advice}`)
   }
   return null
 }
 
-/** Waits until the node has what is committed now, or its share of the time is over; false: it had its time. */
+/**
+ * Waits for the node to reach the current high watermark, for one share of the timeout. Returns false when no
+ * attempts are left.
+ */
 async function waitUntilNear(
   { quorum }: ControllerFacts,
   { voterId, timeoutMs }: AddRaftVoterRequest,
@@ -146,14 +151,14 @@ export const removeRaftVoterCommand: CommandOf<typeof removeRaftVoter> = {
     const verdict = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.filter((voter) => !isSame(voter, request))
-        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory is no voter`),
+        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
     )
     return { throttleTimeMs: 0, ...verdict }
   },
   refuse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
 }
 
-/** Between nodes only: a voter tells where it is reached now. */
+/** Sent only between nodes: a voter reports its current endpoints. */
 export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
   api: updateRaftVoter,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
@@ -161,7 +166,7 @@ export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
     const verdict = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.map((voter) => (isSame(voter, request) ? { ...voter, endpoints: request.listeners } : voter))
-        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory is no voter`),
+        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
     )
     return { throttleTimeMs: 0, errorCode: verdict.errorCode }
   },

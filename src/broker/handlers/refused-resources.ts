@@ -1,4 +1,4 @@
-/** One refusal for every resource whose settings were to be changed: what both ways of changing settings answer. */
+/** Builds an AlterConfigs or IncrementalAlterConfigs response with the same error for every resource. */
 import type { AlterConfigsRequest, AlterConfigsResponseInput } from '../../protocol/messages/alter-configs.ts'
 
 type Resource = Pick<AlterConfigsRequest['resources'][number], 'resourceType' | 'resourceName'>

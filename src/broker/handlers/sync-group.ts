@@ -1,4 +1,7 @@
-/** SyncGroup (14), versions 0–5: parked until the leader has brought the assignment. */
+/**
+ * SyncGroup (14), versions 0–5. The coordinator holds the response until the group leader has sent the
+ * assignment.
+ */
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { serve } from './common/handler.ts'

@@ -1,4 +1,4 @@
-/** UnregisterBroker (64), version 0: the cluster forgets a broker that will not come back. */
+/** UnregisterBroker (64), version 0: removes the registration of a decommissioned broker. */
 import { decideUnregisterBroker } from '../../coordination/metadata/decide/unregister-broker.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
 import { decided } from '../controller/command.ts'

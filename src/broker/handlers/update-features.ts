@@ -1,4 +1,4 @@
-/** UpdateFeatures (57), versions 0–2: finalizes levels of features, decided by the active controller (KIP-584). */
+/** UpdateFeatures (57), versions 0–2: the active controller finalizes feature levels (KIP-584). */
 import { decideUpdateFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { updateFeatures } from '../../protocol/messages/update-features.ts'
 import { decided } from '../controller/command.ts'

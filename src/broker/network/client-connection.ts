@@ -1,10 +1,10 @@
 /**
- * One client connection: frames in, answers out in the order of the requests.
+ * One client connection. Reads request frames and writes the responses in request order.
  *
- * Kafka works on one request of a connection at a time, and clients rely on that order; here only produce
- * requests, whose appends happen in order anyway, overlap. Answers that are ready in one turn of the event
- * loop leave in one write. A slow reader or a flood is met by not reading from that connection and by not
- * beginning its next request, and costs no other one anything.
+ * Kafka processes one request per connection at a time, and clients rely on that order. Here only Produce
+ * requests overlap, because their appends stay in order. Responses that complete in one event loop turn share
+ * one write. For a slow reader or a flood of requests, the connection stops reading and starts no further
+ * request, so other connections are unaffected.
  */
 
 import type { Clock } from '../../runtime/clock.ts'
@@ -53,24 +53,24 @@ export class ClientConnection implements ExchangeOwner {
   readonly socket: Connection
   /** The broker does not authenticate clients. */
   readonly principal: string = 'User:ANONYMOUS'
-  /** What the client says of itself in ApiVersions (KIP-511). */
+  /** Reported by the client in ApiVersions (KIP-511). */
   softwareName = 'unknown'
   softwareVersion = 'unknown'
-  /** When it was opened, had sent its last request, or was let send a large one. */
+  /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
   requestsBegun = 0
   readonly #host: ConnectionHost
   readonly #receiver: FrameReceiver
-  /** Requests that are being worked on, in order. */
+  /** Requests in flight, in order. */
   readonly #working: Exchange[] = []
-  /** Requests that have to wait for those. */
+  /** Requests that have not started. */
   readonly #waiting: Exchange[] = []
-  /** A large request that has arrived in part, and since when it may; null before it may. */
+  /** A partly received large request. `sinceMs` is null until it is admitted. */
   #arrival: (Arrival & { sinceMs: number | null }) | null = null
   readonly #onClosed = new Seats<() => void>()
   readonly #onRequestWaiting = new Seats<() => void>()
   #beginning = false
-  /** Bytes of answers that wait for the end of the turn. */
+  /** Bytes of completed responses that are not flushed yet. */
   #answeredBytes = 0
   #begunInSlice = 0
   #sliceBeganMs = 0
@@ -80,7 +80,7 @@ export class ClientConnection implements ExchangeOwner {
   #closed = false
   #closeWhenAnswered = false
   #lastProgressMs: number
-  /** Bytes that the socket was given, and how many of them the peer had taken at that time. */
+  /** Total bytes written to the socket, and how many of them had been sent at `#lastProgressMs`. */
   #givenBytes = 0
   #takenBytes = 0
 
@@ -108,7 +108,10 @@ export class ClientConnection implements ExchangeOwner {
     return this.#closed
   }
 
-  /** Calls back once when the connection is gone, at once if it already is; the answer takes the wish back. */
+  /**
+   * Calls back once when the connection closes, immediately if it is closed. Returns a function that
+   * unsubscribes.
+   */
   onClosed(callback: () => void): () => void {
     if (this.#closed) {
       callback()
@@ -119,8 +122,8 @@ export class ClientConnection implements ExchangeOwner {
   }
 
   /**
-   * Calls back when a request has to wait for those being worked on, at once if one does: who only waits for something
-   * to tell may make way for it. The answer takes the wish back.
+   * Calls back when a request is queued behind those in flight, immediately if one is. A long poll can then
+   * complete early. Returns a function that unsubscribes.
    */
   onRequestWaiting(callback: () => void): () => void {
     if (this.#waiting.length > 0) callback()
@@ -128,10 +131,10 @@ export class ClientConnection implements ExchangeOwner {
     return () => this.#onRequestWaiting.leave(seat)
   }
 
-  /** Closes at once; answers under way are dropped, and requests that have not begun. */
+  /** Closes immediately, dropping unsent responses and queued requests. */
   close(reason: string): void {
     if (this.#closed) return
-    this.#host.log.debug('connection closed', {
+    this.#host.log.debug('Closed client connection', {
       peer: this.socket.remoteAddress,
       port: this.socket.remotePort,
       reason,
@@ -141,23 +144,23 @@ export class ClientConnection implements ExchangeOwner {
     this.#lost(null)
   }
 
-  /** Closes when what has been asked so far is answered; reads nothing more. */
+  /** Stops reading, and closes once all received requests have their responses. */
   closeWhenAnswered(): void {
     this.#closeWhenAnswered = true
     this.#balance()
     this.#scheduleFlush()
   }
 
-  /** True while a request is being worked on or waits. */
+  /** True while a request is in flight or queued. */
   get busy(): boolean {
     return this.#working.length > 0 || this.#waiting.length > 0
   }
 
-  /** Milliseconds for which the peer has taken nothing of what we have for it; 0 when nothing waits. */
+  /** Milliseconds since the client last read any pending bytes, or 0 if none are pending. */
   stalledMs(nowMs: number): number {
     const { unsentBytes } = this.socket
     if (unsentBytes === 0) return 0
-    // A large answer is one write, for which a peer that reads steadily may need minutes.
+    // A large response is a single write, which can take minutes even if the client reads steadily.
     if (this.#givenBytes - unsentBytes > this.#takenBytes) this.#noteProgress(nowMs)
     return nowMs - this.#lastProgressMs
   }
@@ -167,7 +170,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#takenBytes = this.#givenBytes - this.socket.unsentBytes
   }
 
-  /** Milliseconds for which a large request has been arriving; 0 when none is, or none can for want of memory. */
+  /**
+   * Milliseconds that a large request has been arriving. 0 if there is none, or if reading is paused for lack
+   * of memory.
+   */
   arrivingMs(nowMs: number): number {
     return this.#waitsForMemory ? 0 : nowMs - (this.#arrival?.sinceMs ?? nowMs)
   }
@@ -184,7 +190,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#begin()
   }
 
-  /** Sets memory aside for an answer, a share of what is wanted when little is free; `giveBack` exactly that. */
+  /**
+   * Reserves memory for a response, less than `wantedBytes` if little is free. Pass the result to
+   * `releaseMemory`.
+   */
   setAside(wantedBytes: number): number {
     const sizeBytes = this.#host.memory.share(wantedBytes)
     this.#host.memory.take(sizeBytes)
@@ -199,12 +208,11 @@ export class ClientConnection implements ExchangeOwner {
     this.#host.memory.give(sizeBytes)
   }
 
-  /** Begins what was held, and whatever waits behind it. */
+  /** Starts the requests that the host was holding. */
   beginWaiting(): void {
     this.#begin()
   }
 
-  /** Reads on or stops reading, whichever the bounds ask for now. */
   rebalance(): void {
     this.#balance()
   }
@@ -218,7 +226,7 @@ export class ClientConnection implements ExchangeOwner {
     this.#balance()
   }
 
-  /** More of a large request is read only when there is room for all of it. */
+  /** Keeps reading a large request only once memory is reserved for all of it. */
   #noteArrival(): void {
     const { arrivingBytes } = this.#receiver
     const sizeBytes = arrivingBytes > limits.receiveSlabBytesMax ? arrivingBytes : 0
@@ -229,7 +237,7 @@ export class ClientConnection implements ExchangeOwner {
       sizeBytes,
       sinceMs: null as number | null,
       admitted: () => {
-        // While it waited for room it was not the client that was idle.
+        // The wait for admission does not count as idle time.
         this.lastActiveMs = this.#host.clock.monotonicMs()
         arrival.sinceMs = this.lastActiveMs
         this.#balance()
@@ -284,13 +292,13 @@ export class ClientConnection implements ExchangeOwner {
     return this.#host.mayOverlap(last.frame) && this.#host.mayOverlap(next.frame)
   }
 
-  /** What was asked already waits for a peer that does not take it; the next answer would only add to that. */
+  /** True if the client is not reading its responses. Starting another request would only add to them. */
   #peerIsSlow(): boolean {
     const waitingBytes = this.#answeredBytes + this.socket.unsentBytes
     return waitingBytes > 0 && waitingBytes > this.#host.memory.share(limits.unsentBytesPerConnectionPause)
   }
 
-  /** True when it is the other connections' turn: this one goes on in the next. */
+  /** True if this connection has used up its time slice. It continues on the next event loop turn. */
   #sliceIsOver(): boolean {
     const { clock } = this.#host
     if (this.#begunInSlice === 0) {
@@ -369,7 +377,7 @@ export class ClientConnection implements ExchangeOwner {
       this.#working.length >= limits.inFlightRequestsPerConnectionMax ||
       this.#peerIsSlow() ||
       this.#waitsForMemory
-    // Also who had stopped for another reason: when that is gone, want of memory may be what is left.
+    // Register even if paused for another reason: when that reason ends, the lack of memory may remain.
     if (full && this.#host.memory.exhausted) this.#host.memory.whenFree(this)
     if (full === this.#paused) return
     this.#paused = full
@@ -377,12 +385,15 @@ export class ClientConnection implements ExchangeOwner {
       this.socket.pause()
       return
     }
-    // The peer could not send while nobody read.
+    // The client could not send while reading was paused.
     if (this.#arrival !== null) this.#arrival.sinceMs = this.#host.clock.monotonicMs()
     this.socket.resume()
   }
 
-  /** Only who keeps some of the memory can give it back by waiting; all others are served as ever, once anybody is. */
+  /**
+   * Pausing frees memory only on connections that hold some. The others keep reading, once the broker is
+   * serving.
+   */
   get #waitsForMemory(): boolean {
     const { memory } = this.#host
     return memory.exhausted && (this.busy || this.socket.unsentBytes > 0 || !this.#host.isServing())
@@ -394,7 +405,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#host.memory.give(this.#answeredBytes)
     this.#answeredBytes = 0
     if (error !== null)
-      this.#host.log.debug('connection lost', { peer: this.socket.remoteAddress, error: error.message })
+      this.#host.log.debug('Lost client connection', {
+        peer: this.socket.remoteAddress,
+        error: error.message,
+      })
     this.#receiver.close()
     this.#endArrival()
     for (const exchange of this.#working) exchange.sent?.()
@@ -402,7 +416,8 @@ export class ClientConnection implements ExchangeOwner {
     const left = this.#waiting.splice(0)
     for (const callback of this.#onClosed) callback()
     this.#host.connectionClosed(this)
-    // What was sent before the peer went counts: records with acks=0 wait for nothing (KAFKA-3703), nor may a good-bye.
+    // Still process an acks=0 Produce (KAFKA-3703) or a LeaveGroup that the client sent before it
+    // disconnected.
     for (const exchange of left) {
       if (this.#host.outlivesClient(exchange.frame)) this.#waiting.push(exchange)
       else exchange.releaseFrame()

@@ -1,13 +1,12 @@
 /**
- * The place of one request in its connection's order, until its answer has been handed to the socket.
+ * One request and its response, from the arrival of the frame until the response is written to the socket.
  *
- * It owns the request's memory: whoever still points into the frame (a batch on its way to disk) must
- * finish before `releaseFrame`. Answered exactly once, with nothing for a request that wants no answer.
+ * The exchange owns the request's memory. Code that points into the frame, such as a pending log write, must
+ * finish before `releaseFrame`. An exchange completes exactly once.
  */
 import type { Slab } from './slab-pool.ts'
 
 export interface ExchangeOwner {
-  /** One of the owner's exchanges has its answer. */
   completed(exchange: Exchange): void
   frameReleased(sizeBytes: number): void
 }
@@ -36,13 +35,13 @@ export class Exchange {
     return this.#sent
   }
 
-  /** Where the frame lies, until it is released. */
+  /** The slab that holds the frame. Throws after `releaseFrame`. */
   get memory(): Slab {
-    if (this.#slab === null) throw new Error('the memory of a frame that was released')
+    if (this.#slab === null) throw new Error('The request frame was already released')
     return this.#slab
   }
 
-  /** Lets the frame's memory be used again. Idempotent. */
+  /** Allows the frame's memory to be reused. Idempotent. */
   releaseFrame(): void {
     if (this.#slab === null) return
     this.#slab.release()
@@ -51,11 +50,11 @@ export class Exchange {
   }
 
   /**
-   * Answers with these bytes, none at all for a request that wants no answer. `sent` is called when the
-   * socket has taken them, or never will.
+   * `response` is empty for a request that gets none. `sent` is called when the socket has taken the bytes or
+   * has closed.
    */
   complete(answer: readonly Buffer[], sent?: () => void): void {
-    if (this.#answer !== null) throw new Error('a request is answered twice')
+    if (this.#answer !== null) throw new Error('The request was already completed')
     this.#answer = answer
     this.#sent = sent
     this.#owner.completed(this)

@@ -1,17 +1,17 @@
 /**
- * Cuts a byte stream into request frames inside the slabs it was read into, without copying a body.
+ * Splits a byte stream into frames inside the slabs that it was read into, without copying complete frames.
  *
- * A frame is an int32 size and that many bytes. The declared size is checked against the bound and then
- * only believed as bytes arrive: a slab at most doubles what has been received, so that a client that
+ * A frame is an int32 size followed by that many bytes. The declared size is checked against the limit, but
+ * memory is allocated only as bytes arrive: a new slab at most doubles what was received. A client that
  * declares 2 GiB and sends nothing costs nothing.
  */
 import { limits } from '../../runtime/limits.ts'
 import type { Slab, SlabPool } from './slab-pool.ts'
 
 export interface FrameSink {
-  /** One whole frame, without its size; `slab` must be retained by whoever keeps the bytes past the call. */
+  /** Receives a frame without its size prefix. To keep the bytes after the call, retain `slab`. */
   frame(bytes: Buffer, slab: Slab): void
-  /** The stream cannot be understood any more; nothing further is delivered. */
+  /** The stream is invalid. No further frames are delivered. */
   malformed(reason: string): void
 }
 
@@ -23,11 +23,11 @@ export class FrameReceiver {
   readonly #sink: FrameSink
   readonly #frameSizeBytesMax: () => number
   #slab: Slab
-  /** First byte of the slab that belongs to no delivered frame. */
+  /** Position of the first byte that is not part of a delivered frame. */
   #start = 0
-  /** First byte of the slab that nothing was read into. */
+  /** Position of the first unused byte. */
   #end = 0
-  /** Size that the next slab opens with: what this connection has shown to need. */
+  /** Size of the next slab. Grows with this connection's traffic. */
   #slabBytes = FIRST_SLAB_BYTES
   #broken = false
 
@@ -38,13 +38,13 @@ export class FrameReceiver {
     this.#slab = pool.lend(FIRST_SLAB_BYTES)
   }
 
-  /** Size of the frame that has arrived in part, as it declares it; 0 while none has. */
+  /** Declared size of the partly received frame, or 0 if there is none. */
   get arrivingBytes(): number {
     if (this.#broken || this.#end - this.#start < SIZE_BYTES) return 0
     return this.#slab.buffer.readInt32BE(this.#start)
   }
 
-  /** Where the socket may read to next. */
+  /** The buffer for the socket's next read. */
   nextBuffer(): Buffer {
     const buffer = this.#slab.buffer
     return buffer.subarray(this.#end, Math.min(buffer.length, this.#end + limits.readWindowBytes))
@@ -57,7 +57,7 @@ export class FrameReceiver {
     if (!this.#broken) this.#makeRoom()
   }
 
-  /** Gives the memory back; the receiver must not be used any more. */
+  /** Releases the slab. The receiver must not be used afterwards. */
   close(): void {
     this.#broken = true
     this.#slab.release()
@@ -70,7 +70,7 @@ export class FrameReceiver {
       const size = buffer.readInt32BE(this.#start)
       if (size < 0 || size > this.#frameSizeBytesMax()) {
         this.#broken = true
-        this.#sink.malformed(`a frame of ${size} bytes, at most ${this.#frameSizeBytesMax()} are read`)
+        this.#sink.malformed(`frame size ${size} is outside the range 0 to ${this.#frameSizeBytesMax()}`)
         return
       }
       const frameEnd = this.#start + SIZE_BYTES + size
@@ -82,7 +82,7 @@ export class FrameReceiver {
     }
   }
 
-  /** Leaves the slab with room for what comes next, moving only the part of a frame that has arrived. */
+  /** Makes space for the next read. Copies only the partly received frame. */
   #makeRoom(): void {
     const partialBytes = this.#end - this.#start
     if (partialBytes === 0 && this.#slab.unshared) {
@@ -95,11 +95,11 @@ export class FrameReceiver {
     const oversized =
       this.#slab.buffer.length > limits.receiveSlabBytesMax && wantedBytes <= limits.receiveSlabBytesMax
     if (roomBytes >= missingBytes && roomBytes > 0 && !oversized) return
-    // A full first slab says that this is more than a handshake.
+    // A connection that fills its first slab is doing more than a handshake.
     if (roomBytes === 0) this.#slabBytes = Math.max(this.#slabBytes, limits.receiveSlabBytes)
     this.#slabBytes = Math.min(this.#slabBytes, limits.receiveSlabBytesMax)
     if (wantedBytes > this.#slabBytes) this.#slabBytes = this.#grown(wantedBytes, partialBytes)
-    // The frame may be believed only as far as it has arrived; what is there still fits where it is.
+    // Too little of the frame has arrived to justify a larger slab, and the current one still has space.
     if (!oversized && roomBytes > 0 && this.#slabBytes <= this.#slab.buffer.length && this.#start === 0)
       return
     this.#moveTo(this.#pool.lend(this.#slabBytes), partialBytes)

@@ -1,14 +1,14 @@
 /**
- * Room for large requests while they arrive: one is read on only when all of it has a place.
+ * Limits the memory of large requests that are still arriving.
  *
- * What a client has sent of a request cannot be used, nor given back, before the rest is there. So the bytes of all
- * that arrive at once are bounded by what they declare, and who is let in can always be finished. The others wait in
- * order, with next to nothing in memory. Small requests never come here.
+ * A partly received request can be neither processed nor freed. So a connection reads a large request only
+ * after its full declared size is reserved, which guarantees that every admitted request can finish. The
+ * others wait in order and hold almost no memory. Small requests bypass admission.
  */
 export interface Arrival {
-  /** What the request declares. */
+  /** The declared size. */
   readonly sizeBytes: number
-  /** It may arrive from now on. */
+  /** Called when the connection may read the rest of the request. */
   readonly admitted: () => void
 }
 
@@ -26,13 +26,13 @@ export class ArrivalRoom {
     return this.#waiting.size > 0
   }
 
-  /** `admitted` is called at once or later; until `leave` the place is taken. */
+  /** Calls `admitted` now or later. The reservation lasts until `leave`. */
   enter(arrival: Arrival): void {
     this.#waiting.add(arrival)
     this.#admit()
   }
 
-  /** It is there, or never will be. */
+  /** Call when the request is complete or its connection has closed. */
   leave(arrival: Arrival): void {
     if (this.#inside.delete(arrival)) this.#takenBytes -= arrival.sizeBytes
     else this.#waiting.delete(arrival)
@@ -41,7 +41,7 @@ export class ArrivalRoom {
 
   #admit(): void {
     for (const arrival of this.#waiting) {
-      // One that is larger than the whole room has it for itself.
+      // A request larger than the whole limit is admitted alone.
       if (this.#inside.size > 0 && this.#takenBytes + arrival.sizeBytes > this.#sizeBytesMax) return
       this.#waiting.delete(arrival)
       this.#inside.add(arrival)

@@ -1,9 +1,4 @@
-/**
- * Opens the broker's endpoints, counts connections against their bounds, and closes those that idle.
- *
- * Decides which address a client is told: the advertised one of its listener, else the one that it dialled,
- * which is the only address known to work for it.
- */
+/** Binds the broker's listeners, enforces the connection limits, and closes idle and stalled connections. */
 
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -22,16 +17,15 @@ export interface ConnectionBounds {
   readonly connectionsMax: () => number
   /** `max.connections.per.ip` */
   readonly connectionsPerAddressMax: () => number
-  /** Whether only brokers come in there: `inter.broker.listener.name`, where clients have another listener. */
+  /** True for `inter.broker.listener.name`, provided that clients have another listener. */
   readonly isForBrokers: (listenerName: string) => boolean
-  /** `connections.max.idle.ms`; negative: for ever. */
+  /** `connections.max.idle.ms`. A negative value disables the timeout. */
   readonly idleMsMax: () => number
   /** `socket.request.max.bytes` */
   readonly frameSizeBytesMax: () => number
 }
 
 export interface RequestTaker {
-  /** True for a request that appends what a client sends. */
   bringsRecords(frame: Buffer): boolean
   outlivesClient(frame: Buffer): boolean
   dispatch(connection: ClientConnection, exchange: Exchange): void
@@ -58,7 +52,10 @@ export class Listeners {
   #refusedSinceTold = 0
   #isClosed = false
   readonly #taker: RequestTaker
-  /** Requests that wait in their connections: all of them before the broker is ready, those that bring records when it leaves. */
+  /**
+   * Which requests stay queued: all until the broker is ready, and Produce requests at the start of a
+   * controlled shutdown.
+   */
   #held: 'all' | 'records' | 'none' = 'all'
   #holdEnds: Timer | null = null
 
@@ -83,7 +80,7 @@ export class Listeners {
       },
       frameSizeBytesMax: bounds.frameSizeBytesMax,
       isServing: () => this.#held !== 'all',
-      // Their appends happen in order all the same.
+      // Produce requests may overlap, because their appends stay in order.
       mayOverlap: (frame) => taker.bringsRecords(frame),
       isHeld: (frame) => this.#held === 'all' || (this.#held === 'records' && taker.bringsRecords(frame)),
       outlivesClient: (frame) => taker.outlivesClient(frame),
@@ -93,14 +90,14 @@ export class Listeners {
     metrics.gauge('kafka_network_connections', 'Open client connections.', () => this.#connections.size)
     metrics.gauge(
       'kafka_network_request_memory_bytes',
-      'Bytes of requests and answers in memory.',
+      'Bytes of requests and responses in memory.',
       () => this.#memory.usedBytes,
     )
   }
 
   /**
-   * Binds all endpoints; the answer tells host and port of each, in order. Clients can dial and ask, but wait for
-   * answers until `admit`. Rejects with a clear error.
+   * Binds all endpoints and returns them in order with their actual ports. Clients can connect and send
+   * requests, but get no response until `admit`.
    */
   async open(endpoints: readonly Endpoint[]): Promise<readonly Endpoint[]> {
     for (const endpoint of endpoints) {
@@ -111,20 +108,23 @@ export class Listeners {
       )
       this.#listeners.push({ endpoint, listener })
       if (!this.#isClosed) continue
-      // `close` has not seen this one.
+      // `close` ran before this listener was bound.
       await listener.close()
-      throw new Error('the node was stopped while it opened its ports')
+      throw new Error('The node was stopped while it was binding its listeners')
     }
     this.#scheduleSweep()
     return this.opened
   }
 
-  /** Serves clients from now on, first of all those that wait. */
+  /** Starts serving requests, beginning with the queued ones. */
   admit(): void {
     this.#endHold()
   }
 
-  /** Begins no request that brings records, nor what its client has sent behind it, until `takeRecords` or for `forMs`. */
+  /**
+   * Holds Produce requests, and the requests queued behind them, until `resumeProduce` or for at most
+   * `forMs`.
+   */
   holdRecords(forMs: number): void {
     if (this.#held !== 'none') return
     this.#held = 'records'
@@ -142,7 +142,8 @@ export class Listeners {
   }
 
   #dispatch(connection: ClientConnection, exchange: Exchange): void {
-    // Only who has gone comes so far then. Nobody would give its memory back before this broker is ready, which may take for ever.
+    // Only requests of disconnected clients get here before `admit`. Drop them: the broker may never become
+    // ready, and they would hold memory until then.
     if (this.#held === 'all') exchange.releaseFrame()
     else this.#taker.dispatch(connection, exchange)
   }
@@ -155,7 +156,7 @@ export class Listeners {
     return this.#connections
   }
 
-  /** Accepts nothing new; answers what is under way, at most for `graceMs`, and closes. */
+  /** Stops accepting connections, gives requests in flight up to `graceMs` to complete, and closes. */
   async close(graceMs: number): Promise<void> {
     this.#isClosed = true
     this.#sweep?.cancel()
@@ -163,10 +164,10 @@ export class Listeners {
     const answers = this.#held !== 'all'
     for (const connection of this.#connections) {
       if (answers && (connection.busy || connection.socket.unsentBytes > 0)) connection.closeWhenAnswered()
-      else connection.close('the broker stops')
+      else connection.close('broker shutdown')
     }
     this.#world.clock.schedule(graceMs, () => {
-      for (const connection of this.#connections) connection.close('the broker stops')
+      for (const connection of this.#connections) connection.close('broker shutdown')
     })
     await Promise.all(closing)
   }
@@ -180,7 +181,7 @@ export class Listeners {
     ) {
       socket.destroy()
       if (this.#refusedSinceTold++ === 0) {
-        this.#world.log.warn('connections refused: the bound is reached', {
+        this.#world.log.warn('Rejecting connections: max.connections or max.connections.per.ip is reached', {
           address,
           connections: this.#connections.size,
           fromAddress,
@@ -188,12 +189,15 @@ export class Listeners {
       }
       return
     }
-    // Who made way may have come from the same address.
+    // Read the count again: the evicted connection may have had the same address.
     this.#perAddress.set(address, (this.#perAddress.get(address) ?? 0) + 1)
     this.#connections.add(new ClientConnection(this.#nextId++, listenerName, socket, this.#host))
   }
 
-  /** Clients must not keep brokers apart: the one that was silent for longest gives its place to a broker (KIP-402). */
+  /**
+   * Closes the least recently active client connection for a broker, so that clients cannot block replication
+   * (KIP-402).
+   */
   #makeWay(listenerName: string): boolean {
     if (!this.#bounds.isForBrokers(listenerName)) return false
     let silent: ClientConnection | null = null
@@ -201,7 +205,7 @@ export class Listeners {
       if (connection.listenerName === listenerName) continue
       if (silent === null || connection.lastActiveMs < silent.lastActiveMs) silent = connection
     }
-    silent?.close('a broker needs its place')
+    silent?.close('evicted for an inter-broker connection')
     return silent !== null
   }
 
@@ -226,12 +230,12 @@ export class Listeners {
     const stallMsMax = this.#memory.exhausted ? limits.sendStallMsExhausted : limits.sendStallMs
     this.#refusedSinceTold = 0
     for (const connection of this.#connections) {
-      if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the peer takes no bytes')
+      if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
       else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > limits.arrivalMsContended)
-        connection.close('its request does not arrive')
+        connection.close('timed out receiving a large request')
       else if (connection.busy) continue
       else if (connection.requestsBegun === 0 && nowMs - connection.lastActiveMs > limits.firstRequestMs)
-        connection.close('no request was sent')
+        connection.close('timed out waiting for the first request')
       else if (idleMsMax >= 0 && nowMs - connection.lastActiveMs > idleMsMax) connection.close('idle')
     }
   }

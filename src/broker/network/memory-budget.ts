@@ -1,9 +1,9 @@
 /**
- * Bytes of requests and answers that all connections together keep in memory, against one bound.
+ * Limits the bytes of requests and responses that all connections hold in memory.
  *
- * One user gets only a share of what is free, so many greedy ones are served less and less instead of all that
- * there is. Above the bound those connections stop reading that keep some of it; they go on when half of it is
- * free again, in the order in which they stopped. Nothing is ever refused or thrown away.
+ * Each user gets only a share of the free bytes, so large consumers get less as the budget fills. Above the
+ * limit, connections that hold memory stop reading. They resume in the same order once half of the budget is
+ * free. No request is rejected or dropped.
  */
 import { limits } from '../../runtime/limits.ts'
 
@@ -29,7 +29,9 @@ export class MemoryBudget {
     return this.#exhausted
   }
 
-  /** What one user may have of `wantedBytes` now: a share of the free bytes, always enough for small needs. */
+  /**
+   * How much of `wantedBytes` one user may take now: a share of the free bytes, with a floor for small needs.
+   */
   share(wantedBytes: number): number {
     const freeBytes = this.#sizeBytesMax - this.#usedBytes
     return Math.min(
@@ -45,7 +47,7 @@ export class MemoryBudget {
 
   give(sizeBytes: number): void {
     this.#usedBytes -= sizeBytes
-    if (this.#usedBytes < 0) throw new Error('more memory is given back than was taken')
+    if (this.#usedBytes < 0) throw new Error('Released more memory than was reserved')
     if (!this.#exhausted || this.#usedBytes > this.#sizeBytesMax / 2) return
     this.#exhausted = false
     const parked = [...this.#parked]
@@ -53,7 +55,7 @@ export class MemoryBudget {
     for (const reader of parked) reader.rebalance()
   }
 
-  /** Has the reader look again when there is room. */
+  /** Calls the reader's `updateFlowControl` when memory is available again. */
   whenFree(reader: Reader): void {
     this.#parked.add(reader)
   }

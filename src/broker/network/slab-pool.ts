@@ -1,9 +1,9 @@
 /**
- * Memory that sockets read into, lent out in slabs and taken back when the last user is done.
+ * A pool of reference-counted buffers that sockets read into.
  *
- * A slab belongs to one connection; requests that still point into it (a produce whose batch is on its way
- * to disk) hold a reference each. It is used again only when nobody does: handing memory out twice is how
- * a broker mixes up its clients' data (trap 20), so a reference too many or too few is an assertion.
+ * A slab belongs to one connection. Each request that points into it, such as a Produce with a pending log
+ * write, holds a reference. Reusing a slab too early would mix up the data of different clients, so a
+ * reference counting error throws.
  */
 import { limits } from '../../runtime/limits.ts'
 
@@ -17,18 +17,18 @@ export class Slab {
     this.#pool = pool
   }
 
-  /** True while only the connection itself holds the slab. */
+  /** True while only the connection holds a reference. */
   get unshared(): boolean {
     return this.#references === 1
   }
 
   retain(): void {
-    if (this.#references <= 0) throw new Error('a slab that was given back is used again')
+    if (this.#references <= 0) throw new Error('Slab retained after its release')
     this.#references++
   }
 
   release(): void {
-    if (this.#references <= 0) throw new Error('a slab is given back twice')
+    if (this.#references <= 0) throw new Error('Slab released twice')
     this.#references--
     if (this.#references === 0) this.#pool.takeBack(this.buffer)
   }
@@ -39,7 +39,7 @@ export class SlabPool {
   #freeBytes = 0
   #lentBytes = 0
 
-  /** A slab of at least `sizeBytesMin`, rounded up to a power of two. */
+  /** Returns a slab of at least `sizeBytesMin`, rounded up to a power of two. */
   lend(sizeBytesMin: number): Slab {
     const sizeBytes = 2 ** Math.ceil(Math.log2(Math.max(1_024, sizeBytesMin)))
     this.#lentBytes += sizeBytes
@@ -58,7 +58,7 @@ export class SlabPool {
     else list.push(buffer)
   }
 
-  /** Bytes of all slabs that connections and requests hold now. */
+  /** Total size of the slabs in use. */
   get lentBytes(): number {
     return this.#lentBytes
   }

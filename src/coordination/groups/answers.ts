@@ -1,6 +1,4 @@
-/**
- * The bodies of group answers: errors in the shape that each version wants, and a member's part of a generation.
- */
+/** Builds JoinGroup, SyncGroup and Heartbeat responses. */
 import type { HeartbeatResponseInput } from '../../protocol/messages/heartbeat.ts'
 import type { JoinGroupResponseInput } from '../../protocol/messages/join-group.ts'
 import type { SyncGroupResponseInput } from '../../protocol/messages/sync-group.ts'
@@ -9,7 +7,6 @@ import { type ClassicGroup, type Member, metadataFor, noBytes } from './classic-
 /** First version of JoinGroup whose protocol name may be null. */
 const NULLABLE_PROTOCOL_NAME = 7
 
-/** A JoinGroup that is refused. */
 export function joinGroupRefusal(
   errorCode: number,
   apiVersion: number,
@@ -28,7 +25,7 @@ export function joinGroupRefusal(
   }
 }
 
-/** A member's part of the present generation; only the leader sees everybody (and computes the assignment). */
+/** Only the leader receives the member list, from which it computes the assignment. */
 export function joinGroupAnswer(group: ClassicGroup, member: Member): JoinGroupResponseInput {
   const leads = group.leaderId === member.id
   return {
@@ -44,7 +41,7 @@ export function joinGroupAnswer(group: ClassicGroup, member: Member): JoinGroupR
   }
 }
 
-/** All members with what they told of themselves. */
+/** All members with their metadata for the selected protocol. */
 export function memberList(group: ClassicGroup): JoinGroupResponseInput['members'] {
   return [...group.members.values()].map((member) => ({
     memberId: member.id,
@@ -53,12 +50,10 @@ export function memberList(group: ClassicGroup): JoinGroupResponseInput['members
   }))
 }
 
-/** A SyncGroup that is refused. */
 export function syncGroupRefusal(errorCode: number): SyncGroupResponseInput {
   return { throttleTimeMs: 0, errorCode, protocolType: null, protocolName: null, assignment: noBytes }
 }
 
-/** A member's assignment. */
 export function syncGroupAnswer(group: ClassicGroup, member: Member): SyncGroupResponseInput {
   return {
     throttleTimeMs: 0,

@@ -1,9 +1,10 @@
 /**
- * The only writer of a coordinator's state: records as the log has them, and what decisions changed in memory.
+ * Applies records and decisions to the group state. Nothing else writes that state.
  *
- * Replaying the records alone rebuilds what must survive: members as they were at the last completed rebalance,
- * generations, offsets. Offsets that a transaction wrote count when it commits (trap 18); of two commits of one
- * partition the later in the log counts (trap 19). Records of newer kinds of groups are told and otherwise left alone.
+ * Replaying the records rebuilds the durable state: the members of the last completed rebalance, generations
+ * and offsets. Transactional offsets take effect when the transaction commits. Of two commits for one
+ * partition, the one at the higher log offset wins. Records of newer group types are reported and otherwise
+ * ignored.
  */
 import { OrderedMap } from '../ordered-map.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'
@@ -11,14 +12,13 @@ import type { GroupsDecision } from './decision.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
 import type { CommittedOffset, ForeignGroupKind, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
 
-/** Where a record stands in the log, and who wrote it. */
 export interface RecordPosition {
   readonly offset: bigint
-  /** The transaction's producer id; -1 outside transactions. */
+  /** -1 unless a transaction wrote the record. */
   readonly producerId: bigint
 }
 
-/** A record that changed nothing here, for the host's log. */
+/** Reports an ignored record, for the host to log. */
 export interface GroupNotice {
   readonly kind: 'foreign-group'
   readonly recordType: GroupRecord['type']
@@ -29,7 +29,6 @@ export interface AppliedRecord {
   readonly notice: GroupNotice | null
 }
 
-/** The state after one record of the log. */
 export function applyRecord(
   state: GroupsState,
   record: GroupRecord,
@@ -51,7 +50,7 @@ export function applyRecord(
   }
 }
 
-/** The state after a transaction's end: what it wrote counts, or never was. */
+/** Applies the transaction's pending offsets on commit, and discards them on abort. */
 export function applyTransactionEnd(state: GroupsState, producerId: bigint, committed: boolean): GroupsState {
   const key = String(producerId)
   const pending = state.transactions.get(key)
@@ -61,7 +60,7 @@ export function applyTransactionEnd(state: GroupsState, producerId: bigint, comm
   return next
 }
 
-/** The state after a decision whose records begin at `baseOffset` in the log. */
+/** `baseOffset` is the log offset of the decision's first record. */
 export function applyDecision(state: GroupsState, decision: GroupsDecision, baseOffset: bigint): GroupsState {
   let next = state
   for (const [index, record] of decision.records.entries()) {
@@ -109,7 +108,7 @@ function withOffset(
     return withGroupOffsets(state, groupId, withTopic(offsets, topic, partitions.without(partition)))
   }
   if (before !== undefined && before.logOffset > committed.logOffset) return state
-  // Offsets without members: the group exists through them.
+  // A commit for an unknown group creates a simple group, which has offsets but no members.
   const isSimple = !state.groups.has(groupId) && !state.foreign.has(groupId)
   const groups = isSimple ? state.groups.with(groupId, newGroup(groupId)) : state.groups
   const changed = withTopic(offsets, topic, partitions.with(partition, committed))
@@ -134,12 +133,12 @@ function withStoredGroup(state: GroupsState, groupId: string, value: GroupMetada
   return {
     ...state,
     groups: state.groups.with(groupId, storedGroup(groupId, value)),
-    // A group of a newer protocol that became a classic one (KIP-848's migration).
+    // The group may have been downgraded from a newer protocol (KIP-848).
     foreign: state.foreign.without(groupId),
   }
 }
 
-/** The group as a restart finds it: nothing waits, everybody has synced. */
+/** Restores a group from its record, with no parked requests and every member synced. */
 function storedGroup(groupId: string, value: GroupMetadataValue): ClassicGroup {
   let group: ClassicGroup = {
     ...newGroup(groupId),
@@ -176,7 +175,7 @@ type ForeignRecord = Exclude<
   { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
 >
 
-/** Notes which groups of newer kinds are there: their metadata's record says so, and its tombstone that they are gone. */
+/** Tracks which groups of newer types exist, from their metadata records and tombstones. */
 function withForeign(state: GroupsState, record: ForeignRecord): GroupsState {
   const kind = foreignKind(record.type)
   if (kind === null) return state

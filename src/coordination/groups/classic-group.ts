@@ -1,8 +1,7 @@
 /**
- * A classic group as a value: members, generation, phase; and the questions that decisions ask of it.
+ * The immutable state of a classic group, with pure queries and updates.
  *
- * Every change makes a new value. Nothing here answers a client or writes a record. KIP-134 for the initial delay,
- * KIP-345 for static members.
+ * See KIP-134 for the initial rebalance delay and KIP-345 for static membership.
  */
 import { compile } from '../../protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../protocol/consumer-protocol.ts'
@@ -10,13 +9,13 @@ import { coordinationLimits } from '../limits.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { GroupMetadataValue } from './record.ts'
 
-/** A request that waits for an answer: the host's name for it, and the version that the answer is for. */
+/** A request that awaits its response. The host assigns the token. */
 export interface ParkedRequest {
   readonly token: number
   readonly apiVersion: number
 }
 
-/** One assignment strategy that a member can follow, and what it tells the leader about itself. */
+/** An assignment protocol that a member supports, with the member's metadata for it. */
 export interface MemberProtocol {
   readonly name: string
   readonly metadata: Buffer
@@ -24,7 +23,7 @@ export interface MemberProtocol {
 
 export interface Member {
   readonly id: string
-  /** The member's own name for itself across restarts, or null for a dynamic member. */
+  /** `group.instance.id`, or null for a dynamic member. */
   readonly instanceId: string | null
   readonly clientId: string
   readonly clientHost: string
@@ -32,48 +31,47 @@ export interface Member {
   readonly rebalanceTimeoutMs: number
   readonly protocols: readonly MemberProtocol[]
   readonly assignment: Buffer
-  /** Its JoinGroup that waits for the others. */
+  /** The member's parked JoinGroup. */
   readonly joining: ParkedRequest | null
-  /** Its SyncGroup that waits for the leader. */
+  /** The member's parked SyncGroup. */
   readonly syncing: ParkedRequest | null
-  /** Whether its SyncGroup of this generation has come. */
+  /** Whether the member has sent SyncGroup in this generation. */
   readonly hasSynced: boolean
-  /** Not answered even once: it does not know its id yet. */
+  /** True until the member's first JoinGroup completes. */
   readonly isNew: boolean
 }
 
-/** Kafka's names, as answers tell them. A group that is dead is not there any more. */
+/** Kafka's group states. A Dead group is simply absent. */
 export type GroupPhase = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 export interface ClassicGroup {
   readonly id: string
   readonly phase: GroupPhase
-  /** A rebalance that began with an empty group: it waits for more members before it ends. */
+  /** The rebalance started from Empty, so it waits for more members. */
   readonly isInitialRebalance: boolean
-  /** A member came since that wait was last set. */
+  /** A member joined since the initial delay was last set. */
   readonly newMemberAdded: boolean
   readonly generation: number
-  /** What the members are (`consumer`, `connect`, …); null for offsets without members. */
+  /** For example `consumer` or `connect`. Null for a simple group. */
   readonly protocolType: string | null
-  /** The strategy of this generation; null while there is none. */
+  /** The protocol selected for this generation, if any. */
   readonly protocolName: string | null
   readonly leaderId: string | null
   readonly members: OrderedMap<string, Member>
   /** Member id by instance id. */
   readonly instances: OrderedMap<string, string>
-  /** Ids handed out that have not joined yet. */
+  /** Member ids that were assigned but have not joined yet. */
   readonly pendingMembers: OrderedMap<string, true>
-  /** Members whose JoinGroup waits. */
+  /** The number of members with a parked JoinGroup. */
   readonly joiningCount: number
-  /** When the phase last became what a restart would find; null unknown. */
+  /** When the group's state was last persisted, or null if unknown. */
   readonly stateChangedMs: number | null
-  /** As the log has it: what a restart finds; null while it has nothing. */
+  /** The group's latest record in the log, if any. */
   readonly stored: GroupMetadataValue | null
 }
 
 export const noBytes: Buffer = Buffer.alloc(0)
 
-/** A group without members. */
 export function newGroup(id: string): ClassicGroup {
   return {
     id,
@@ -93,7 +91,7 @@ export function newGroup(id: string): ClassicGroup {
   }
 }
 
-/** The group with this member, new or changed; the first member leads. */
+/** Adds or replaces a member. The first member becomes the leader. */
 export function withMember(group: ClassicGroup, member: Member): ClassicGroup {
   const before = group.members.get(member.id)
   const joiningCount = group.joiningCount - waits(before) + waits(member)
@@ -108,7 +106,7 @@ export function withMember(group: ClassicGroup, member: Member): ClassicGroup {
   }
 }
 
-/** The group without this member; another leads if it did. */
+/** Removes a member, and picks a new leader if it was the leader. */
 export function withoutMember(group: ClassicGroup, member: Member): ClassicGroup {
   const members = group.members.without(member.id)
   const ownsInstance = member.instanceId !== null && group.instances.get(member.instanceId) === member.id
@@ -129,19 +127,19 @@ function waits(member: Member | undefined): number {
   return member === undefined || member.joining === null ? 0 : 1
 }
 
-/** Whether everybody who is known has joined; ids that were handed out count too. */
+/** True if every member has rejoined and no member is pending. */
 export function hasAllMembersJoined(group: ClassicGroup): boolean {
   return group.joiningCount === group.members.size && group.pendingMembers.size === 0
 }
 
-/** How long a rebalance may take: as long as the most patient member says. */
+/** The largest rebalance timeout of any member. */
 export function rebalanceTimeoutMs(group: ClassicGroup): number {
   let longest = 0
   for (const member of group.members.values()) longest = Math.max(longest, member.rebalanceTimeoutMs)
   return longest
 }
 
-/** Whether a member of this type that can follow these strategies may join. */
+/** Whether a member with these protocols is compatible with the group. */
 export function supportsProtocols(
   group: ClassicGroup,
   protocolType: string,
@@ -162,8 +160,8 @@ function isSupportedByAll(group: ClassicGroup, name: string): boolean {
 }
 
 /**
- * The strategy of the next generation: each member votes for the first of its list that all can follow; of equals the
- * one that the leader likes more.
+ * Selects the next generation's protocol. Each member votes for its first protocol that all members support.
+ * The leader's preference breaks a tie.
  */
 export function selectProtocol(group: ClassicGroup): string {
   const votes = new Map<string, number>()
@@ -181,16 +179,15 @@ export function selectProtocol(group: ClassicGroup): string {
   const chosen =
     leader?.protocols.find(({ name }) => votes.get(name) === most)?.name ??
     [...votes].find(([, count]) => count === most)?.[0]
-  if (chosen === undefined) throw new Error(`group ${group.id} has no strategy that all members can follow`)
+  if (chosen === undefined) throw new Error(`Group ${group.id} has no protocol that all members support`)
   return chosen
 }
 
-/** What a member said of itself for this strategy. */
 export function metadataFor(member: Member, protocolName: string | null): Buffer {
   return member.protocols.find(({ name }) => name === protocolName)?.metadata ?? noBytes
 }
 
-/** Whether the member's strategies are the same, to the last byte. */
+/** Compares names, order and metadata bytes. */
 export function hasSameProtocols(member: Member, protocols: readonly MemberProtocol[]): boolean {
   if (member.protocols.length !== protocols.length) return false
   return member.protocols.every((own, index) => {
@@ -201,14 +198,14 @@ export function hasSameProtocols(member: Member, protocols: readonly MemberProto
 
 const CONSUMER = 'consumer'
 
-/** Whether the members are consumers, whose subscriptions the coordinator can read. */
+/** The coordinator can parse subscriptions only in consumer groups. */
 export function isConsumerGroup(group: ClassicGroup): boolean {
   return group.protocolType === CONSUMER
 }
 
 /**
- * The topics that a consumer group's members subscribe to; null when that cannot be known: other kinds of members, no
- * strategy yet, or a subscription that is none.
+ * The topics that the members subscribe to. Returns null if this is not a consumer group, no protocol is
+ * selected, or a subscription cannot be parsed.
  */
 export function subscribedTopics(group: ClassicGroup): ReadonlySet<string> | null {
   if (!isConsumerGroup(group) || group.protocolName === null) return null
@@ -230,7 +227,7 @@ function topicsOf(subscription: Buffer): readonly string[] | null {
   return decoded.ok ? decoded.value.topics : null
 }
 
-/** Whether the group must be taken to subscribe to the topic; unknown subscriptions count as all topics. */
+/** An unknown subscription counts as a subscription to every topic. */
 export function isSubscribedTo(group: ClassicGroup, topic: string): boolean {
   if (!isConsumerGroup(group)) return false
   const topics = subscribedTopics(group)

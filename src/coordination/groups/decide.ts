@@ -1,6 +1,4 @@
-/**
- * Decides on any command of a groups coordinator; each has its own file.
- */
+/** Routes a group command to its decision function. No decision function changes the state. */
 
 import { decideDeleteGroups } from './decide/delete-groups.ts'
 import { decideExpireOffsets } from './decide/expire-offsets.ts'
@@ -21,7 +19,6 @@ import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
 import type { GroupsState } from './state.ts'
 
-/** What `command` comes to; changes nothing. */
 export function decide(state: GroupsState, command: GroupCommand, context: GroupsContext): GroupsDecision {
   switch (command.type) {
     case 'join-group':

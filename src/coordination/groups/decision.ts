@@ -1,9 +1,9 @@
 /**
- * What a group command comes to, and what the host is asked to do for it.
+ * The commands of the group coordinator and the decisions that they produce.
  *
- * The host appends `records` in one batch, applies the decision (records, then changes), starts and cancels timers,
- * and gives out `replies` when everything that this coordinator appended so far is committed. Replies go to any
- * request that waits, the command's own or another member's. A timer comes back as the command in it.
+ * The host appends `records`, applies the records and then `changes`, and updates the timers. It sends
+ * `replies` once everything appended so far has committed. A reply may complete any parked request. An
+ * expired timer comes back as its command.
  */
 import type { DeleteGroupsResponseInput } from '../../protocol/messages/delete-groups.ts'
 import type { HeartbeatRequest, HeartbeatResponseInput } from '../../protocol/messages/heartbeat.ts'
@@ -15,7 +15,7 @@ import type { SyncGroupRequest, SyncGroupResponseInput } from '../../protocol/me
 import type { ClassicGroup } from './classic-group.ts'
 import type { GroupRecord } from './record.ts'
 
-/** Who asks: the host's name for the request, and the version that its answer is for. */
+/** A command that a client request waits on. The host assigns the token. */
 interface Asked {
   readonly token: number
   readonly apiVersion: number
@@ -24,11 +24,11 @@ interface Asked {
 export interface JoinGroupCommand extends Asked {
   readonly type: 'join-group'
   readonly request: JoinGroupRequest
-  /** From the request's header; empty when it has none. */
+  /** From the request header, or empty. */
   readonly clientId: string
-  /** Address of the client, as groups are described: `/127.0.0.1`. */
+  /** In DescribeGroups format: `/127.0.0.1`. */
   readonly clientHost: string
-  /** A fresh random UUID in its dashed form, for the id of a new member. */
+  /** A random UUID for the id of a new member. */
   readonly newMemberUuid: string
 }
 
@@ -57,27 +57,25 @@ export interface OffsetDeleteCommand extends Asked {
   readonly request: OffsetDeleteRequest
 }
 
-/** The groups of the request that this coordinator has; the host joins the results of several. */
+/** Lists only this coordinator's groups. The handler merges the results of several coordinators. */
 export interface DeleteGroupsCommand extends Asked {
   readonly type: 'delete-groups'
   readonly groupIds: readonly string[]
 }
 
-/** What timers bring, and what the cluster tells. */
+/** Commands from timers and metadata updates. */
 export type GroupEvent =
-  /** A member was silent for its session time-out. */
   | { readonly type: 'session-expired'; readonly groupId: string; readonly memberId: string }
-  /** An id was handed out and nobody joined with it. */
+  /** No client joined with an assigned member id. */
   | { readonly type: 'pending-member-expired'; readonly groupId: string; readonly memberId: string }
-  /** The wait for more members of an empty group is over, unless some came; `remainingMs` may still be waited. */
+  /** The initial delay elapsed. If members joined during it, it is extended by up to `remainingMs`. */
   | { readonly type: 'initial-delay-ended'; readonly groupId: string; readonly remainingMs: number }
-  /** The members had their time to join. */
+  /** The rebalance timeout elapsed while waiting for JoinGroup requests. */
   | { readonly type: 'join-phase-ended'; readonly groupId: string }
-  /** The members had their time to sync. */
+  /** The rebalance timeout elapsed while waiting for SyncGroup requests. */
   | { readonly type: 'sync-phase-ended'; readonly groupId: string; readonly generation: number }
   /** Every `offsets.retention.check.interval.ms`. */
   | { readonly type: 'expire-offsets' }
-  /** Topics are gone, and what was committed for them with them. */
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
 
 export type GroupCommand =
@@ -99,12 +97,12 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
 
-/** Setting a timer replaces the one of the same key. */
+/** Setting a timer replaces the timer with the same key. */
 export type TimerChange =
   | { readonly type: 'set'; readonly key: string; readonly delayMs: number; readonly command: GroupEvent }
   | { readonly type: 'cancel'; readonly key: string }
 
-/** A group as it is from now on, in memory; null: it is gone. */
+/** The new in-memory state of a group. Null deletes the group. */
 export interface GroupChange {
   readonly groupId: string
   readonly group: ClassicGroup | null
@@ -117,14 +115,12 @@ export interface GroupsDecision {
   readonly timers: readonly TimerChange[]
 }
 
-/** What deciding needs beside the state. */
 export interface GroupsContext {
   readonly nowMs: number
   readonly config: GroupsConfig
   readonly topics: TopicFacts
 }
 
-/** The settings of a coordinator, by the broker settings that give them. */
 export interface GroupsConfig {
   /** `group.min.session.timeout.ms` */
   readonly sessionTimeoutMsMin: number
@@ -140,16 +136,14 @@ export interface GroupsConfig {
   readonly offsetsRetentionMs: number
 }
 
-/** What a coordinator asks about topics, answered from the metadata image. */
+/** Topic lookups in the metadata image. */
 export interface TopicFacts {
-  /** The topic's id, or undefined when there is no such topic. */
   idOf(topic: string): string | undefined
-  /** The topic's name, or undefined. */
   nameOf(topicId: string): string | undefined
   hasPartition(topic: string, partition: number): boolean
 }
 
-/** Names of timers; the length keeps two ids from running into each other. */
+/** The session key includes the group id's length, so that different pairs of ids cannot collide. */
 export const timerKey = {
   session: (groupId: string, memberId: string) => `session/${groupId.length}/${groupId}/${memberId}`,
   join: (groupId: string) => `join/${groupId}`,

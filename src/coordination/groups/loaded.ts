@@ -1,12 +1,8 @@
-/**
- * What begins once a coordinator has read its log, and what ends when it coordinates no more.
- *
- * Members had no one to send heartbeats to while the log was read, so each gets a whole session anew.
- */
+/** Derives timers and parked requests from the state, for when a coordinator loads or unloads. */
 import { type TimerChange, timerKey } from './decision.ts'
 import type { GroupsState } from './state.ts'
 
-/** The sessions of the members that the log knows. */
+/** Gives every member a full session timeout, because members could not heartbeat during the load. */
 export function timersAfterLoad(state: GroupsState): TimerChange[] {
   const timers: TimerChange[] = []
   for (const group of state.groups.values()) {
@@ -22,7 +18,7 @@ export function timersAfterLoad(state: GroupsState): TimerChange[] {
   return timers
 }
 
-/** The requests that wait in this state and get no answer once it is dropped. */
+/** The requests that the host must fail when it discards this state. */
 export function parkedTokens(state: GroupsState): number[] {
   const tokens: number[] = []
   for (const group of state.groups.values()) {

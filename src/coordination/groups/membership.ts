@@ -1,10 +1,11 @@
-/**
- * Whether a request comes from a member of the group, or from one of its former lives.
- */
+/** Validates the member id and instance id of a request. */
 import { errorCode } from '../../protocol/errors.ts'
 import type { ClassicGroup, Member } from './classic-group.ts'
 
-/** The member, or the code with which the request is refused: 25 unknown, 82 fenced by a newer life (KIP-345). */
+/**
+ * Returns the member, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if a newer incarnation has replaced it
+ * (KIP-345).
+ */
 export function memberOf(
   group: ClassicGroup | undefined,
   memberId: string,

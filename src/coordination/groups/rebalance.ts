@@ -1,9 +1,8 @@
 /**
- * The steps of a rebalance: it is prepared, members join until all have or time is up, a generation begins, and
- * members that do not go along are left behind.
+ * The state transitions of a rebalance: prepare, wait for members to join, and start the next generation.
  *
- * Commands call these on their work; nothing here looks at a request. Eager and cooperative members look alike to the
- * coordinator. KIP-134 for the wait of an empty group, KIP-345 for static members, who may stay away.
+ * The coordinator treats eager and cooperative members alike. See KIP-134 for the initial delay, and KIP-345
+ * for static members, which need not rejoin.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { joinGroupAnswer, joinGroupRefusal, syncGroupRefusal } from './answers.ts'
@@ -20,7 +19,7 @@ import {
 import { timerKey } from './decision.ts'
 import { cancelTimer, type GroupWork, keepGroup, renewSession, setTimer, suspendSession } from './work.ts'
 
-/** Asks everybody to join again. */
+/** Moves the group to PreparingRebalance, which makes every member rejoin. */
 export function prepareRebalance(work: GroupWork): void {
   if (work.group.phase === 'CompletingRebalance') {
     refuseParkedSyncs(work, errorCode.REBALANCE_IN_PROGRESS)
@@ -36,7 +35,7 @@ export function prepareRebalance(work: GroupWork): void {
   else completeJoinOrWait(work)
 }
 
-/** An empty group waits a little, so that members that start together share one rebalance. */
+/** Delays the first rebalance of an empty group, so that members that start together share it. */
 function waitForMore(work: GroupWork): void {
   const delayMs = work.context.config.initialRebalanceDelayMs
   if (delayMs === 0) {
@@ -53,7 +52,7 @@ function setInitialDelay(work: GroupWork, delayMs: number, remainingMs: number):
   setTimer(work, timerKey.join(groupId), delayMs, command)
 }
 
-/** The wait is over, unless somebody came meanwhile and there is time left. */
+/** Extends the delay if a member joined during it and time remains. Otherwise completes the join phase. */
 export function endInitialDelay(work: GroupWork, remainingMs: number): void {
   if (!work.group.newMemberAdded || remainingMs === 0) {
     completeJoin(work)
@@ -75,7 +74,6 @@ function waitForMembers(work: GroupWork): void {
   setTimer(work, timerKey.join(groupId), rebalanceTimeoutMs(work.group), command)
 }
 
-/** Ends the join phase if nobody is missing any more. */
 export function completeJoinIfAllJoined(work: GroupWork): void {
   const { group } = work
   if (group.phase !== 'PreparingRebalance' || group.isInitialRebalance) return
@@ -83,8 +81,8 @@ export function completeJoinIfAllJoined(work: GroupWork): void {
 }
 
 /**
- * Begins the next generation with those who joined. Dynamic members that did not are forgotten, static ones stay;
- * where none but absent static members are left, the phase goes on until their sessions end.
+ * Starts the next generation. Dynamic members that did not rejoin are removed, and static members stay. If
+ * only absent static members remain, the join phase continues until their sessions expire.
  */
 export function completeJoin(work: GroupWork): void {
   for (const member of work.group.members.values()) {
@@ -105,7 +103,7 @@ export function completeJoin(work: GroupWork): void {
   beginGeneration(work, leaderId)
 }
 
-/** The leader if it joined, else the first that did. */
+/** Returns the leader if it has rejoined, or else the first member that has. */
 function presentLeader(group: ClassicGroup): string | null {
   const leader = group.leaderId === null ? undefined : group.members.get(group.leaderId)
   if (leader !== undefined && leader.joining !== null) return leader.id
@@ -141,7 +139,7 @@ function beginGeneration(work: GroupWork, leaderId: string): void {
       const body = joinGroupAnswer(work.group, member)
       work.replies.push({ token: joining.token, api: 'join-group', body })
     }
-    // A static member that stayed away has nothing to sync: its session alone decides how long it is kept.
+    // An absent static member is not expected to sync. Only its session timeout removes it.
     const settled = { ...member, joining: null, isNew: false, hasSynced: joining === null }
     work.group = withMember(work.group, settled)
     renewSession(work, settled)
@@ -151,7 +149,7 @@ function beginGeneration(work: GroupWork, leaderId: string): void {
   setTimer(work, timerKey.sync(groupId), rebalanceTimeoutMs(work.group), command)
 }
 
-/** Answers everybody who waits for the leader, and forgets what they were assigned. */
+/** Fails every parked SyncGroup and resumes those members' sessions. */
 export function refuseParkedSyncs(work: GroupWork, code: number): void {
   for (const member of work.group.members.values()) {
     if (member.syncing === null) continue
@@ -162,14 +160,13 @@ export function refuseParkedSyncs(work: GroupWork, code: number): void {
   }
 }
 
-/** Takes a member out, answering what it has waiting. */
+/** Removes a member and fails its parked requests with `code`. */
 export function removeMember(work: GroupWork, member: Member, code: number): void {
   suspendSession(work, member.id)
   answerParked(work, member, code)
   work.group = withoutMember(work.group, member)
 }
 
-/** Answers what a member has waiting with an error. */
 export function answerParked(work: GroupWork, member: Member, code: number): void {
   if (member.joining !== null) {
     const { token, apiVersion } = member.joining
@@ -181,7 +178,6 @@ export function answerParked(work: GroupWork, member: Member, code: number): voi
   }
 }
 
-/** Members went: those who are left share anew. */
 export function rebalanceAfterRemoval(work: GroupWork): void {
   switch (work.group.phase) {
     case 'Stable':

@@ -1,8 +1,7 @@
 /**
- * The records of a groups log, and at which version each is written.
+ * The record types of `__consumer_offsets`, and the version at which each is written.
  *
- * A record is its key and value, or a key without value: a tombstone. Versions are those that Kafka writes, so that
- * its brokers and tools can read the topic after us.
+ * The versions are those that Kafka writes, so that Kafka's brokers and tools can read the topic.
  */
 import type { GroupRecord } from '../../protocol/stored/groups.ts'
 
@@ -16,11 +15,11 @@ const OFFSET_WITH_EXPIRY = 1
 const OFFSET_WITH_TOPIC_ID = 4
 const GROUP_METADATA = 3
 
-/** The version of the record's value; undefined: its newest. */
+/** Undefined means the latest version. */
 export function storedValueVersion(record: GroupRecord): number | undefined {
   switch (record.type) {
     case 'OffsetCommit':
-      // Only version 1 has an expiry of its own, which only old clients ask for.
+      // Only version 1 has an expiry timestamp, which only old clients request.
       return (record.value?.expireTimestamp ?? -1n) >= 0n ? OFFSET_WITH_EXPIRY : OFFSET_WITH_TOPIC_ID
     case 'GroupMetadata':
       return GROUP_METADATA

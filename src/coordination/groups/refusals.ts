@@ -1,6 +1,6 @@
 /**
- * The answer to a group request that no coordinator here can take: it is loading, it is another node's, the client may
- * not. Each API has its own place for the code.
+ * Builds the error response for any group request, for example while the coordinator is loading or is on
+ * another broker.
  */
 import { joinGroupRefusal, syncGroupRefusal } from './answers.ts'
 import { offsetCommitRefusal } from './decide/offset-commit.ts'
@@ -8,7 +8,6 @@ import type { GroupCommand, GroupReply } from './decision.ts'
 
 type Asked = Extract<GroupCommand, { readonly token: number }>
 
-/** The reply that says `code` to the request behind `command`. */
 export function refuseCommand(command: Asked, code: number): GroupReply {
   const { token } = command
   switch (command.type) {

@@ -1,31 +1,31 @@
 /**
- * What a coordinator knows: the groups and committed offsets of one partition of `__consumer_offsets`.
+ * The immutable state of a group coordinator: the groups and committed offsets of one `__consumer_offsets`
+ * partition.
  *
- * Immutable. What must survive a restart stands in the log's records; members' parked requests and the phase of a
- * rebalance live here alone and end with the process. `apply` is the only writer.
+ * Parked requests and the progress of a rebalance exist only in memory. Everything else is rebuilt from the
+ * log. Only `apply.ts` produces new states.
  */
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
 
-/** An offset as it was committed. */
 export interface CommittedOffset {
   readonly offset: bigint
-  /** Leader epoch of the record before it; -1 unknown. */
+  /** Leader epoch of the last consumed record, or -1 if unknown. */
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
-  /** When this commit alone ends, for clients that asked for a retention of their own; -1: the broker's rule. */
+  /** Set if the client requested its own retention time. -1 means that the broker's retention applies. */
   readonly expireTimestampMs: number
   readonly topicId: string
-  /** Where its record stands in the log: the later of two commits is the one further on. */
+  /** Offset of the commit record in `__consumer_offsets`. It orders commits for the same partition. */
   readonly logOffset: bigint
 }
 
 /** Offsets of a group by topic, then by partition. */
 export type GroupOffsets = OrderedMap<string, OrderedMap<number, CommittedOffset>>
 
-/** An offset that a transaction has written, until its end; null: a tombstone. */
+/** An offset written by an open transaction. A null `committed` is a tombstone. */
 export interface PendingOffset {
   readonly groupId: string
   readonly topic: string
@@ -38,13 +38,12 @@ export type ForeignGroupKind = 'consumer' | 'share' | 'streams'
 export interface GroupsState {
   readonly groups: OrderedMap<string, ClassicGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
-  /** What open transactions have written, by producer id. */
+  /** The pending offsets of open transactions, by producer id. */
   readonly transactions: OrderedMap<string, readonly PendingOffset[]>
-  /** Groups of the newer protocols that the log holds, which no command here touches. */
+  /** Groups of newer types found in the log. No command changes them. */
   readonly foreign: OrderedMap<string, ForeignGroupKind>
 }
 
-/** The state of an empty log. */
 export const emptyGroups: GroupsState = {
   groups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
@@ -52,7 +51,6 @@ export const emptyGroups: GroupsState = {
   foreign: OrderedMap.empty(),
 }
 
-/** The offset that the group committed, or undefined. */
 export function committedOffset(
   state: GroupsState,
   groupId: string,
@@ -63,8 +61,11 @@ export function committedOffset(
 }
 
 /**
- * Whether it counts records of a deleted topic whose name another one has now, as ids tell; not every record has one.
- * Its tombstone may be missing: when topics go, their partition of the groups may be loading, or nobody may lead it.
+ * True if the offset belongs to a deleted topic whose name was reused. An offset stored without a topic id
+ * never counts as such.
+ *
+ * The tombstone can be missing, because the coordinator may have been loading or leaderless when the topic
+ * was deleted.
  */
 export function isOfFormerTopic({ topicId }: CommittedOffset, presentId: string | undefined): boolean {
   return presentId !== undefined && topicId !== ZERO_UUID && topicId !== presentId

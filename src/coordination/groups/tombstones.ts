@@ -1,6 +1,4 @@
-/**
- * The tombstones that take offsets and groups out of the log.
- */
+/** Builds the tombstones that delete offsets and groups from the log. */
 import type { GroupRecord } from './record.ts'
 import type { GroupsState } from './state.ts'
 
@@ -12,7 +10,10 @@ export function groupTombstone(group: string): GroupRecord {
   return { type: 'GroupMetadata', key: { group }, value: null }
 }
 
-/** Tombstones of everything that a group has in the log, the group's own last. */
+/**
+ * The group's own tombstone comes last. If a crash keeps only the first batches, the group still exists and
+ * can be deleted again.
+ */
 export function* tombstonesOf(state: GroupsState, groupId: string): Generator<GroupRecord> {
   for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
     for (const partition of partitions.keys()) yield offsetTombstone(groupId, topic, partition)

@@ -1,8 +1,7 @@
 /**
- * One decision in the making about one group: the group as it will be, and what is to be done for it.
+ * A mutable draft of a decision about one group: its next state, and the records, replies and timers so far.
  *
- * Lives within a single call of `decide`; the steps of a rebalance write into it. What it ends as is a
- * `GroupsDecision`.
+ * A draft lives within one call of `decide`.
  */
 import { type ClassicGroup, type Member, metadataFor } from './classic-group.ts'
 import type { GroupEvent, GroupReply, GroupsContext, GroupsDecision, TimerChange } from './decision.ts'
@@ -17,24 +16,22 @@ export interface GroupWork {
   readonly timers: TimerChange[]
 }
 
-/** Begins a decision about `group`. */
 export function workOn(group: ClassicGroup, context: GroupsContext): GroupWork {
   return { group, context, records: [], replies: [], timers: [] }
 }
 
-/** The decision that the work comes to; the group is in it only if it changed. */
+/** Includes the group in `changes` only if it differs from `before`. */
 export function finished(work: GroupWork, before: ClassicGroup | undefined): GroupsDecision {
   const { group, records, replies, timers } = work
   const changes = group === before ? [] : [{ groupId: group.id, group }]
   return { records, changes, replies, timers }
 }
 
-/** A decision that only answers. */
 export function answered(...replies: GroupReply[]): GroupsDecision {
   return { records: [], changes: [], replies, timers: [] }
 }
 
-/** A decision that does nothing at all: a timer that came too late. */
+/** The decision for a stale timer. */
 export const nothing: GroupsDecision = { records: [], changes: [], replies: [], timers: [] }
 
 export function setTimer(work: GroupWork, key: string, delayMs: number, command: GroupEvent): void {
@@ -45,12 +42,10 @@ export function cancelTimer(work: GroupWork, key: string): void {
   work.timers.push({ type: 'cancel', key })
 }
 
-/** The member is alive: its session begins anew. */
 export function renewSession(work: GroupWork, member: Member): void {
   expectMember(work, member, member.sessionTimeoutMs)
 }
 
-/** The member is given so long to be heard of. */
 export function expectMember(work: GroupWork, member: Member, delayMs: number): void {
   const { id: groupId } = work.group
   setTimer(work, timerKey.session(groupId, member.id), delayMs, {
@@ -60,19 +55,18 @@ export function expectMember(work: GroupWork, member: Member, delayMs: number): 
   })
 }
 
-/** The member waits for an answer of ours: silence is no sign of its death. */
+/** A member cannot heartbeat while it waits for a response, so its session must not expire. */
 export function suspendSession(work: GroupWork, memberId: string): void {
   cancelTimer(work, timerKey.session(work.group.id, memberId))
 }
 
-/** Forgets an id that was handed out and not joined with. */
 export function forgetPendingMember(work: GroupWork, memberId: string): void {
   const { group } = work
   cancelTimer(work, timerKey.session(group.id, memberId))
   work.group = { ...group, pendingMembers: group.pendingMembers.without(memberId) }
 }
 
-/** The record that keeps the group as it is now. */
+/** Adds a record with the group's current state. */
 export function keepGroup(work: GroupWork): void {
   const { group, context } = work
   const members = [...group.members.values()].map((member) => ({
@@ -98,8 +92,9 @@ export function keepGroup(work: GroupWork): void {
 }
 
 /**
- * A static member has another id while the others rebalance, also one that was out already. The log must know, though the last
- * generation is still what it has: after a restart the new life would be fenced, and the former one believed.
+ * Persists a static member's new id during a rebalance, even if the member had already been removed. The log
+ * still holds the previous generation, so after a reload the coordinator would otherwise accept the old
+ * incarnation and fence the new one.
  */
 export function keepNewLife(work: GroupWork, { instanceId, id }: Member): void {
   const { stored } = work.group

@@ -1,8 +1,8 @@
 /**
- * Makes topics that nobody asked for by name of a request: on first use, and the internal ones.
+ * Creates topics on first use, including the internal topics.
  *
- * A topic is usable when the promise is there: recorded, its logs open, its leader known. Several callers
- * that want the same topic at once get the same one.
+ * When the promise resolves, the topic is committed, its logs are open and its leaders are known. Concurrent
+ * callers get the same topic.
  */
 
 import { topicByName } from '../../../coordination/metadata/image.ts'
@@ -13,18 +13,18 @@ import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'
 import { forwardCreateTopics } from '../create-topics.ts'
 import type { BrokerServices } from './services.ts'
 
-/** The least that a topic's `segment.bytes` may be; `offsets.topic.segment.bytes` may be less. */
+/** The minimum of a topic's `segment.bytes`. `offsets.topic.segment.bytes` may be set lower. */
 const SEGMENT_BYTES_MIN = 1_048_576
 
 export interface WantedTopic {
   readonly name: string
-  /** -1: the broker's default. */
+  /** -1 selects the broker's default. */
   readonly partitions: number
   readonly replicationFactor: number
   readonly configs: Readonly<Record<string, string>>
 }
 
-/** Creates what is missing; the answer tells the error code of each topic that could not be made. */
+/** Returns the error code of each topic that could not be created. */
 export async function createMissingTopics(
   broker: BrokerServices,
   wanted: readonly WantedTopic[],
@@ -44,7 +44,7 @@ export async function createMissingTopics(
   const reply = await forwardCreateTopics(broker, createTopics.versions.max, request)
   for (const { name, errorCode: code } of reply.topics) {
     if (code === 0 || code === errorCode.TOPIC_ALREADY_EXISTS) continue
-    // No room, or nobody to ask: a client tries such a topic again.
+    // A full disk or an unreachable controller may recover, so return a code that clients retry.
     const mayComeLater = code === errorCode.KAFKA_STORAGE_ERROR || code === errorCode.REQUEST_TIMED_OUT
     failures.set(name, mayComeLater ? errorCode.LEADER_NOT_AVAILABLE : code)
   }
@@ -56,7 +56,9 @@ export async function ensureOffsetsTopic(broker: BrokerServices): Promise<void> 
     await createMissingTopics(broker, [offsetsTopic(broker)])
 }
 
-/** `__consumer_offsets` as Kafka makes it, with as many replicas as there can be. */
+/**
+ * Kafka's definition of `__consumer_offsets`, with the replication factor capped at the number of brokers.
+ */
 export function offsetsTopic(broker: BrokerServices): WantedTopic {
   const { settings, quorum } = broker
   return {

@@ -7,7 +7,7 @@ import type { MetadataView } from '../../../coordination/metadata/describe/descr
 import { type EndpointView, isReachable } from '../../../coordination/metadata/describe/endpoint.ts'
 import type { Call } from './handler.ts'
 
-/** Bit sets of all operations that a resource knows, by Kafka's numbers (KIP-430). */
+/** Bit sets of all operations on each resource type, by Kafka's ACL operation codes (KIP-430). */
 export const allOperations = { topic: 3_576, cluster: 8_096, group: 3_400 } as const
 
 const NO_CONTROLLER = -1

@@ -1,8 +1,9 @@
 /**
- * Who leads instead: what an answer says beside "not the leader", so that a client need not ask for metadata (KIP-951).
+ * Collects the leader hints that accompany NOT_LEADER_OR_FOLLOWER and save the client a Metadata request
+ * (KIP-951).
  *
- * One for each answer. It tells what the newest metadata says, and where the leader is reached through the listener that
- * the client came in by; of a partition that nobody leads it says so, and adds no address.
+ * Use one instance per response. Hints come from the latest metadata image, with addresses on the client's
+ * listener. A leaderless partition gets no address.
  */
 import { clientEndpoint } from '../../../coordination/metadata/describe/endpoint.ts'
 import { topicByName } from '../../../coordination/metadata/image.ts'
@@ -24,7 +25,7 @@ export class CurrentLeaders {
     this.#call = call
   }
 
-  /** The leader of a partition, found by its topic's id where one is named; undefined when there is no such partition. */
+  /** Looks the topic up by id, then by name. Returns undefined for an unknown partition. */
   leaderOf(
     topic: { readonly name: string; readonly topicId: string },
     index: number,
@@ -40,7 +41,7 @@ export class CurrentLeaders {
     return { leaderId: partition.leader, leaderEpoch: partition.leaderEpoch }
   }
 
-  /** Where the leaders are that were told; each once. */
+  /** The distinct endpoints of the leaders that `leaderOf` returned. */
   get endpoints(): readonly NodeEndpoint[] {
     return [...this.#endpoints.values()]
   }

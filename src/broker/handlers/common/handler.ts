@@ -13,7 +13,7 @@ export interface ServeOptions {
   readonly advertised?: VersionRange
 }
 
-/** Ties a function to the API that it serves, at every released version unless told otherwise. */
+/** Serves every released version of the API unless `options` narrows the range. */
 export function serve<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   handle: (request: StructValue<Q>, call: Call<StructInput<R>>) => void,
@@ -28,12 +28,12 @@ export function serve<Q extends Fields, R extends Fields>(
     api: api as unknown as Api,
     versions,
     advertised: options.advertised ?? versions,
-    // The dispatcher decodes with this very API's schema, so the value has this very type.
+    // The dispatcher decodes with this API's schema, so the request has this type.
     handle: handle as unknown as Handler['handle'],
   }
 }
 
-/** An API whose requests the active controller carries out, whichever node takes them. */
+/** Forwards the API's requests to the active controller. */
 export function serveByController<Q extends Fields, R extends Fields>(
   command: ControllerCommand<Q, R>,
   answerFor: (response: StructInput<R>, apiVersion: number) => StructInput<R> = (response) => response,
@@ -48,12 +48,12 @@ export function serveByController<Q extends Fields, R extends Fields>(
   })
 }
 
-/** Answers with what a promise brings. A rejection is a bug, told in the log and to the client by hanging up. */
+/** Responds with the promise's result. A rejection is handled as in `continueAfter`. */
 export function answerLater<Response>(call: Call<Response>, answer: Promise<Response>): void {
   goOnLater(call, answer, (body) => call.reply(body))
 }
 
-/** Goes on with a request when a promise is kept; a rejection is a bug. */
+/** Continues a request when `work` resolves. A rejection is a bug: it is logged and closes the connection. */
 export function goOnLater<Response, Result>(
   call: Call<Response>,
   work: Promise<Result>,

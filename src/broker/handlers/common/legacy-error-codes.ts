@@ -1,7 +1,7 @@
 /**
- * Error codes that a request's version did not know yet, as the ones that its clients act on rightly.
+ * Maps error codes that an old API version lacks to codes that its clients handle correctly, as Kafka does.
  *
- * A client that meets an unknown code gives up (kafkajs) or guesses; Kafka maps them the same way.
+ * A client that receives an unknown code gives up (kafkajs) or guesses.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { deleteTopics } from '../../../protocol/messages/delete-topics.ts'
@@ -11,13 +11,13 @@ import { produce } from '../../../protocol/messages/produce.ts'
 interface Mapping {
   readonly apiKey: number
   readonly code: number
-  /** First version that knows the code. */
+  /** First version that has the code. */
   readonly since: number
   readonly before: number
 }
 
 const mappings: readonly Mapping[] = [
-  // A failed disk looks to old clients like a leader that moved: they look for another and come back (KIP-112).
+  // Old clients treat a failed disk as a leader change: they refresh their metadata and retry (KIP-112).
   {
     apiKey: produce.key,
     code: errorCode.KAFKA_STORAGE_ERROR,
@@ -38,7 +38,6 @@ const mappings: readonly Mapping[] = [
   },
 ]
 
-/** The code as that version of the API tells it. */
 export function codeForVersion(apiKey: number, apiVersion: number, code: number): number {
   if (code === 0) return 0
   const mapping = mappings.find((one) => one.apiKey === apiKey && one.code === code && apiVersion < one.since)

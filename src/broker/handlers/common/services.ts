@@ -1,6 +1,4 @@
-/**
- * What handlers may ask of the broker: one record of its parts, made once at the start.
- */
+/** The parts of the broker that handlers use, assembled once at startup. */
 import type { MetricsRegistry } from '../../../runtime/metrics.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'

@@ -1,6 +1,4 @@
-/**
- * DeleteGroups: groups without members go, with all that they committed (KIP-229).
- */
+/** DeleteGroups: deletes empty groups and their committed offsets (KIP-229). */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DeleteGroupsCommand, GroupChange, GroupsDecision, TimerChange } from '../decision.ts'
 import { timerKey } from '../decision.ts'
@@ -31,7 +29,7 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
 function refusalCode(state: GroupsState, groupId: string): number {
   const group = state.groups.get(groupId)
   if (group === undefined) return errorCode.GROUP_ID_NOT_FOUND
-  // An open transaction may still bring offsets: a group must not rise from the dead.
+  // An open transaction could still commit offsets, which would recreate the group.
   if (group.phase !== 'Empty' || hasPendingOffsets(state, groupId)) return errorCode.NON_EMPTY_GROUP
   return 0
 }

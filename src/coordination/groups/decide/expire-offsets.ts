@@ -1,9 +1,10 @@
 /**
- * Offsets that nobody has needed for the retention time go, and groups that have neither members nor offsets.
+ * Expires offsets after the retention time, and deletes groups that have neither members nor offsets
+ * (KIP-211).
  *
- * The time runs from when the group became empty; for a group that never had members from each commit; in a stable
- * consumer group only topics that nobody subscribes to any more can expire (KIP-211). A commit with a retention of its
- * own follows that one alone.
+ * Retention counts from when the group became empty, or from each commit in a simple group. In a stable
+ * consumer group, only offsets of unsubscribed topics expire. A commit's own retention time overrides the
+ * broker's.
  */
 import { type ClassicGroup, isConsumerGroup, subscribedTopics } from '../classic-group.ts'
 import type { GroupChange, GroupsContext, GroupsDecision } from '../decision.ts'
@@ -48,7 +49,7 @@ function expiredOffsets(state: GroupsState, group: ClassicGroup, context: Groups
   return { gone, kept }
 }
 
-/** When an offset ends; null while the group needs it. */
+/** Returns null while the group still uses the offset. */
 function endMs(
   group: ClassicGroup,
   committed: CommittedOffset,
@@ -70,7 +71,7 @@ function unneededSinceMs(
 ): number | null {
   if (group.protocolType === null) return committed.commitTimestampMs
   if (group.phase === 'Empty') {
-    // A commit after the last member went counts from itself.
+    // A commit made after the group became empty counts from its own timestamp.
     return Math.max(group.stateChangedMs ?? committed.commitTimestampMs, committed.commitTimestampMs)
   }
   if (!isConsumerGroup(group) || subscribed === null || subscribed.has(topic)) return null

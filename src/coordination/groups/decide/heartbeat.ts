@@ -1,6 +1,4 @@
-/**
- * Heartbeat, versions 0–4: a member is alive, and learns whether it must join again.
- */
+/** Heartbeat, versions 0–4: renews the member's session and reports whether it must rejoin. */
 import { errorCode } from '../../../protocol/errors.ts'
 import { heartbeatAnswer } from '../answers.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
@@ -24,7 +22,7 @@ export function decideHeartbeat(
   if (request.generationId !== group.generation) return refused(errorCode.ILLEGAL_GENERATION)
   if (group.phase === 'Empty') return refused(errorCode.UNKNOWN_MEMBER_ID)
   const work = workOn(group, context)
-  // While a request of its own waits here, its session stands still.
+  // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(work, member)
   const code = group.phase === 'PreparingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0
   work.replies.push({ token, api: 'heartbeat', body: heartbeatAnswer(code) })

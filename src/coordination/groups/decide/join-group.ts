@@ -1,9 +1,9 @@
 /**
- * JoinGroup, versions 0–9: a member comes in or comes again, and waits for the rebalance that this may begin.
+ * JoinGroup, versions 0–9: adds or updates a member and parks the request until the join phase completes.
  *
- * From version 4 on a dynamic member is first given its id (KIP-394); it joins with it. A static member that comes back
- * takes its old place without a rebalance where the strategy stays (KIP-345, KIP-814). A member that tells the same as
- * before is answered with the present generation.
+ * From version 4, a dynamic member first receives its id and then joins with it (KIP-394). A returning static
+ * member replaces its old member without a rebalance if the selected protocol stays the same (KIP-345,
+ * KIP-814). A member that rejoins with unchanged metadata gets the current generation.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { protocolLimits } from '../../../protocol/limits.ts'
@@ -38,9 +38,9 @@ import {
   workOn,
 } from '../work.ts'
 
-/** First version whose dynamic members must know their id before they join. */
+/** First version in which a dynamic member needs an id to join. */
 const REQUIRES_KNOWN_ID = 4
-/** First version that can tell a static leader to keep the assignment. */
+/** First version in which the response can make a static leader skip the assignment. */
 const KNOWS_SKIP_ASSIGNMENT = 9
 
 export function decideJoinGroup(
@@ -57,7 +57,7 @@ export function decideJoinGroup(
   ) {
     return refused(command, errorCode.INVALID_SESSION_TIMEOUT)
   }
-  // Members of the newer protocols and classic ones do not share a group.
+  // Classic members cannot join a group of a newer type.
   if (state.foreign.has(request.groupId)) return refused(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return refused(command, errorCode.UNKNOWN_MEMBER_ID)
@@ -75,8 +75,8 @@ function refused(command: JoinGroupCommand, code: number): GroupsDecision {
 }
 
 /**
- * Whether the group may have this member. A newcomer finds no room where members are still known, even if they have
- * not joined again yet; among members of a group that is too large those stay who join first.
+ * Enforces `group.max.size`. Existing members count against a new member even before they rejoin. If the
+ * group is already too large, the members that rejoin first stay.
  */
 function hasRoom(group: ClassicGroup, memberId: string, sizeMax: number): boolean {
   const member = group.members.get(memberId)
@@ -85,7 +85,7 @@ function hasRoom(group: ClassicGroup, memberId: string, sizeMax: number): boolea
   return group.phase !== 'PreparingRebalance' || member.joining !== null || group.joiningCount < sizeMax
 }
 
-/** 81; a member that was in and finds no room any more is out. */
+/** Responds with GROUP_MAX_SIZE_REACHED, and removes the member if it was in the group. */
 function tooManyMembers(
   group: ClassicGroup,
   command: JoinGroupCommand,
@@ -109,7 +109,8 @@ function joinNew(work: GroupWork, command: JoinGroupCommand): number {
     return errorCode.INCONSISTENT_GROUP_PROTOCOL
   }
   const memberId = `${request.groupInstanceId ?? command.clientId}-${command.newMemberUuid}`
-  // The leader is told of every member: one that cannot be named would keep the whole group from its answer.
+  // The leader's response lists every member id, so one id that cannot be encoded would block the whole
+  // group.
   if (Buffer.byteLength(memberId) > protocolLimits.stringSizeBytesMax) return errorCode.INVALID_REQUEST
   if (request.groupInstanceId !== null) {
     const formerId = work.group.instances.get(request.groupInstanceId)
@@ -126,11 +127,14 @@ function joinNew(work: GroupWork, command: JoinGroupCommand): number {
   return 0
 }
 
-/** 79 with the id; it is forgotten if nobody joins with it within a session. */
+/**
+ * Responds with MEMBER_ID_REQUIRED and the new id. The id expires after one session timeout unless the client
+ * joins with it.
+ */
 function handOutId(work: GroupWork, command: JoinGroupCommand, memberId: string): void {
   const { id: groupId } = work.group
   const [anyOther] = work.group.pendingMembers.keys()
-  // Who joins does so within moments: where so many did not, any of them may go.
+  // Clients join right after they receive an id. With this many pending ids, any of them can be dropped.
   if (
     anyOther !== undefined &&
     work.group.pendingMembers.size >= coordinationLimits.pendingMembersPerGroupMax
@@ -152,7 +156,7 @@ function joinKnown(work: GroupWork, command: JoinGroupCommand): number {
     return errorCode.INCONSISTENT_GROUP_PROTOCOL
   }
   if (work.group.pendingMembers.has(request.memberId)) {
-    // An id that was handed out belongs to a dynamic member.
+    // A pending id belongs to a dynamic member.
     if (request.groupInstanceId !== null) return errorCode.UNKNOWN_MEMBER_ID
     addMember(work, command, request.memberId)
     return 0
@@ -164,11 +168,11 @@ function joinKnown(work: GroupWork, command: JoinGroupCommand): number {
     case 'PreparingRebalance':
       break
     case 'CompletingRebalance':
-      // Its answer was lost on the way: it gets the same again.
+      // The member probably lost the response, so send it again.
       if (tellsTheSame) return answerAgain(work, command, member)
       break
     case 'Stable':
-      // A leader that joins again wants to assign anew.
+      // A leader rejoins to trigger a new assignment.
       if (tellsTheSame && work.group.leaderId !== member.id) return answerAgain(work, command, member)
       break
     case 'Empty':
@@ -184,10 +188,9 @@ function answerAgain(work: GroupWork, command: JoinGroupCommand, member: Member)
   return 0
 }
 
-/** What the request says of the member. */
 function describedMember(command: JoinGroupCommand) {
   const { request } = command
-  // Version 0 has no rebalance time-out: the session's stands for it.
+  // Version 0 has no rebalance timeout, so use the session timeout.
   const asked = request.rebalanceTimeoutMs < 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs
   return {
     instanceId: request.groupInstanceId,
@@ -223,9 +226,9 @@ function addMember(work: GroupWork, command: JoinGroupCommand, id: string): void
 }
 
 function updateMember(work: GroupWork, command: JoinGroupCommand, member: Member): void {
-  // A JoinGroup that waits already is from before its client gave up on it.
+  // If a JoinGroup is already parked, the client has abandoned it.
   answerParked(work, { ...member, syncing: null }, errorCode.REBALANCE_IN_PROGRESS)
-  // A static member stays one, also where the client has left out its name.
+  // A static member stays static even if the request omits its instance id.
   const { instanceId } = member
   work.group = withMember(work.group, { ...member, ...describedMember(command), instanceId })
   if (!member.isNew) suspendSession(work, member.id)
@@ -237,7 +240,7 @@ function rebalanceOrGoOn(work: GroupWork): void {
   else prepareRebalance(work)
 }
 
-/** A static member came back as another process: the former one is fenced, its place is the new one's. */
+/** Fences the previous incarnation of a static member and gives its place to the new one. */
 function replaceStaticMember(
   work: GroupWork,
   command: JoinGroupCommand,
@@ -266,7 +269,10 @@ function replaceStaticMember(
   rebalanceOrGoOn(work)
 }
 
-/** The new life of a static member gets the old one's part of the generation, once the log knows of it. */
+/**
+ * Gives a static member's new incarnation the existing assignment. The response waits for the new id to be
+ * persisted.
+ */
 function takeOver(
   work: GroupWork,
   command: JoinGroupCommand,
@@ -280,7 +286,8 @@ function takeOver(
   const answer = joinGroupAnswer(work.group, settled)
   const leads = work.group.leaderId === settled.id
   const skips = command.apiVersion >= KNOWS_SKIP_ASSIGNMENT
-  // An older client that learnt that it leads would assign anew; it is told the leader of before.
+  // An older client would compute a new assignment if it saw itself as the leader, so report the previous
+  // leader id.
   const body = skips
     ? { ...answer, members: leads ? memberList(work.group) : [], skipAssignment: leads }
     : { ...answer, members: [], leader: formerLeaderId ?? '' }

@@ -1,8 +1,8 @@
 /**
- * LeaveGroup, versions 0–5: members go, and those who stay share anew.
+ * LeaveGroup, versions 0–5: removes members and rebalances the rest.
  *
- * From version 3 on several can be sent away at once, each with an error of its own, static ones by their instance id
- * alone (KIP-345). Up to version 2 the one error is the answer's.
+ * From version 3, a request can remove several members, each with its own error code, and can name a static
+ * member by instance id alone (KIP-345). Older versions use the top-level error code.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { LeaveGroupResponseInput } from '../../../protocol/messages/leave-group.ts'
@@ -12,7 +12,7 @@ import { completeJoinIfAllJoined, rebalanceAfterRemoval, removeMember } from '..
 import type { GroupsState } from '../state.ts'
 import { answered, finished, forgetPendingMember, type GroupWork, workOn } from '../work.ts'
 
-/** First version whose members have errors of their own. */
+/** First version with an error code per member. */
 const ERRORS_BY_MEMBER = 3
 
 interface Leaving {
@@ -40,7 +40,7 @@ export function decideLeaveGroup(
   const work = workOn(group, context)
   const codes = leaving.map((member) => leave(work, member))
   if (work.group.members.size < group.members.size) rebalanceAfterRemoval(work)
-  // An id that was handed out had no share: at most the others have waited for it.
+  // A pending member has no assignment, but the join phase may have been waiting for it.
   else if (codes.includes(0)) completeJoinIfAllJoined(work)
   work.replies.push({ token, api: 'leave-group', body: answer(leaving, codes, apiVersion) })
   return finished(work, group)

@@ -1,8 +1,9 @@
 /**
- * OffsetCommit, versions 2–10: how far a group has read.
+ * OffsetCommit, versions 2–10.
  *
- * A member commits for its generation; anybody may commit for a group without members (generation -1). Unknown topics
- * and too long metadata are refused partition by partition. Any leader epoch is stored as it came (observed 13).
+ * A member commits for its generation. Any client may commit for an empty group with generation -1. Unknown
+ * topics and oversized metadata fail per partition. As in Kafka, the leader epoch is stored without
+ * validation.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -17,7 +18,7 @@ import type { GroupRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
 import { renewSession, workOn } from '../work.ts'
 
-/** First version whose clients know 69. */
+/** First version that supports GROUP_ID_NOT_FOUND. */
 const KNOWS_MISSING_GROUP = 9
 /** First version that names topics by id. */
 const NAMES_TOPICS_BY_ID = 10
@@ -49,7 +50,7 @@ export function decideOffsetCommit(
   }
 }
 
-/** Every partition refused with one code. */
+/** Fails every partition with `code`. */
 export function offsetCommitRefusal(request: OffsetCommitRequest, code: number): OffsetCommitResponseInput {
   const topics = request.topics.map((topic) => ({
     name: topic.name,
@@ -59,7 +60,7 @@ export function offsetCommitRefusal(request: OffsetCommitRequest, code: number):
   return { throttleTimeMs: 0, topics }
 }
 
-/** Why nothing may be committed: 0, or a code for the whole request. */
+/** Returns the error code for the whole request, or 0 if the client may commit. */
 function fenceCode(
   state: GroupsState,
   group: ClassicGroup | undefined,
@@ -79,7 +80,7 @@ function fenceCode(
   return group.phase === 'CompletingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0
 }
 
-/** Writes what can be written of a topic into `records`, and answers each partition. */
+/** Adds the topic's valid offsets to `records`, and returns the topic's response. */
 function committedTopic(
   topic: RequestedTopic,
   refusal: number,
@@ -126,7 +127,7 @@ function offsetRecord(
 ): GroupRecord {
   const commitTimestamp = BigInt(nowMs)
   const { retentionTimeMs } = request
-  // The stored version that has an expiry has neither leader epoch nor topic id.
+  // The record version with an expiry timestamp has no leader epoch or topic id.
   const expires = retentionTimeMs >= 0n
   return {
     type: 'OffsetCommit',
@@ -144,7 +145,7 @@ function offsetRecord(
 
 const INT64_MAX = 2n ** 63n - 1n
 
-/** Who wants an offset kept for ever asks for the longest time that there is: the sum must not wrap in the log. */
+/** Saturates, because a client that wants no expiry sends the int64 maximum as the retention time. */
 function endOf(sinceMs: bigint, retentionMs: bigint): bigint {
   return retentionMs > INT64_MAX - sinceMs ? INT64_MAX : sinceMs + retentionMs
 }

@@ -1,7 +1,8 @@
 /**
- * OffsetDelete: what a group committed for some partitions is forgotten (KIP-496).
+ * OffsetDelete: deletes a group's committed offsets for the given partitions (KIP-496).
  *
- * Topics that its members subscribe to are refused with 86. Deleting what was never committed is no error.
+ * A topic that members subscribe to gets GROUP_SUBSCRIBED_TO_TOPIC. Deleting an offset that does not exist
+ * succeeds.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { isConsumerGroup, isSubscribedTo } from '../classic-group.ts'

@@ -1,8 +1,8 @@
 /**
- * SyncGroup, versions 0–5: the leader brings the assignment, the others wait for it.
+ * SyncGroup, versions 0–5: the leader sends the assignment, and the other members wait for it.
  *
- * The assignment is in the log before anybody learns of it. A member that asks again in a stable group gets its part
- * again.
+ * The assignment is committed to the log before any member receives it. In a stable group, a member gets its
+ * current assignment again.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { syncGroupAnswer, syncGroupRefusal } from '../answers.ts'
@@ -21,7 +21,7 @@ import {
   workOn,
 } from '../work.ts'
 
-/** First version that must name protocol type and protocol (KIP-559). */
+/** First version that requires the protocol type and name (KIP-559). */
 const NAMES_PROTOCOL = 5
 
 export function decideSyncGroup(
@@ -74,7 +74,7 @@ function syncing(
   context: GroupsContext,
 ): GroupsDecision {
   const work = workOn(group, context)
-  // One that waits already is from before its client gave up on it.
+  // If a SyncGroup is already parked, the client has abandoned it.
   if (member.syncing !== null) {
     const body = syncGroupRefusal(errorCode.REBALANCE_IN_PROGRESS)
     work.replies.push({ token: member.syncing.token, api: 'sync-group', body })
@@ -87,7 +87,7 @@ function syncing(
   return finished(work, group)
 }
 
-/** The leader has spoken: everybody gets what it says, or nothing where it says nothing. */
+/** Applies the leader's assignment. A member that the leader omitted gets an empty one. */
 function assign(work: GroupWork, { request }: SyncGroupCommand): void {
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
   work.group = { ...work.group, phase: 'Stable' }

@@ -1,7 +1,7 @@
 /**
- * What happens when a group's timers ring: members that were silent are forgotten, phases of a rebalance end.
+ * Handles expired timers: member sessions, pending member ids, and the phases of a rebalance.
  *
- * A timer may come too late, about a group, member or generation that is no more: then nothing happens.
+ * A timer for a group, member or generation that no longer exists is ignored.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { GroupEvent, GroupsContext, GroupsDecision } from '../decision.ts'
@@ -27,7 +27,8 @@ export function decideSessionExpired(
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
   if (group === undefined || member === undefined) return nothing
-  // Who waits for us is not silent; only a new member, which may be gone without knowing its id, is given up on.
+  // A member with a parked request cannot heartbeat. Only a new member expires then, because its client may
+  // have retried under another id.
   const waits = member.joining !== null || member.syncing !== null
   if (waits && !member.isNew) return nothing
   const work = workOn(group, context)
@@ -73,7 +74,7 @@ export function decideJoinPhaseEnded(
   return finished(work, group)
 }
 
-/** Members that never synced are out; the others, who may still wait for a leader among them, join again. */
+/** Removes the members that did not sync, possibly including the leader, and makes the others rejoin. */
 export function decideSyncPhaseEnded(
   state: GroupsState,
   command: Timed<'sync-phase-ended'>,

@@ -1,7 +1,7 @@
 /**
- * Topics were deleted: what groups committed for them goes with them, so that a new topic of the name starts afresh.
+ * Deletes the committed offsets of deleted topics, so that a new topic with the same name starts without any.
  *
- * That one may be there already, and groups may have committed for it.
+ * The new topic may already exist and have commits, which are kept.
  */
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'

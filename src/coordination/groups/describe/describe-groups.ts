@@ -1,8 +1,8 @@
 /**
  * DescribeGroups, versions 0–6: a classic group's state and members.
  *
- * What members tell of themselves shows only in a stable group. A group that is not there is 69 since version 6
- * (KIP-1043), and before that Dead without an error.
+ * Member metadata is included only for a stable group. An unknown group gets GROUP_ID_NOT_FOUND from version
+ * 6 (KIP-1043). Older versions describe it as Dead, without an error.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DescribeGroupsResponseInput } from '../../../protocol/messages/describe-groups.ts'
@@ -12,10 +12,10 @@ import type { GroupsState } from '../state.ts'
 
 export type DescribedGroup = DescribeGroupsResponseInput['groups'][number]
 
-/** First version that knows 69. */
+/** First version that supports GROUP_ID_NOT_FOUND. */
 const KNOWS_MISSING_GROUP = 6
 
-/** `operations` is the bit set of what the client may do with the group, null if it did not ask. */
+/** `operations` is the bit set of authorized operations, or null if the client did not request it. */
 export function describeGroup(
   state: GroupsState,
   groupId: string,
@@ -59,7 +59,6 @@ function missingGroup(groupId: string, apiVersion: number, operations: number | 
   }
 }
 
-/** A group that cannot be described: not coordinated here, not allowed. */
 export function refusedDescription(groupId: string, code: number): DescribedGroup {
   return { ...emptyDescription(groupId), errorCode: code }
 }

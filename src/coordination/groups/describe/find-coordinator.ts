@@ -1,8 +1,9 @@
 /**
- * FindCoordinator, versions 0–6: who coordinates a group, a transactional id or a share partition.
+ * FindCoordinator, versions 0–6: the coordinator of a group, a transactional id or a share partition.
  *
- * It is the leader of the key's partition of the coordinator's topic. Where the topic is not there yet, or nobody
- * leads, 15 sends the client to ask again; making the topic is the handler's. Batches since 4 (KIP-699).
+ * The coordinator is the leader of the key's partition of an internal topic. If the topic is missing or the
+ * partition has no leader, the client gets COORDINATOR_NOT_AVAILABLE and retries. The handler creates the
+ * topic.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -13,13 +14,13 @@ import { clientEndpoint, type EndpointView, isReachable } from '../../metadata/d
 import { type MetadataImage, topicByName } from '../../metadata/image.ts'
 import { coordinatorPartition } from '../coordinator-partition.ts'
 
-/** Ids of what is coordinated, as on the wire. */
+/** The protocol's key types. */
 export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const
 
-/** First version that asks for several keys. */
+/** First version with several keys per request (KIP-699). */
 const BATCHES_KEYS = 4
 
-/** The topic whose leaders coordinate keys of a kind; undefined for a kind that nobody knows. */
+/** Returns undefined for an unknown key type. */
 export function coordinatorTopic(kind: number): string | undefined {
   switch (kind) {
     case coordinatorKind.group:
@@ -42,7 +43,7 @@ interface Found {
   readonly errorMessage: string | null
 }
 
-/** `refusal` is a code for keys that the client may not ask for; 0 for those that it may. */
+/** `keyError` returns an error code for a key that the client may not look up, and 0 otherwise. */
 export function findCoordinator(
   image: MetadataImage,
   request: FindCoordinatorRequest,
@@ -64,7 +65,7 @@ export function findCoordinator(
 function coordinatorOf(image: MetadataImage, kind: number, key: string, view: EndpointView): Found {
   const name = coordinatorTopic(kind)
   if (name === undefined) return nobody(key, errorCode.INVALID_REQUEST)
-  // A share partition is named by group, topic id and partition.
+  // A share partition key is `group:topicId:partition`.
   if (kind === coordinatorKind.share && key.split(':').length !== 3) {
     return nobody(key, errorCode.INVALID_REQUEST)
   }

@@ -1,7 +1,8 @@
 /**
- * ListGroups, versions 0–5: the groups of a coordinator, by state (KIP-518) and type (KIP-848) if asked.
+ * ListGroups, versions 0–5: a coordinator's groups, optionally filtered by state (KIP-518) and type
+ * (KIP-848).
  *
- * Filters compare without case (observed 13); one that names nothing that exists lets nothing through.
+ * As in Kafka, filters ignore case, and an unknown filter value matches no group.
  */
 import type { ListGroupsRequest, ListGroupsResponseInput } from '../../../protocol/messages/list-groups.ts'
 import type { GroupsState } from '../state.ts'

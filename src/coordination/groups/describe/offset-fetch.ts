@@ -1,9 +1,8 @@
 /**
- * OffsetFetch, versions 1–10: what groups have committed.
+ * OffsetFetch, versions 1–10: the committed offsets of groups.
  *
- * One group up to version 7, several since 8 (KIP-709), topics by id since 10. A group or partition without a commit is
- * no error: its offset is -1. A client that requires stable offsets is told 88 where a transaction is still open
- * (KIP-447).
+ * A partition without a commit, or of an unknown group, has offset -1 and no error. A client that requires
+ * stable offsets gets UNSTABLE_OFFSET_COMMIT for a partition with an open transaction (KIP-447).
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
@@ -11,14 +10,14 @@ import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { TopicFacts } from '../decision.ts'
 import { committedOffset, type GroupsState, hasPendingOffset, isOfFormerTopic } from '../state.ts'
 
-/** First version that asks for several groups. */
+/** First version with several groups per request (KIP-709). */
 const BATCHES_GROUPS = 8
 /** First version that names topics by id. */
 const NAMES_TOPICS_BY_ID = 10
-/** First version that can say an error of the whole group. */
+/** First version with a group-level error code. */
 const HAS_GROUP_ERROR = 2
 
-/** One group's part of a request, whatever the version; `topics` null asks for all. */
+/** One group of a request, in a form common to all versions. Null `topics` requests all topics. */
 export interface AskedGroup {
   readonly groupId: string
   readonly topics:
@@ -34,14 +33,17 @@ type GroupBody = NonNullable<OffsetFetchResponseInput['groups']>[number]
 type TopicBody = NonNullable<GroupBody['topics']>[number]
 type PartitionBody = NonNullable<TopicBody['partitions']>[number]
 
-/** The groups that a request asks for, in its order. */
+/** Preserves the request order. */
 export function askedGroups(request: OffsetFetchRequest, apiVersion: number): AskedGroup[] {
   if (apiVersion >= BATCHES_GROUPS) return eachOnce(request.groups)
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null
   return eachOnce([{ groupId: request.groupId, topics }])
 }
 
-/** All of a group, and each of its partitions, once: their metadata makes an answer a thousand times its request. */
+/**
+ * Drops repeated groups and partitions. With offset metadata, a response can be a thousand times the size of
+ * its request.
+ */
 function eachOnce(groups: readonly AskedGroup[]): AskedGroup[] {
   const asked = new Set<string>()
   const isNew = (key: string): boolean => asked.size < asked.add(key).size
@@ -58,7 +60,6 @@ function eachOnce(groups: readonly AskedGroup[]): AskedGroup[] {
   })
 }
 
-/** What one group has committed. */
 export function fetchOffsets(
   state: GroupsState,
   asked: AskedGroup,
@@ -92,7 +93,7 @@ function allTopics(
   const bodies: TopicBody[] = []
   for (const [name, offsets] of state.offsets.get(groupId) ?? []) {
     const topicId = facts.idOf(name) ?? ZERO_UUID
-    // A topic that is gone has no id to be named by.
+    // A deleted topic has no id to put in the response.
     if (byId && topicId === ZERO_UUID) continue
     const partitions = [...offsets]
       .filter(([, committed]) => !isOfFormerTopic(committed, facts.idOf(name)))
@@ -129,7 +130,7 @@ function noOffset(partitionIndex: number, code: number): PartitionBody {
   return { partitionIndex, committedOffset: -1n, committedLeaderEpoch: -1, metadata: '', errorCode: code }
 }
 
-/** One group refused as a whole; up to version 1 the code stands in every partition. */
+/** Fails a whole group. Before version 2, the code goes into every partition. */
 export function refusedOffsets(asked: AskedGroup, code: number, apiVersion: number): GroupBody {
   const topics =
     apiVersion >= HAS_GROUP_ERROR
@@ -142,7 +143,6 @@ export function refusedOffsets(asked: AskedGroup, code: number, apiVersion: numb
   return { groupId: asked.groupId, topics, errorCode: code }
 }
 
-/** The answer that several groups' parts make up. */
 export function offsetFetchAnswer(
   groups: readonly GroupBody[],
   apiVersion: number,
