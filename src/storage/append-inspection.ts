@@ -22,18 +22,19 @@ import { hasLinkedLz4Blocks } from '../protocol/records/lz4.ts'
 import { limits } from '../runtime/limits.ts'
 import type { InspectedBatches } from './append-outcome.ts'
 import { type AppendFailure, type AppendOrigin, refuse } from './append-outcome.ts'
-import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
+import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-facts.ts'
 import type { LogConfig } from './log-config.ts'
 
 const COMPRESSION_CODE_MAX = 4
 
 /** Returns why the bytes at `position` are not a complete batch, or null. */
 function structureFault(records: Buffer, position: number): string | null {
-  const left = records.length - position
-  if (left < BATCH_HEADER_BYTES) return `${left} bytes are too few for a record batch`
+  const remainingBytes = records.length - position
+  if (remainingBytes < BATCH_HEADER_BYTES) return `${remainingBytes} bytes are too few for a record batch`
   const sizeBytes = batchSizeBytes(records, position)
   if (sizeBytes < BATCH_HEADER_BYTES) return `record batch size ${sizeBytes} is smaller than its header`
-  if (sizeBytes > left) return `record batch of ${sizeBytes} bytes is truncated after ${left}`
+  if (sizeBytes > remainingBytes)
+    return `record batch of ${sizeBytes} bytes is truncated after ${remainingBytes}`
   return null
 }
 
@@ -45,7 +46,7 @@ export function inspectHeaders(
 ): InspectedBatches | AppendFailure {
   if (records.length === 0)
     return refuse(errorCode.INVALID_RECORD, 'an append needs at least one record batch')
-  const batches: BatchFacts[] = []
+  const batches: BatchInfo[] = []
   let recordsBefore = 0
   for (let position = 0; position < records.length; ) {
     const fault = structureFault(records, position)
@@ -56,14 +57,14 @@ export function inspectHeaders(
         `record batches of magic ${magicOf(records, position)} are not supported`,
       )
     }
-    const facts = readBatchFacts(records, position)
-    const refused =
-      inspectHeader(records, facts, config) ??
-      (origin === 'client' ? inspectClientBatch(records, facts, recordsBefore) : null)
-    if (refused !== null) return refused
-    batches.push(facts)
-    recordsBefore += facts.recordCount
-    position += facts.sizeBytes
+    const info = readBatchInfo(records, position)
+    const failure =
+      validateHeader(records, info, config) ??
+      (origin === 'client' ? validateClientBatch(records, info, recordsBefore) : null)
+    if (failure !== null) return failure
+    batches.push(info)
+    recordsBefore += info.recordCount
+    position += info.sizeBytes
   }
   return { ok: true, records, batches, sizeBytes: records.length }
 }
@@ -75,28 +76,28 @@ function tooLarge(sizeBytes: number, config: LogConfig): AppendFailure {
   )
 }
 
-function inspectHeader(records: Buffer, facts: BatchFacts, config: LogConfig): AppendFailure | null {
-  if (facts.sizeBytes > config.maxMessageBytes) {
-    return tooLarge(facts.sizeBytes, config)
+function validateHeader(records: Buffer, info: BatchInfo, config: LogConfig): AppendFailure | null {
+  if (info.sizeBytes > config.maxMessageBytes) {
+    return tooLarge(info.sizeBytes, config)
   }
-  if (!isCrcValid(records, facts.position)) {
+  if (!isCrcValid(records, info.position)) {
     return refuse(errorCode.CORRUPT_MESSAGE, 'Record is corrupt (checksum of the record batch differs).')
   }
-  if (facts.recordCount <= 0 || facts.lastOffsetDelta !== facts.recordCount - 1) {
+  if (info.recordCount <= 0 || info.lastOffsetDelta !== info.recordCount - 1) {
     return refuse(
       errorCode.INVALID_RECORD,
-      `Batch has an offset range of ${facts.lastOffsetDelta + 1} and a record count of ${facts.recordCount}.`,
+      `Batch has an offset range of ${info.lastOffsetDelta + 1} and a record count of ${info.recordCount}.`,
     )
   }
-  if (compressionCode(records, facts.position) > COMPRESSION_CODE_MAX) {
+  if (compressionCode(records, info.position) > COMPRESSION_CODE_MAX) {
     return refuse(errorCode.UNSUPPORTED_COMPRESSION_TYPE, 'Unknown compression type in the record batch.')
   }
   return null
 }
 
-function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: number): AppendFailure | null {
-  const { position } = facts
-  if (facts.isControl) {
+function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: number): AppendFailure | null {
+  const { position } = info
+  if (info.isControl) {
     return refuse(errorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
   }
   if (baseOffset(records, position) !== 0) {
@@ -105,13 +106,13 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
       `The baseOffset of the record batch should be 0, but it is ${baseOffset(records, position)}.`,
     )
   }
-  if (facts.hasProducer && (facts.baseSequence < 0 || facts.producerEpoch < 0)) {
+  if (info.hasProducer && (info.baseSequence < 0 || info.producerEpoch < 0)) {
     return refuse(
       errorCode.INVALID_RECORD,
-      `Invalid sequence number ${facts.baseSequence} in a record batch with producerId ${facts.producerId}.`,
+      `Invalid sequence number ${info.baseSequence} in a record batch with producerId ${info.producerId}.`,
     )
   }
-  if (facts.isTransactional && !facts.hasProducer) {
+  if (info.isTransactional && !info.hasProducer) {
     return refuse(errorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
   }
   // Only the log cleaner may set the higher attribute bits. A client that set them could hide records from
@@ -119,19 +120,19 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
   if ((attributes(records, position) & ~0x1f) !== 0) {
     return refuse(errorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
-  if (facts.recordCount > limits.recordsPerBatchMax) {
+  if (info.recordCount > limits.recordsPerBatchMax) {
     return refuse(
       errorCode.INVALID_RECORD,
-      `The record count ${facts.recordCount} exceeds the limit for one batch.`,
+      `The record count ${info.recordCount} exceeds the limit for one batch.`,
     )
   }
   if (
     codecOfCode(compressionCode(records, position)) === 'lz4' &&
-    hasLinkedLz4Blocks(records.subarray(position + BATCH_HEADER_BYTES, position + facts.sizeBytes))
+    hasLinkedLz4Blocks(records.subarray(position + BATCH_HEADER_BYTES, position + info.sizeBytes))
   ) {
     return refuse(errorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
   }
-  if (hasLogAppendTime(records, facts.position)) {
+  if (hasLogAppendTime(records, info.position)) {
     return refuse(errorCode.INVALID_TIMESTAMP, 'Producer should not set timestamp type to LogAppendTime.', [
       { batchIndex: recordsBefore, message: 'Invalid timestamp type.' },
     ])
@@ -143,32 +144,32 @@ function inspectClientBatch(records: Buffer, facts: BatchFacts, recordsBefore: n
  * Splits records fetched from the leader into batches, whose offsets must increase from `logEndOffset`. Stops
  * at a partial batch, or at a batch with an epoch above `leaderEpochMax`.
  */
-export function inspectReplica(
+export function validateReplicaBatches(
   records: Buffer,
   logEndOffset: number,
   leaderEpochMax: number,
 ): InspectedBatches | AppendFailure {
-  const batches: BatchFacts[] = []
+  const batches: BatchInfo[] = []
   let expectedMin = logEndOffset
   let position = 0
   while (position < records.length) {
-    const left = records.length - position
-    if (left < BATCH_HEADER_BYTES || batchSizeBytes(records, position) > left) break
+    const remainingBytes = records.length - position
+    if (remainingBytes < BATCH_HEADER_BYTES || batchSizeBytes(records, position) > remainingBytes) break
     const fault = structureFault(records, position)
     if (fault !== null || magicOf(records, position) !== MAGIC || !isCrcValid(records, position)) {
       return refuse(errorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
     }
-    const facts = readBatchFacts(records, position)
-    if (facts.leaderEpoch > leaderEpochMax) break
-    if (facts.baseOffset < expectedMin || facts.lastOffsetDelta < 0) {
+    const info = readBatchInfo(records, position)
+    if (info.leaderEpoch > leaderEpochMax) break
+    if (info.baseOffset < expectedMin || info.lastOffsetDelta < 0) {
       return refuse(
         errorCode.OFFSET_OUT_OF_RANGE,
-        `a fetched record batch starts at offset ${facts.baseOffset}, below the log end offset ${expectedMin}`,
+        `a fetched record batch starts at offset ${info.baseOffset}, below the log end offset ${expectedMin}`,
       )
     }
-    batches.push(facts)
-    expectedMin = nextOffsetOf(facts)
-    position += facts.sizeBytes
+    batches.push(info)
+    expectedMin = nextOffsetOf(info)
+    position += info.sizeBytes
   }
   return { ok: true, records, batches, sizeBytes: position }
 }

@@ -4,7 +4,7 @@
  * An `ok` outcome means that the batches are validated, have offsets and are queued. The log reports the
  * write later, through `LogListener.written`, `durable` or `failed`.
  */
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import type { VerificationGuard } from './transaction-verification.ts'
 
 /**
@@ -19,7 +19,7 @@ export interface InspectedBatches {
   readonly ok: true
   /** The bytes to append: the received buffer, or a new one if a batch was recompressed. */
   readonly records: Buffer
-  readonly batches: readonly BatchFacts[]
+  readonly batches: readonly BatchInfo[]
   /** The size of the complete batches. It is less than the buffer if a replica fetch ended inside a batch. */
   readonly sizeBytes: number
 }

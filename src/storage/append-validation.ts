@@ -11,11 +11,11 @@ import { limits } from '../runtime/limits.ts'
 import { inspectHeaders } from './append-inspection.ts'
 import type { InspectedBatches } from './append-outcome.ts'
 import { type AppendFailure, type AppendOptions, refuse } from './append-outcome.ts'
-import { type BatchFacts, readBatchFacts } from './batch-facts.ts'
+import { type BatchInfo, readBatchInfo } from './batch-facts.ts'
 import { codecOf, payloadOf, scanInline, wholeBatch, withPayload } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PayloadStreams } from './payload-streams.ts'
-import { RecordInspection } from './record-inspection.ts'
+import { RecordValidator } from './record-inspection.ts'
 
 export type Validation = InspectedBatches | AppendFailure
 
@@ -36,7 +36,9 @@ export function validateInline(
   nowMs: number,
   budget: InlineBudget,
 ): Validation | null {
-  return needsRecompression(inspected, config) ? null : inspectInline(inspected, config, nowMs, budget)
+  return needsRecompression(inspected, config)
+    ? null
+    : validateRecordsInline(inspected, config, nowMs, budget)
 }
 
 /** Handles batches of any decompressed size. The caller must keep their memory until the promise settles. */
@@ -49,14 +51,14 @@ export async function validateStreaming(
   const parts: Buffer[] = []
   let recordsBefore = 0
   let bytesLeft = limits.pendingAppendBytesPerLogMax
-  for (const facts of inspected.batches) {
-    const batch = wholeBatch(inspected.records, facts.position)
-    const inspection = new RecordInspection(config, nowMs, recordsBefore)
+  for (const info of inspected.batches) {
+    const batch = wholeBatch(inspected.records, info.position)
+    const validator = new RecordValidator(config, nowMs, recordsBefore)
     await streams.yieldIfBusy()
-    const scan = await streams.scan(batch, inspection)
-    const failure = inspection.conclude(scan, batch, facts)
+    const scan = await streams.scan(batch, validator)
+    const failure = validator.finish(scan, batch, info)
     if (failure !== null) return failure
-    const codec = targetCodec(batch, facts, config)
+    const codec = targetCodec(batch, info, config)
     const batchBytesMax = Math.min(config.maxMessageBytes, bytesLeft)
     const options = {
       level: config.compressionLevel,
@@ -67,7 +69,7 @@ export async function validateStreaming(
     if (typeof part === 'string') return recompressedTooLarge(batchBytesMax)
     parts.push(part)
     bytesLeft -= part.length
-    recordsBefore += facts.recordCount
+    recordsBefore += info.recordCount
   }
   return needsRecompression(inspected, config) ? joinBatches(parts) : inspected
 }
@@ -81,14 +83,14 @@ export function validateBlocking(
   const headers = inspectHeaders(records, origin, config)
   if (!headers.ok) return headers
   const budget = { bytes: limits.decompressedBatchBytesMax }
-  const inspected = origin === 'client' ? inspectInline(headers, config, nowMs, budget) : headers
+  const inspected = origin === 'client' ? validateRecordsInline(headers, config, nowMs, budget) : headers
   if (inspected === null)
     return refuse(errorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
   if (!inspected.ok || !needsRecompression(inspected, config)) return inspected
   const parts: Buffer[] = []
-  for (const facts of inspected.batches) {
-    let batch = wholeBatch(records, facts.position)
-    const codec = targetCodec(batch, facts, config)
+  for (const info of inspected.batches) {
+    let batch = wholeBatch(records, info.position)
+    const codec = targetCodec(batch, info, config)
     if (codec !== null) {
       const payload = payloadOf(batch, 0)
       if (!payload.ok) return recompressedTooLarge(config.maxMessageBytes)
@@ -100,45 +102,45 @@ export function validateBlocking(
   return joinBatches(parts)
 }
 
-function inspectInline(
+function validateRecordsInline(
   inspected: InspectedBatches,
   config: LogConfig,
   nowMs: number,
   budget: InlineBudget,
 ): Validation | null {
   let recordsBefore = 0
-  for (const facts of inspected.batches) {
-    const batch = wholeBatch(inspected.records, facts.position)
+  for (const info of inspected.batches) {
+    const batch = wholeBatch(inspected.records, info.position)
     const isCompressed = codecOf(batch) !== 'none'
-    const inspection = new RecordInspection(config, nowMs, recordsBefore)
-    const scan = scanInline(batch, inspection, isCompressed ? budget.bytes : budget.bytes / UNCOMPRESSED_COST)
+    const validator = new RecordValidator(config, nowMs, recordsBefore)
+    const scan = scanInline(batch, validator, isCompressed ? budget.bytes : budget.bytes / UNCOMPRESSED_COST)
     if (scan === null) return null
     // A failed decompression may have used all of the budget.
     if (!scan.ok) budget.bytes = 0
     else if (isCompressed) budget.bytes -= scan.payloadBytes + DECODER_SETUP_BYTES
     else budget.bytes -= Math.ceil(scan.payloadBytes * UNCOMPRESSED_COST)
-    const failure = inspection.conclude(scan, batch, facts)
+    const failure = validator.finish(scan, batch, info)
     if (failure !== null) return failure
-    recordsBefore += facts.recordCount
+    recordsBefore += info.recordCount
   }
   return inspected
 }
 
 /** Null if the batch keeps its codec. */
-function targetCodec(batch: Buffer, facts: BatchFacts, { compression }: LogConfig): CompressionCodec | null {
-  return compression === 'producer' || facts.isControl || codecOf(batch) === compression ? null : compression
+function targetCodec(batch: Buffer, info: BatchInfo, { compression }: LogConfig): CompressionCodec | null {
+  return compression === 'producer' || info.isControl || codecOf(batch) === compression ? null : compression
 }
 
 function needsRecompression({ records, batches }: InspectedBatches, config: LogConfig): boolean {
   if (config.compression === 'producer') return false
-  return batches.some((facts) => targetCodec(wholeBatch(records, facts.position), facts, config) !== null)
+  return batches.some((info) => targetCodec(wholeBatch(records, info.position), info, config) !== null)
 }
 
 function joinBatches(parts: readonly Buffer[]): InspectedBatches {
   const records = Buffer.concat(parts)
-  const batches: BatchFacts[] = []
+  const batches: BatchInfo[] = []
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at))
-    batches.push(readBatchFacts(records, at))
+    batches.push(readBatchInfo(records, at))
   return { ok: true, records, batches, sizeBytes: records.length }
 }
 

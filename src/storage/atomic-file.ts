@@ -22,13 +22,18 @@ export function readSmallFile(disk: Disk, path: string): Buffer | null {
   try {
     const sizeBytes = file.sizeBytes()
     const content = Buffer.allocUnsafe(sizeBytes)
-    let got = 0
-    while (got < sizeBytes) {
-      const step = file.readSync(content, got, Math.min(READ_CHUNK_BYTES, sizeBytes - got), got)
+    let bytesRead = 0
+    while (bytesRead < sizeBytes) {
+      const step = file.readSync(
+        content,
+        bytesRead,
+        Math.min(READ_CHUNK_BYTES, sizeBytes - bytesRead),
+        bytesRead,
+      )
       if (step === 0) break
-      got += step
+      bytesRead += step
     }
-    return content.subarray(0, got)
+    return content.subarray(0, bytesRead)
   } finally {
     file.close()
   }
@@ -47,8 +52,8 @@ function asDiskError(error: unknown, path: string): DiskError {
 
 /** Blocks the event loop, so it is meant for startup, shutdown and rare events. Throws `DiskError`. */
 export function replaceFileSync(disk: Disk, path: string, content: Buffer): void {
-  const draft = `${path}.tmp`
-  const file = disk.open(draft, 'create')
+  const tempPath = `${path}.tmp`
+  const file = disk.open(tempPath, 'create')
   try {
     file.truncateSync(0)
     file.writeSync([content], 0)
@@ -56,14 +61,14 @@ export function replaceFileSync(disk: Disk, path: string, content: Buffer): void
   } finally {
     file.close()
   }
-  disk.rename(draft, path)
+  disk.rename(tempPath, path)
   disk.syncDirectorySync(parentOf(path))
 }
 
 export class AtomicFile {
   readonly #disk: Disk
   #path: string
-  #underWay = false
+  #isWriting = false
   #isAbandoned = false
   #next: { content: () => Buffer; waiting: Done[] } | null = null
 
@@ -77,7 +82,7 @@ export class AtomicFile {
   }
 
   /** Follows a rename of the directory. A write in flight continues at the new path. */
-  renamed(path: string): void {
+  onRenamed(path: string): void {
     this.#path = path
   }
 
@@ -87,7 +92,7 @@ export class AtomicFile {
   }
 
   get isWriting(): boolean {
-    return this.#underWay
+    return this.#isWriting
   }
 
   /** Calls `content` when the write starts. `done` runs once that content, or a newer one, is durable. */
@@ -97,16 +102,16 @@ export class AtomicFile {
       this.#next.content = content
       this.#next.waiting.push(done)
     }
-    if (!this.#underWay) this.#start()
+    if (!this.#isWriting) this.#start()
   }
 
   #start(): void {
     const job = this.#next
     if (job === null) return
     this.#next = null
-    this.#underWay = true
+    this.#isWriting = true
     this.#write(job.content(), (error) => {
-      this.#underWay = false
+      this.#isWriting = false
       this.#start()
       for (const done of job.waiting) done(error)
     })
@@ -115,7 +120,7 @@ export class AtomicFile {
   #write(content: Buffer, done: Done): void {
     const fail = (error: unknown): void => done(asDiskError(error, this.path))
     if (this.#isAbandoned) {
-      fail(this.#abandoned())
+      fail(this.#abandonedError())
       return
     }
     try {
@@ -137,13 +142,13 @@ export class AtomicFile {
     }
   }
 
-  #abandoned(): DiskError {
+  #abandonedError(): DiskError {
     return new DiskError('ENOENT', this.path, `write to ${this.path} was abandoned`)
   }
 
   #rename(done: Done): void {
     if (this.#isAbandoned) {
-      done(this.#abandoned())
+      done(this.#abandonedError())
       return
     }
     try {

@@ -15,7 +15,7 @@ import {
 } from '../protocol/records/batch.ts'
 import type { ProducerBatch } from './producer-entry.ts'
 
-export interface BatchFacts extends ProducerBatch {
+export interface BatchInfo extends ProducerBatch {
   /** The position of the batch in its buffer or file. */
   readonly position: number
   readonly sizeBytes: number
@@ -31,7 +31,7 @@ export interface BatchFacts extends ProducerBatch {
 const NO_PRODUCER = -1n
 
 /** The caller must have checked that the header at `position` is complete. */
-export function readBatchFacts(buffer: Buffer, position: number): BatchFacts {
+export function readBatchInfo(buffer: Buffer, position: number): BatchInfo {
   const hasProducer = hasProducerId(buffer, position)
   return {
     position,
@@ -50,6 +50,6 @@ export function readBatchFacts(buffer: Buffer, position: number): BatchFacts {
   }
 }
 
-export function nextOffsetOf(facts: BatchFacts): number {
-  return facts.baseOffset + facts.lastOffsetDelta + 1
+export function nextOffsetOf(info: BatchInfo): number {
+  return info.baseOffset + info.lastOffsetDelta + 1
 }

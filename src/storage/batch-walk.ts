@@ -15,7 +15,7 @@ import {
   recordCount,
 } from '../protocol/records/batch.ts'
 
-export interface WalkWish {
+export interface SelectionOptions {
   /** Batches that end below this offset are skipped. */
   readonly fromOffset: number
   /** Selection stops at the first batch that starts at or above this offset. */
@@ -23,10 +23,10 @@ export interface WalkWish {
   /** Every batch of the segment must end below this offset. */
   readonly segmentEndOffset: number
   /** The lowest valid base offset of the first batch, or -1 if unknown. */
-  readonly beginsFrom: number
+  readonly baseOffsetMin: number
   readonly spaceBytes: number
   /** Selects the first batch even if it exceeds `spaceBytes`. */
-  readonly takesFirstWhole: boolean
+  readonly allowsOversizedFirst: boolean
   /** Skips leading batches that have no records. */
   readonly skipsEmpty: boolean
   /** Checksums are verified for batches that start at chunk positions in [verifyFrom, verifyTo). */
@@ -37,7 +37,7 @@ export interface WalkWish {
 /** `stop`: the selection is complete. `more`: the chunk ended first. */
 export type ChunkEnd = 'stop' | 'more'
 
-export interface WalkResult {
+export interface Selection {
   readonly end: ChunkEnd
   /** The selected bytes are [startPosition, endPosition). */
   readonly startPosition: number
@@ -54,15 +54,15 @@ export interface WalkResult {
 }
 
 /** Selects from the batches in `chunk[0, length)`. */
-export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): WalkResult {
+export function selectBatches(chunk: Buffer, length: number, options: SelectionOptions): Selection {
   let end: ChunkEnd = 'more'
   let start = -1
   let at = 0
   let first = -1
-  let next = wish.beginsFrom
+  let next = options.baseOffsetMin
   // If the previous batch follows an offset gap: its position, and the offset at which the gap starts.
-  let gapAt = -1
-  let gapFrom = -1
+  let gapPosition = -1
+  let gapOffset = -1
   let neededBytes = 0
   let skippedEmpty = false
   let fault: string | null = null
@@ -70,24 +70,25 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
     const sizeBytes = batchSizeBytes(chunk, at)
     const base = baseOffset(chunk, at)
     const last = base + lastOffsetDelta(chunk, at)
-    if (!isBatchAt(chunk, at) || base < next || last >= wish.segmentEndOffset) {
+    if (!isBatchAt(chunk, at) || base < next || last >= options.segmentEndOffset) {
       fault = `invalid record batch header (offset ${base}, size ${sizeBytes})`
       // This batch fits into the gap before the previous one, so the previous batch has the corrupt offset.
-      if (gapAt >= 0 && isBatchAt(chunk, at) && base >= gapFrom && base < next) {
-        at = gapAt
-        next = gapFrom
+      if (gapPosition >= 0 && isBatchAt(chunk, at) && base >= gapOffset && base < next) {
+        at = gapPosition
+        next = gapOffset
         if (start === at) start = -1
       }
       break
     }
-    if (base >= wish.boundOffset) {
+    if (base >= options.boundOffset) {
       end = 'stop'
       break
     }
-    const passes = last < wish.fromOffset || (wish.skipsEmpty && start < 0 && recordCount(chunk, at) === 0)
+    const isSkipped =
+      last < options.fromOffset || (options.skipsEmpty && start < 0 && recordCount(chunk, at) === 0)
     const takenBytes = start < 0 ? 0 : at - start
-    const mayBeLarger = wish.takesFirstWhole && start < 0
-    if (!passes && !mayBeLarger && takenBytes + sizeBytes > wish.spaceBytes) {
+    const mayBeLarger = options.allowsOversizedFirst && start < 0
+    if (!isSkipped && !mayBeLarger && takenBytes + sizeBytes > options.spaceBytes) {
       end = 'stop'
       break
     }
@@ -95,24 +96,24 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
       neededBytes = sizeBytes
       break
     }
-    if (at >= wish.verifyFrom && at < wish.verifyTo && !isCrcValid(chunk, at)) {
+    if (at >= options.verifyFrom && at < options.verifyTo && !isCrcValid(chunk, at)) {
       fault = `checksum mismatch in the record batch at offset ${base}`
       break
     }
-    if (passes) skippedEmpty ||= last >= wish.fromOffset
+    if (isSkipped) skippedEmpty ||= last >= options.fromOffset
     else if (start < 0) {
       start = at
       first = base
     }
-    gapAt = base > (next < 0 ? wish.fromOffset : next) ? at : -1
-    gapFrom = next
+    gapPosition = base > (next < 0 ? options.fromOffset : next) ? at : -1
+    gapOffset = next
     at += sizeBytes
     next = last + 1
   }
   // Return the valid batches before a fault. The next read starts at the fault and reports it.
-  const isLeft = fault !== null && start >= 0
+  const isDeferred = fault !== null && start >= 0
   return {
-    end: isLeft ? 'stop' : end,
+    end: isDeferred ? 'stop' : end,
     startPosition: Math.max(start, 0),
     endPosition: at,
     sizeBytes: start < 0 ? 0 : at - start,
@@ -120,7 +121,7 @@ export function walkBatches(chunk: Buffer, length: number, wish: WalkWish): Walk
     nextOffset: next,
     neededBytes,
     skippedEmpty,
-    fault: isLeft ? null : fault,
+    fault: isDeferred ? null : fault,
   }
 }
 

@@ -7,45 +7,45 @@
 import { limits } from '../runtime/limits.ts'
 
 const KiB = 1024
-const CLASSES: readonly number[] = [4 * KiB, 16 * KiB, 64 * KiB, 256 * KiB, 1024 * KiB]
+const SIZE_CLASSES: readonly number[] = [4 * KiB, 16 * KiB, 64 * KiB, 256 * KiB, 1024 * KiB]
 
 export class BufferPool {
-  readonly #free: Buffer[][] = CLASSES.map(() => [])
+  readonly #free: Buffer[][] = SIZE_CLASSES.map(() => [])
   /** Every tracked buffer. Adding to and deleting from a set on each use would allocate. */
-  readonly #isLent = new Map<Buffer, boolean>()
+  readonly #isInUse = new Map<Buffer, boolean>()
   #freeBytes = 0
-  #lentCount = 0
+  #inUseCount = 0
 
   /** Returns an uninitialized buffer of at least `sizeBytes`. */
-  lend(sizeBytes: number): Buffer {
-    const index = CLASSES.findIndex((size) => size >= sizeBytes)
+  acquire(sizeBytes: number): Buffer {
+    const index = SIZE_CLASSES.findIndex((size) => size >= sizeBytes)
     const buffer = this.#free[index]?.pop()
     if (buffer !== undefined) {
       this.#freeBytes -= buffer.length
-      this.#isLent.set(buffer, true)
-      this.#lentCount++
+      this.#isInUse.set(buffer, true)
+      this.#inUseCount++
       return buffer
     }
-    const fresh = Buffer.allocUnsafeSlow(CLASSES[index] ?? sizeBytes)
-    this.#isLent.set(fresh, true)
-    this.#lentCount++
+    const fresh = Buffer.allocUnsafeSlow(SIZE_CLASSES[index] ?? sizeBytes)
+    this.#isInUse.set(fresh, true)
+    this.#inUseCount++
     return fresh
   }
 
-  takeBack(buffer: Buffer): void {
-    if (this.#isLent.get(buffer) !== true) throw new Error('released a read buffer that is not in use')
-    this.#lentCount--
-    const index = CLASSES.indexOf(buffer.length)
+  release(buffer: Buffer): void {
+    if (this.#isInUse.get(buffer) !== true) throw new Error('released a read buffer that is not in use')
+    this.#inUseCount--
+    const index = SIZE_CLASSES.indexOf(buffer.length)
     if (index < 0 || this.#freeBytes + buffer.length > limits.readPoolBytesMax) {
-      this.#isLent.delete(buffer)
+      this.#isInUse.delete(buffer)
       return
     }
-    this.#isLent.set(buffer, false)
+    this.#isInUse.set(buffer, false)
     this.#freeBytes += buffer.length
     this.#free[index]?.push(buffer)
   }
 
-  get lentCount(): number {
-    return this.#lentCount
+  get inUseCount(): number {
+    return this.#inUseCount
   }
 }

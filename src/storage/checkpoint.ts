@@ -33,7 +33,7 @@ function encode(entries: readonly string[]): Buffer {
   return Buffer.from(`${[String(VERSION), String(entries.length), ...entries].join('\n')}\n`)
 }
 
-function wholeNumber(text: string | undefined): number | null {
+function parseNonNegative(text: string | undefined): number | null {
   if (text === undefined || !/^\d{1,16}$/.test(text)) return null
   const value = Number(text)
   return Number.isSafeInteger(value) ? value : null
@@ -50,8 +50,8 @@ export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | nul
   const entries: PartitionOffset[] = []
   for (const line of lines) {
     const [topic, partitionText, offsetText, ...rest] = line.split(' ')
-    const partition = wholeNumber(partitionText)
-    const offset = wholeNumber(offsetText)
+    const partition = parseNonNegative(partitionText)
+    const offset = parseNonNegative(offsetText)
     if (topic === undefined || partition === null || offset === null || rest.length > 0) return null
     entries.push({ topic, partition, offset })
   }
@@ -69,11 +69,11 @@ export function decodeEpochStarts(content: Buffer): EpochStart[] | null {
   const entries: EpochStart[] = []
   for (const line of lines) {
     const [epochText, startText, ...rest] = line.split(' ')
-    const epoch = wholeNumber(epochText)
-    const startOffset = wholeNumber(startText)
+    const epoch = parseNonNegative(epochText)
+    const startOffset = parseNonNegative(startText)
     if (epoch === null || startOffset === null || rest.length > 0) return null
-    const before = entries.at(-1)
-    if (before !== undefined && (epoch <= before.epoch || startOffset < before.startOffset)) return null
+    const previous = entries.at(-1)
+    if (previous !== undefined && (epoch <= previous.epoch || startOffset < previous.startOffset)) return null
     entries.push({ epoch, startOffset })
   }
   return entries

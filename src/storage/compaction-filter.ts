@@ -25,7 +25,7 @@ import { keyedVisitor } from './key-offsets.ts'
 import type { PayloadStreams } from './payload-streams.ts'
 import { writeTimestamp } from './time-index.ts'
 
-export interface BatchFate {
+export interface BatchRetention {
   /** Removes all records: the batch is aborted, or is a marker past its delete horizon. */
   readonly discardsRecords: boolean
   /** Retains the batch header even if no record remains. */
@@ -47,7 +47,7 @@ export type FilteredBatch =
   | { readonly kind: 'fault'; readonly reason: string }
 
 /** The records of a batch that compaction keeps. */
-class Survivors {
+class RetainedRecords {
   count = 0
   hasTombstone = false
   firstTimestampMs = NO_TIMESTAMP
@@ -70,28 +70,28 @@ class Survivors {
 /** One pass selects the records and a second copies them, so no record is held in memory. */
 export async function filterBatch(
   batch: Buffer,
-  fate: BatchFate,
+  retention: BatchRetention,
   streams: PayloadStreams,
 ): Promise<FilteredBatch> {
   const count = recordCount(batch, 0)
-  if (count === 0) return { kind: fate.keepsEmpty ? 'keep' : 'drop' }
-  if (fate.discardsRecords) return fate.keepsEmpty ? emptied(batch) : { kind: 'drop' }
-  const kept = new Survivors()
+  if (count === 0) return { kind: retention.keepsEmpty ? 'keep' : 'drop' }
+  if (retention.discardsRecords) return retention.keepsEmpty ? withoutRecords(batch) : { kind: 'drop' }
+  const kept = new RetainedRecords()
   const select = keyedVisitor((record, key) => {
-    if (fate.isControl || fate.keepsRecord(record, key)) kept.add(record)
+    if (retention.isControl || retention.keepsRecord(record, key)) kept.add(record)
     return true
   })
   const scan = await streams.scan(batch, select)
   if (!scan.ok) return { kind: 'fault', reason: scan.reason }
-  if (kept.count === 0) return fate.keepsEmpty ? emptied(batch) : { kind: 'drop' }
-  const hasTombstone = kept.hasTombstone && !fate.isControl
-  const needsHorizon = (hasTombstone || fate.isEmptyMarker) && !hasDeleteHorizon(batch, 0)
+  if (kept.count === 0) return retention.keepsEmpty ? withoutRecords(batch) : { kind: 'drop' }
+  const hasTombstone = kept.hasTombstone && !retention.isControl
+  const needsHorizon = (hasTombstone || retention.isEmptyMarker) && !hasDeleteHorizon(batch, 0)
   if (kept.count === count && !needsHorizon) return { kind: 'keep' }
-  return rebuild(batch, kept, needsHorizon ? fate.deleteHorizonMs : null, streams)
+  return rebuild(batch, kept, needsHorizon ? retention.deleteHorizonMs : null, streams)
 }
 
 /** Keeps only the header, without compression, delete horizon or base timestamp. */
-function emptied(batch: Buffer): FilteredBatch {
+function withoutRecords(batch: Buffer): FilteredBatch {
   const bytes = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES))
   bytes.writeInt16BE(attributes(bytes, 0) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT), BatchField.ATTRIBUTES)
   bytes.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
@@ -103,7 +103,7 @@ function emptied(batch: Buffer): FilteredBatch {
 
 async function rebuild(
   batch: Buffer,
-  kept: Survivors,
+  kept: RetainedRecords,
   newHorizonMs: number | null,
   streams: PayloadStreams,
 ): Promise<FilteredBatch> {
@@ -115,7 +115,7 @@ async function rebuild(
     sizeBytes: null,
     // The batch may outgrow max.message.bytes: deltas get longer, and its producer may have compressed harder.
     batchBytesMax: limits.bufferedPayloadBytesMax,
-    transform: survivorCopier(batch, kept, baseMs),
+    transform: retainedRecordCopier(batch, kept, baseMs),
   })
   if (typeof bytes === 'string') return { kind: 'fault', reason: `The batch cannot be rewritten: ${bytes}` }
   if (newHorizonMs !== null)
@@ -128,7 +128,11 @@ async function rebuild(
 }
 
 /** Maps each chunk of the payload to the bytes of its surviving records, with timestamps relative to `baseMs`. */
-function survivorCopier(batch: Buffer, kept: Survivors, baseMs: number): (chunk: Buffer) => Buffer {
+function retainedRecordCopier(
+  batch: Buffer,
+  kept: RetainedRecords,
+  baseMs: number,
+): (chunk: Buffer) => Buffer {
   const keepsBase = baseMs === baseTimestamp(batch, 0)
   let chunk: Buffer
   let chunkStart = 0

@@ -20,7 +20,7 @@ export interface CleanableSegment {
   readonly firstTimestampMs: number
 }
 
-export interface CleaningFacts {
+export interface CleaningInput {
   readonly nowMs: number
   readonly logStartOffset: number
   /** All records below this offset are decided, replicated and durable. */
@@ -50,12 +50,12 @@ export interface CleaningPlan {
   readonly isDue: boolean
 }
 
-export function planCleaning(facts: CleaningFacts): CleaningPlan {
-  const { sealed, config, nowMs, cleanedOffset, activeBaseOffset, logStartOffset } = facts
+export function planCleaning(input: CleaningInput): CleaningPlan {
+  const { sealed, config, nowMs, cleanedOffset, activeBaseOffset, logStartOffset } = input
   const isUsable =
     cleanedOffset !== null && cleanedOffset >= logStartOffset && cleanedOffset <= activeBaseOffset
   const firstDirtyOffset = isUsable ? cleanedOffset : logStartOffset
-  let endOffset = Math.min(facts.stableOffset, activeBaseOffset)
+  let endOffset = Math.min(input.stableOffset, activeBaseOffset)
   let cleanBytes = 0
   let dirtyBytes = 0
   let oldestDirtyMs = Number.POSITIVE_INFINITY
@@ -65,9 +65,9 @@ export function planCleaning(facts: CleaningFacts): CleaningPlan {
       continue
     }
     if (segment.baseOffset >= endOffset) break
-    const isYoung =
+    const isWithinMinLag =
       config.minCompactionLagMs > 0 && segment.maxTimestampMs > nowMs - config.minCompactionLagMs
-    if (isYoung) {
+    if (isWithinMinLag) {
       endOffset = Math.min(endOffset, Math.max(segment.baseOffset, firstDirtyOffset))
       break
     }
@@ -77,8 +77,8 @@ export function planCleaning(facts: CleaningFacts): CleaningPlan {
   endOffset = Math.max(endOffset, firstDirtyOffset)
   const totalBytes = cleanBytes + dirtyBytes
   const dirtyRatio = totalBytes === 0 || endOffset === firstDirtyOffset ? 0 : dirtyBytes / totalBytes
-  const isLate = nowMs - oldestDirtyMs > config.maxCompactionLagMs
-  const isDue = dirtyRatio > 0 && (dirtyRatio > config.minCleanableDirtyRatio || isLate)
+  const exceedsMaxLag = nowMs - oldestDirtyMs > config.maxCompactionLagMs
+  const isDue = dirtyRatio > 0 && (dirtyRatio > config.minCleanableDirtyRatio || exceedsMaxLag)
   return { firstDirtyOffset, endOffset, dirtyRatio, isDue }
 }
 

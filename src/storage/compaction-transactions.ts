@@ -13,13 +13,13 @@ export class CompactionTransactions {
   readonly #aborting = new Map<bigint, { readonly entry: AbortedTransactionEntry; hasData: boolean }>()
   readonly #committing = new Set<bigint>()
   /** Called at the marker of each aborted transaction that still has data. */
-  onAbortKept: (entry: AbortedTransactionEntry) => void = () => {}
+  onAbortRetained: (entry: AbortedTransactionEntry) => void = () => {}
 
   constructor(aborted: readonly AbortedTransactionEntry[]) {
     this.#upcoming = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
   }
 
-  #begin(offset: number): void {
+  #startAbortedUpTo(offset: number): void {
     for (; this.#next < this.#upcoming.length; this.#next++) {
       const entry = this.#upcoming[this.#next]
       if (entry === undefined || entry.firstOffset > offset) return
@@ -30,7 +30,7 @@ export class CompactionTransactions {
 
   /** Returns true if the data batch belongs to an aborted transaction. */
   onBatch(producerId: bigint, lastOffset: number, isTransactional: boolean): boolean {
-    this.#begin(lastOffset)
+    this.#startAbortedUpTo(lastOffset)
     if (!isTransactional) return false
     const aborting = this.#aborting.get(producerId)
     if (aborting === undefined) {
@@ -43,12 +43,12 @@ export class CompactionTransactions {
 
   /** Returns true if the marker's transaction has no data left. */
   onMarker(producerId: bigint, lastOffset: number, isAbort: boolean): boolean {
-    this.#begin(lastOffset)
+    this.#startAbortedUpTo(lastOffset)
     if (!isAbort) return !this.#committing.delete(producerId)
     const aborting = this.#aborting.get(producerId)
     this.#aborting.delete(producerId)
     if (aborting === undefined || !aborting.hasData) return true
-    this.onAbortKept(aborting.entry)
+    this.onAbortRetained(aborting.entry)
     return false
   }
 }

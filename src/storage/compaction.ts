@@ -8,25 +8,25 @@
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import { wholeBatch } from './batch-records.ts'
-import { type BatchFate, type FilteredBatch, filterBatch } from './compaction-filter.ts'
+import { type BatchRetention, type FilteredBatch, filterBatch } from './compaction-filter.ts'
 import type { CleanableSegment } from './compaction-plan.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
-import { KeyOffsets, keyedVisitor } from './key-offsets.ts'
+import { keyedVisitor, OffsetMap } from './key-offsets.ts'
 import type { LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
 import { Segment } from './segment.ts'
-import { provenMaxTimestampMs } from './segment-indexes.ts'
-import { Slices, streamSegment } from './segment-stream.ts'
+import { verifiedMaxTimestampMs } from './segment-indexes.ts'
+import { scanSegmentAsync, TimeSlicer } from './segment-stream.ts'
 import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
 /**
  * A batch has a valid checksum but malformed records. Earlier versions appended such batches without validating them.
  */
-export class UnreadableBatchError extends Error {
+export class MalformedBatchError extends Error {
   readonly offset: number
   constructor(offset: number, reason: string) {
     super(reason)
@@ -44,8 +44,8 @@ export interface CompactionResult {
 }
 
 /** The result of the first pass. */
-interface Latest {
-  readonly keys: KeyOffsets
+interface DirtyKeys {
+  readonly keys: OffsetMap
   /** The map covers the offsets below this one. All later records are retained. */
   readonly endOffset: number
 }
@@ -60,7 +60,7 @@ export function cleanableSegments(state: LogState): (CleanableSegment & { readon
     sizeBytes: segment.sizeBytes,
     indexBytes: segment.offsetIndex.entries.count * segment.offsetIndex.entries.entryBytes,
     get maxTimestampMs() {
-      return provenMaxTimestampMs(state, segment)
+      return verifiedMaxTimestampMs(state, segment)
     },
     get firstTimestampMs() {
       return segment.firstTimestampMs
@@ -71,8 +71,8 @@ export function cleanableSegments(state: LogState): (CleanableSegment & { readon
 export class Compaction {
   readonly #state: LogState
   readonly #syncer: LogSyncer
-  readonly #isAlive: () => boolean
-  readonly #slices: Slices
+  readonly #mayContinue: () => boolean
+  readonly #slicer: TimeSlicer
   readonly #nowMs: number
   /** The base offset of the segment that follows the current group. */
   #groupEndOffset = -1
@@ -80,20 +80,20 @@ export class Compaction {
   #bytesBefore = 0
   #bytesAfter = 0
 
-  constructor(state: LogState, syncer: LogSyncer, isAlive: () => boolean) {
+  constructor(state: LogState, syncer: LogSyncer, mayContinue: () => boolean) {
     this.#state = state
     this.#syncer = syncer
-    this.#isAlive = isAlive
-    this.#slices = new Slices(state.environment.clock)
+    this.#mayContinue = mayContinue
+    this.#slicer = new TimeSlicer(state.environment.clock)
     this.#nowMs = state.environment.clock.wallMs()
   }
 
   /** Rejects with `DiskError`, `BadBatchError` or `UnreadableBatchError`. */
   async run(plan: CleaningPlan): Promise<CompactionResult> {
     finishSwaps(this.#state)
-    const latest = await this.#learn(plan)
-    if (latest === null) return this.#result(null)
-    const groups = groupSegments(cleanableSegments(this.#state), latest.endOffset, this.#state.config)
+    const dirtyKeys = await this.#buildOffsetMap(plan)
+    if (dirtyKeys === null) return this.#result(null)
+    const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, this.#state.config)
     // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
     if (groups.flat().some(({ segment }) => segment.writtenBytes < segment.sizeBytes))
       return this.#result(null)
@@ -103,9 +103,9 @@ export class Compaction {
     )
     for (const group of groups) {
       const segments = group.map(({ segment }) => segment)
-      if (!(await this.#cleanGroup(segments, latest, transactions))) return this.#result(null)
+      if (!(await this.#cleanGroup(segments, dirtyKeys, transactions))) return this.#result(null)
     }
-    return this.#result(latest.endOffset)
+    return this.#result(dirtyKeys.endOffset)
   }
 
   #result(cleanedOffset: number | null): CompactionResult {
@@ -118,9 +118,9 @@ export class Compaction {
   }
 
   /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
-  async #learn(plan: CleaningPlan): Promise<Latest | null> {
+  async #buildOffsetMap(plan: CleaningPlan): Promise<DirtyKeys | null> {
     const { segments } = this.#state
-    const keys = new KeyOffsets(plan.endOffset - plan.firstDirtyOffset)
+    const keys = new OffsetMap(plan.endOffset - plan.firstDirtyOffset)
     const transactions = new CompactionTransactions(
       this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
     )
@@ -129,12 +129,12 @@ export class Compaction {
     const dirty = segments.from(plan.firstDirtyOffset)
     for (const segment of dirty) {
       if (isFull || segment.baseOffset >= plan.endOffset) break
-      const visit = async (facts: BatchFacts, chunk: Buffer, at: number): Promise<boolean> => {
-        const nextOffset = facts.baseOffset + facts.lastOffsetDelta + 1
-        if (facts.baseOffset >= plan.endOffset || !this.#isAlive()) return false
+      const visit = async (info: BatchInfo, chunk: Buffer, at: number): Promise<boolean> => {
+        const nextOffset = info.baseOffset + info.lastOffsetDelta + 1
+        if (info.baseOffset >= plan.endOffset || !this.#mayContinue()) return false
         if (nextOffset > plan.endOffset) return false
-        const overflowOffset = await this.#learnBatch(
-          facts,
+        const overflowOffset = await this.#mapBatch(
+          info,
           chunk,
           at,
           plan.firstDirtyOffset,
@@ -146,43 +146,43 @@ export class Compaction {
         endOffset = Math.max(endOffset, overflowOffset ?? nextOffset)
         return !isFull
       }
-      await streamSegment(this.#state, segment, this.#slices, visit)
-      if (!this.#isAlive() || segment.isRetired) return null
+      await scanSegmentAsync(this.#state, segment, this.#slicer, visit)
+      if (!this.#mayContinue() || segment.isRetired) return null
     }
     return { keys, endOffset }
   }
 
   /** Returns the offset of the first record whose key does not fit into the map, or null. */
-  async #learnBatch(
-    facts: BatchFacts,
+  async #mapBatch(
+    info: BatchInfo,
     chunk: Buffer,
     at: number,
     fromOffset: number,
-    keys: KeyOffsets,
+    keys: OffsetMap,
     transactions: CompactionTransactions,
   ): Promise<number | null> {
-    const lastOffset = facts.baseOffset + facts.lastOffsetDelta
-    if (facts.isControl) {
-      const marker = facts.recordCount > 0 ? readTransactionMarker(chunk, at) : null
+    const lastOffset = info.baseOffset + info.lastOffsetDelta
+    if (info.isControl) {
+      const marker = info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
       if (marker !== null) transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
       return null
     }
-    if (transactions.onBatch(facts.producerId, lastOffset, facts.isTransactional)) return null
-    if (facts.recordCount === 0) return null
+    if (transactions.onBatch(info.producerId, lastOffset, info.isTransactional)) return null
+    if (info.recordCount === 0) return null
     let overflowOffset: number | null = null
-    const learn = keyedVisitor(({ offset }, key) => {
+    const visitor = keyedVisitor(({ offset }, key) => {
       if (key !== null && offset >= fromOffset && !keys.put(key, offset)) overflowOffset = offset
       return overflowOffset === null
     })
-    const scan = await this.#state.environment.payloads.scan(wholeBatch(chunk, at), learn)
-    if (!scan.ok) throw new UnreadableBatchError(facts.baseOffset, scan.reason)
+    const scan = await this.#state.environment.payloads.scan(wholeBatch(chunk, at), visitor)
+    if (!scan.ok) throw new MalformedBatchError(info.baseOffset, scan.reason)
     return overflowOffset
   }
 
   /** Second pass, for one group. Returns false if the log changed concurrently. */
   async #cleanGroup(
     group: readonly Segment[],
-    latest: Latest,
+    dirtyKeys: DirtyKeys,
     transactions: CompactionTransactions,
   ): Promise<boolean> {
     const first = group[0]
@@ -192,20 +192,20 @@ export class Compaction {
     const sizes = group.map(({ writtenBytes }) => writtenBytes)
     // An append that is still queued for one of these segments would be written to a file that the swap
     // deletes.
-    const isWhole = (segment: Segment, index: number): boolean =>
+    const isUnchanged = (segment: Segment, index: number): boolean =>
       !segment.isRetired && segment.sizeBytes === sizes[index]
-    const isValid = (): boolean => this.#isAlive() && group.every(isWhole)
-    const cleaned = this.#freshCleaned(group, first.baseOffset)
+    const isValid = (): boolean => this.#mayContinue() && group.every(isUnchanged)
+    const cleaned = this.#createCleanedSegment(group, first.baseOffset)
     try {
       const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)
-      transactions.onAbortKept = (entry) => cleaned.transactionIndex.append(entry)
+      transactions.onAbortRetained = (entry) => cleaned.transactionIndex.append(entry)
       for (const segment of group) {
-        await streamSegment(this.#state, segment, this.#slices, async (facts, chunk, at) => {
+        await scanSegmentAsync(this.#state, segment, this.#slicer, async (info, chunk, at) => {
           if (!isValid()) return false
           const batch = wholeBatch(chunk, at)
-          const fate = this.#fateOf(facts, chunk, at, latest, transactions)
-          const filtered = await filterBatch(batch, fate, this.#state.environment.payloads)
-          return isValid() && this.#writeBatch(facts, batch, filtered, output)
+          const retention = this.#retentionOf(info, chunk, at, dirtyKeys, transactions)
+          const filtered = await filterBatch(batch, retention, this.#state.environment.payloads)
+          return isValid() && this.#writeBatch(info, batch, filtered, output)
         })
         if (!isValid()) return false
         this.#bytesBefore += segment.writtenBytes
@@ -215,19 +215,19 @@ export class Compaction {
       this.#bytesAfter += cleaned.writtenBytes
       return await swapSegments(this.#state, this.#syncer, group, cleaned, isValid)
     } finally {
-      transactions.onAbortKept = () => {}
+      transactions.onAbortRetained = () => {}
       if (!this.#state.segments.all.includes(cleaned)) removeCleaned(this.#state, cleaned)
     }
   }
 
-  #freshCleaned(group: readonly Segment[], baseOffset: number): Segment {
+  #createCleanedSegment(group: readonly Segment[], baseOffset: number): Segment {
     const { environment, folder } = this.#state
-    const nothing = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasTransactionIndex: false }
+    const noFiles = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasTransactionIndex: false }
     const modifiedMs = Math.max(...group.map((segment) => segment.modifiedMs))
     const cleaned = new Segment(
       environment.files,
       folder,
-      { baseOffset, sizeBytes: 0, modifiedMs, ...nothing },
+      { baseOffset, sizeBytes: 0, modifiedMs, ...noFiles },
       CLEANED,
     )
     for (const file of cleaned.pooledFiles()) environment.disk.remove(file.path)
@@ -236,59 +236,59 @@ export class Compaction {
   }
 
   #writeBatch(
-    facts: BatchFacts,
+    info: BatchInfo,
     batch: Buffer,
     filtered: FilteredBatch,
     output: CleanedOutput,
   ): boolean | Promise<boolean> {
     switch (filtered.kind) {
       case 'fault':
-        throw new UnreadableBatchError(facts.baseOffset, filtered.reason)
+        throw new MalformedBatchError(info.baseOffset, filtered.reason)
       case 'drop':
-        this.#recordsDropped += facts.recordCount
+        this.#recordsDropped += info.recordCount
         return true
       case 'keep':
-        return output.add(facts, Buffer.from(batch))
+        return output.add(info, Buffer.from(batch))
       case 'replace': {
         const maxTimestampMs = maxTimestamp(filtered.bytes, 0)
         const recordCount = filtered.bytes.readInt32BE(BatchField.RECORD_COUNT)
-        this.#recordsDropped += facts.recordCount - recordCount
+        this.#recordsDropped += info.recordCount - recordCount
         return output.add(
-          { ...facts, sizeBytes: filtered.bytes.length, recordCount, maxTimestampMs },
+          { ...info, sizeBytes: filtered.bytes.length, recordCount, maxTimestampMs },
           filtered.bytes,
         )
       }
     }
   }
 
-  #fateOf(
-    facts: BatchFacts,
+  #retentionOf(
+    info: BatchInfo,
     chunk: Buffer,
     at: number,
-    latest: Latest,
+    dirtyKeys: DirtyKeys,
     transactions: CompactionTransactions,
-  ): BatchFate {
-    const lastOffset = facts.baseOffset + facts.lastOffsetDelta
-    const isDecided = lastOffset < latest.endOffset
+  ): BatchRetention {
+    const lastOffset = info.baseOffset + info.lastOffsetDelta
+    const isDecided = lastOffset < dirtyKeys.endOffset
     const horizonMs = deleteHorizonOf(chunk, at)
     const isPastHorizon = horizonMs !== null && horizonMs <= this.#nowMs
-    const marker = facts.isControl && facts.recordCount > 0 ? readTransactionMarker(chunk, at) : null
-    const isVoid = facts.isControl
+    const marker = info.isControl && info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
+    const isObsolete = info.isControl
       ? marker !== null && transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
-      : transactions.onBatch(facts.producerId, lastOffset, facts.isTransactional)
-    const isGone = isDecided && isVoid
+      : transactions.onBatch(info.producerId, lastOffset, info.isTransactional)
+    const isRemovable = isDecided && isObsolete
     // Keep the last batch before a segment boundary. Recovery runs before topic configs are known, and would
     // treat an offset gap there as data loss.
-    const isBeforeNext = lastOffset + 1 === latest.endOffset || lastOffset + 1 === this.#groupEndOffset
+    const isAtBoundary = lastOffset + 1 === dirtyKeys.endOffset || lastOffset + 1 === this.#groupEndOffset
     return {
-      discardsRecords: isGone && (!facts.isControl || isPastHorizon),
-      keepsEmpty: this.#isLastOfProducer(facts, lastOffset) || isBeforeNext || !isDecided,
-      isEmptyMarker: isGone && facts.isControl,
-      isControl: facts.isControl,
+      discardsRecords: isRemovable && (!info.isControl || isPastHorizon),
+      keepsEmpty: this.#isLastOfProducer(info, lastOffset) || isAtBoundary || !isDecided,
+      isEmptyMarker: isRemovable && info.isControl,
+      isControl: info.isControl,
       deleteHorizonMs: this.#nowMs + this.#state.config.deleteRetentionMs,
       keepsRecord: ({ offset, hasValue }, key) => {
-        if (offset >= latest.endOffset) return true
-        if (key === null || offset < latest.keys.get(key)) return false
+        if (offset >= dirtyKeys.endOffset) return true
+        if (key === null || offset < dirtyKeys.keys.get(key)) return false
         return hasValue || !isPastHorizon
       },
     }
@@ -299,11 +299,11 @@ export class Compaction {
    * high watermark may still be truncated, so the last batch below it counts. If the producer state no longer
    * has that batch, all of the producer's batches are retained until the next compaction.
    */
-  #isLastOfProducer(facts: BatchFacts, lastOffset: number): boolean {
-    if (!facts.hasProducer) return false
-    const entry = this.#state.producers.entry(facts.producerId)
+  #isLastOfProducer(info: BatchInfo, lastOffset: number): boolean {
+    if (!info.hasProducer) return false
+    const entry = this.#state.producers.entry(info.producerId)
     if (entry === undefined) return false
-    if (entry.batches.length === 0) return facts.isControl && facts.producerEpoch === entry.producerEpoch
+    if (entry.batches.length === 0) return info.isControl && info.producerEpoch === entry.producerEpoch
     const last = entry.batches.findLast((batch) => batch.lastOffset < this.#state.highWatermark)
     return last === undefined || last.lastOffset === lastOffset
   }
@@ -318,8 +318,8 @@ function deleteHorizonOf(chunk: Buffer, at: number): number | null {
 class CleanedOutput {
   readonly #segment: Segment
   readonly #indexIntervalBytes: number
-  #waiting: Buffer[] = []
-  #waitingBytes = 0
+  #pending: Buffer[] = []
+  #pendingBytes = 0
 
   constructor(segment: Segment, indexIntervalBytes: number) {
     this.#segment = segment
@@ -327,31 +327,31 @@ class CleanedOutput {
   }
 
   /** Returns a promise only when the caller must wait for a write. */
-  add(facts: BatchFacts, bytes: Buffer): boolean | Promise<boolean> {
-    this.#segment.noteBatch(facts, this.#segment.writtenBytes + this.#waitingBytes, this.#indexIntervalBytes)
-    this.#waiting.push(bytes)
-    this.#waitingBytes += bytes.length
-    return this.#waitingBytes < limits.compactionChunkBytes ? true : this.#write().then(() => true)
+  add(info: BatchInfo, bytes: Buffer): boolean | Promise<boolean> {
+    this.#segment.indexBatch(info, this.#segment.writtenBytes + this.#pendingBytes, this.#indexIntervalBytes)
+    this.#pending.push(bytes)
+    this.#pendingBytes += bytes.length
+    return this.#pendingBytes < limits.compactionChunkBytes ? true : this.#write().then(() => true)
   }
 
   async finish(): Promise<void> {
-    if (this.#waitingBytes > 0) await this.#write()
+    if (this.#pendingBytes > 0) await this.#write()
     this.#segment.seal()
     // The cleaned segment needs complete indexes, so a full disk aborts the compaction.
     const { offsetIndex, timeIndex, transactionIndex, log } = this.#segment
-    if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.isBehind))
+    if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.hasBufferedEntries))
       throw new DiskError('ENOSPC', log.path, 'no disk space for the indexes of a cleaned segment')
   }
 
   #write(): Promise<void> {
     const segment = this.#segment
-    const buffers = this.#waiting
-    const sizeBytes = this.#waitingBytes
-    this.#waiting = []
-    this.#waitingBytes = 0
+    const buffers = this.#pending
+    const sizeBytes = this.#pendingBytes
+    this.#pending = []
+    this.#pendingBytes = 0
     return new Promise((resolve, reject) => {
-      segment.log.hold().write(buffers, segment.writtenBytes, (error) => {
-        segment.log.free()
+      segment.log.pin().write(buffers, segment.writtenBytes, (error) => {
+        segment.log.unpin()
         if (error !== null) {
           reject(error)
           return

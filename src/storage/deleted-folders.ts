@@ -10,14 +10,14 @@ import { limits } from '../runtime/limits.ts'
 import type { World } from '../runtime/world.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
 import { attempt, isPassing, toDiskError } from './disk-failures.ts'
-import { disown } from './disowned-folder.ts'
+import { markDeleted } from './disowned-folder.ts'
 import { suffixedFolderName } from './folder-names.ts'
 import type { Log } from './log.ts'
-import { folderRenamed } from './log-state.ts'
+import { onDirRenamed } from './log-state.ts'
 
 type DeletionWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log'>
 
-export interface FolderOwner {
+export interface LogRegistry {
   readonly isRunning: boolean
   /** The current log of the partition. */
   log(topic: string, partition: number): Log | null
@@ -27,11 +27,11 @@ export interface FolderOwner {
 
 export class DeletedFolders {
   readonly #world: DeletionWorld
-  readonly #owner: FolderOwner
+  readonly #logs: LogRegistry
 
-  constructor(world: DeletionWorld, owner: FolderOwner) {
+  constructor(world: DeletionWorld, logs: LogRegistry) {
     this.#world = world
-    this.#owner = owner
+    this.#logs = logs
   }
 
   /** The log must be retired, so that nothing writes to its directory. */
@@ -39,43 +39,43 @@ export class DeletedFolders {
     if (directory.isOffline) return
     const { clock, random } = this.#world
     const uniqueId = random.bytes(16).toString('hex')
-    const aside = joinPath(directory.path, suffixedFolderName(log.topic, log.partition, kind, uniqueId))
-    let error = this.#rename(log, aside)
+    const target = joinPath(directory.path, suffixedFolderName(log.topic, log.partition, kind, uniqueId))
+    let error = this.#rename(log, target)
     if (error !== null && isPassing(error) && kind === 'delete') {
-      this.#makeRoom(log)
-      error = this.#rename(log, aside)
+      this.#freeSpace(log)
+      error = this.#rename(log, target)
     }
     if (error !== null) {
       if (isPassing(error))
         clock.schedule(limits.folderRetryMs, () => {
-          if (this.#owner.isRunning && this.#isStillThere(log)) this.moveAway(directory, log, kind)
+          if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAway(directory, log, kind)
         })
       else directory.fail(error)
       return
     }
     directory.environment.checkpointsChanged()
-    if (kind === 'delete') this.#removeLater(directory, log, aside)
+    if (kind === 'delete') this.#removeLater(directory, log, target)
   }
 
-  #rename(log: Log, aside: string): DiskError | null {
+  #rename(log: Log, target: string): DiskError | null {
     return attempt(() => {
-      this.#world.disk.rename(log.state.folder, aside)
-      folderRenamed(log.state, aside)
+      this.#world.disk.rename(log.state.folder, target)
+      onDirRenamed(log.state, target)
     })
   }
 
   /** Frees disk space for the rename by deleting the segments. Nothing else may ever free any. */
-  #makeRoom(log: Log): void {
+  #freeSpace(log: Log): void {
     log.closeFiles()
     const { folder } = log.state
-    if (!this.#attempt(folder, () => disown(this.#world.disk, folder))) return
+    if (!this.#tryRemove(folder, () => markDeleted(this.#world.disk, folder))) return
     for (const { log: file } of log.state.segments.all)
-      this.#attempt(file.path, () => this.#world.disk.remove(file.path))
+      this.#tryRemove(file.path, () => this.#world.disk.remove(file.path))
   }
 
   /** False if a new log of the same partition has already moved the directory aside. */
-  #isStillThere({ topic, partition, state }: Log): boolean {
-    const others = [this.#owner.log(topic, partition), this.#owner.futureLog(topic, partition)]
+  #stillOwnsDir({ topic, partition, state }: Log): boolean {
+    const others = [this.#logs.log(topic, partition), this.#logs.futureLog(topic, partition)]
     if (others.some((other) => other?.state.folder === state.folder)) return false
     return this.#world.disk.status(state.folder) !== null
   }
@@ -86,13 +86,13 @@ export class DeletedFolders {
       // Sync the rename first, or a power loss could restore part of the log under its old name. If the
       // process exits before the removal, the next startup does it.
       directory.environment.folderNames.request((error) => {
-        if (error === null && this.#owner.isRunning && !directory.isOffline)
-          this.#attempt(folder, () => this.#world.disk.removeDirectory(folder))
+        if (error === null && this.#logs.isRunning && !directory.isOffline)
+          this.#tryRemove(folder, () => this.#world.disk.removeDirectory(folder))
       })
     })
   }
 
-  #attempt(path: string, removal: () => void): boolean {
+  #tryRemove(path: string, removal: () => void): boolean {
     try {
       removal()
       return true

@@ -16,7 +16,7 @@ export function isPassing(error: DiskError): boolean {
 }
 
 /** Combines the errors of related calls, so that a transient error never hides a fatal one. */
-export function graverFailure(one: DiskError | null, other: DiskError | null): DiskError | null {
+export function worseError(one: DiskError | null, other: DiskError | null): DiskError | null {
   if (one === null || other === null) return one ?? other
   return isPassing(one) ? other : one
 }
@@ -24,7 +24,7 @@ export function graverFailure(one: DiskError | null, other: DiskError | null): D
 /**
  * Makes any sync error fatal: the kernel may have dropped the dirty pages, so a retry would prove nothing.
  */
-export function failedSync(error: DiskError | null): DiskError | null {
+export function asSyncFailure(error: DiskError | null): DiskError | null {
   return error === null ? null : new DiskError('EIO', error.path, error.message)
 }
 
@@ -55,12 +55,12 @@ export function awaitAll(
   diskFailed: (error: DiskError) => void,
   done: (error: DiskError | null) => void,
 ): (error: DiskError | null) => void {
-  let open = count
-  let gravest: DiskError | null = null
+  let pending = count
+  let worst: DiskError | null = null
   return (error) => {
     if (error !== null && !isPassing(error)) diskFailed(error)
-    gravest = graverFailure(gravest, error)
-    open--
-    if (open === 0) done(gravest)
+    worst = worseError(worst, error)
+    pending--
+    if (pending === 0) done(worst)
   }
 }

@@ -14,8 +14,8 @@ import { encodePartitionMetadata, PARTITION_METADATA_FILE } from './log-files.ts
 export const DELETED_TOPIC_ID = 'sluice-deleted-replicA'
 
 /** Overwrites the topic id with the marker. Throws `DiskError`. */
-export function disown(disk: Disk, folder: string): void {
-  const file = disk.open(joinPath(folder, PARTITION_METADATA_FILE), 'create')
+export function markDeleted(disk: Disk, dir: string): void {
+  const file = disk.open(joinPath(dir, PARTITION_METADATA_FILE), 'create')
   try {
     // Do not truncate first: a directory with a partial or missing id could be adopted by any topic.
     file.writeSync([encodePartitionMetadata(DELETED_TOPIC_ID)], 0)
@@ -23,18 +23,18 @@ export function disown(disk: Disk, folder: string): void {
   } finally {
     file.close()
   }
-  disk.syncDirectorySync(folder)
+  disk.syncDirectorySync(dir)
 }
 
 /** Removes a marked directory. After a transient error, the next startup retries. Throws `DiskError`. */
-export function removeDisowned(disk: Disk, folder: string): void {
+export function removeMarkedDir(disk: Disk, dir: string): void {
   try {
     // The process that wrote the marker may have died before syncing it, or its sync may have failed.
-    disown(disk, folder)
-    for (const { name } of disk.list(folder))
-      if (name !== PARTITION_METADATA_FILE) disk.remove(joinPath(folder, name))
-    disk.syncDirectorySync(folder)
-    disk.removeDirectory(folder)
+    markDeleted(disk, dir)
+    for (const { name } of disk.list(dir))
+      if (name !== PARTITION_METADATA_FILE) disk.remove(joinPath(dir, name))
+    disk.syncDirectorySync(dir)
+    disk.removeDirectory(dir)
   } catch (error) {
     if (!isPassing(toDiskError(error))) throw error
   }

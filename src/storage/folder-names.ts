@@ -3,15 +3,15 @@
  * (`-delete`), a future log (`-future`) or a log of no known topic (`-stray`).
  */
 
-export type FolderKind = 'live' | 'delete' | 'future' | 'stray'
+export type PartitionDirKind = 'live' | 'delete' | 'future' | 'stray'
 
 export interface FolderName {
   readonly topic: string
   readonly partition: number
-  readonly kind: FolderKind
+  readonly kind: PartitionDirKind
 }
 
-export const FOLDER_NAME_LENGTH_MAX = 255
+export const DIR_NAME_LENGTH_MAX = 255
 const LIVE = /^([a-zA-Z0-9._-]{1,249})-(\d{1,10})$/
 const SUFFIXED = /^([a-zA-Z0-9._-]*)-(\d{1,10})\.[0-9a-f]{32}-(delete|future|stray)$/
 
@@ -23,11 +23,11 @@ export function folderName(topic: string, partition: number): string {
 export function suffixedFolderName(
   topic: string,
   partition: number,
-  kind: Exclude<FolderKind, 'live'>,
+  kind: Exclude<PartitionDirKind, 'live'>,
   uniqueId: string,
 ): string {
   const suffix = `-${partition}.${uniqueId}-${kind}`
-  return topic.slice(0, FOLDER_NAME_LENGTH_MAX - suffix.length) + suffix
+  return topic.slice(0, DIR_NAME_LENGTH_MAX - suffix.length) + suffix
 }
 
 /** Returns null if the name is not that of a partition directory. */

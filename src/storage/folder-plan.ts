@@ -7,7 +7,7 @@
  */
 import { parseSegmentFileName, type SegmentFileRole, segmentFileName } from './segment-names.ts'
 
-export interface FolderFile {
+export interface FileInfo {
   readonly name: string
   readonly sizeBytes: number
   readonly modifiedMs: number
@@ -19,12 +19,12 @@ export interface SwapEnd {
   readonly nextOffset: number
 }
 
-export type FolderStep =
+export type FileStep =
   | { readonly kind: 'remove'; readonly name: string }
   | { readonly kind: 'rename'; readonly from: string; readonly to: string }
 
-export interface FolderPlan {
-  readonly steps: readonly FolderStep[]
+export interface LeftoverPlan {
+  readonly steps: readonly FileStep[]
 }
 
 interface NamedFile {
@@ -33,7 +33,7 @@ interface NamedFile {
   readonly role: SegmentFileRole
 }
 
-function filesOfStage(files: readonly FolderFile[], stage: string): NamedFile[] {
+function filesOfStage(files: readonly FileInfo[], stage: string): NamedFile[] {
   const found: NamedFile[] = []
   for (const file of files) {
     const parsed = parseSegmentFileName(file.name)
@@ -45,7 +45,7 @@ function filesOfStage(files: readonly FolderFile[], stage: string): NamedFile[] 
 }
 
 /** The base offsets of complete replacements: `.log.swap` files below the lowest `.cleaned` file. */
-export function completeSwaps(files: readonly FolderFile[]): number[] {
+export function completeSwaps(files: readonly FileInfo[]): number[] {
   const firstCleaned = Math.min(
     ...filesOfStage(files, 'cleaned').map((file) => file.offset),
     Number.POSITIVE_INFINITY,
@@ -57,8 +57,8 @@ export function completeSwaps(files: readonly FolderFile[]): number[] {
 }
 
 /** `swapEnds` describes the segments returned by `completeSwaps`. The steps must run in order. */
-export function planFolder(files: readonly FolderFile[], swapEnds: readonly SwapEnd[]): FolderPlan {
-  const steps: FolderStep[] = []
+export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly SwapEnd[]): LeftoverPlan {
+  const steps: FileStep[] = []
   const remove = (name: string): void => {
     steps.push({ kind: 'remove', name })
   }
@@ -81,8 +81,9 @@ export function planFolder(files: readonly FolderFile[], swapEnds: readonly Swap
     (a, b) => Number(a.role === 'log') - Number(b.role === 'log'),
   )
   for (const file of swaps) {
-    const counts = swapEnds.some((swap) => swap.baseOffset === file.offset)
-    if (counts) steps.push({ kind: 'rename', from: file.name, to: segmentFileName(file.offset, file.role) })
+    const isComplete = swapEnds.some((swap) => swap.baseOffset === file.offset)
+    if (isComplete)
+      steps.push({ kind: 'rename', from: file.name, to: segmentFileName(file.offset, file.role) })
     else remove(file.name)
   }
   for (const file of filesOfStage(files, 'cleaned')) remove(file.name)

@@ -1,7 +1,7 @@
 /** Runs `work` for every item, at most `concurrencyMax` at a time, for example to open thousands of logs. */
 export function forEachSome<T>(
   items: readonly T[],
-  atOnceMax: number,
+  concurrencyMax: number,
   work: (item: T, next: () => void) => void,
   done: () => void,
 ): void {
@@ -12,7 +12,7 @@ export function forEachSome<T>(
     // Work that completes synchronously must not recurse once per item.
     if (isStarting) return
     isStarting = true
-    while (active < atOnceMax && index < items.length) {
+    while (active < concurrencyMax && index < items.length) {
       const item = items[index++]
       if (item === undefined) continue
       active++

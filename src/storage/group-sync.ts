@@ -26,13 +26,13 @@ export class GroupSync {
   }
 
   #start(): void {
-    const served = this.#waiting
+    const callbacks = this.#waiting
     this.#waiting = []
     this.#isSyncing = true
     this.#disk.syncDirectory(this.#path, (error) => {
       this.#isSyncing = false
       if (this.#waiting.length > 0) this.#start()
-      for (const done of served) done(error)
+      for (const done of callbacks) done(error)
     })
   }
 }

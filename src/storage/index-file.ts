@@ -19,10 +19,10 @@ export class IndexFile {
   readonly entryBytes: number
   /** The number of entries in the file, or -1 until it is read. */
   #storedCount = -1
-  #waiting: Buffer | null = null
-  #waitingBytes = 0
+  #buffer: Buffer | null = null
+  #bufferedBytes = 0
   #exists: boolean
-  #isChanged = false
+  #isDirty = false
 
   constructor(file: PooledFile, entryBytes: number, exists: boolean) {
     this.file = file
@@ -37,26 +37,26 @@ export class IndexFile {
 
   /** There is no file and no buffered entry. */
   get isMissing(): boolean {
-    return !this.#exists && this.#waitingBytes === 0
+    return !this.#exists && this.#bufferedBytes === 0
   }
 
   /** Entries are still buffered, because there was no flush or the disk was full. */
-  get isBehind(): boolean {
-    return this.#waitingBytes > 0
+  get hasBufferedEntries(): boolean {
+    return this.#bufferedBytes > 0
   }
 
   /** The file was written or truncated since it was opened or since its last sync started. */
-  get isChanged(): boolean {
-    return this.#isChanged
+  get isDirty(): boolean {
+    return this.#isDirty
   }
 
   /** Call when a sync of the file starts. */
-  noteSyncing(): void {
-    this.#isChanged = false
+  onSyncStarted(): void {
+    this.#isDirty = false
   }
 
   get count(): number {
-    return this.#stored() + this.#waitingBytes / this.entryBytes
+    return this.#stored() + this.#bufferedBytes / this.entryBytes
   }
 
   #stored(): number {
@@ -69,25 +69,26 @@ export class IndexFile {
   /** Reserves one entry at the end. The caller must fill it completely. */
   extend(): { readonly target: Buffer; readonly start: number } {
     const page = Math.floor(PAGE_BYTES / this.entryBytes) * this.entryBytes
-    if (this.#waitingBytes >= page) this.flush()
-    if (this.#waiting === null || this.#waiting.length < this.#waitingBytes + this.entryBytes) {
-      const larger = Buffer.allocUnsafe(Math.max(8 * this.entryBytes, this.#waitingBytes * 2))
-      this.#waiting?.copy(larger, 0, 0, this.#waitingBytes)
-      this.#waiting = larger
+    if (this.#bufferedBytes >= page) this.flush()
+    if (this.#buffer === null || this.#buffer.length < this.#bufferedBytes + this.entryBytes) {
+      const larger = Buffer.allocUnsafe(Math.max(8 * this.entryBytes, this.#bufferedBytes * 2))
+      this.#buffer?.copy(larger, 0, 0, this.#bufferedBytes)
+      this.#buffer = larger
     }
-    const start = this.#waitingBytes
-    this.#waitingBytes += this.entryBytes
-    return { target: this.#waiting, start }
+    const start = this.#bufferedBytes
+    this.#bufferedBytes += this.entryBytes
+    return { target: this.#buffer, start }
   }
 
   /** The returned bytes are valid until the next call on any index file. */
   entry(index: number): { readonly bytes: Buffer; readonly start: number } {
     const stored = this.#stored()
-    if (this.#waiting !== null && index >= stored) {
-      return { bytes: this.#waiting, start: (index - stored) * this.entryBytes }
+    if (this.#buffer !== null && index >= stored) {
+      return { bytes: this.#buffer, start: (index - stored) * this.entryBytes }
     }
-    const got = this.file.use().readSync(scratch, 0, this.entryBytes, index * this.entryBytes)
-    if (got < this.entryBytes) throw new DiskError('EIO', this.file.path, `index entry ${index} is missing`)
+    const bytesRead = this.file.use().readSync(scratch, 0, this.entryBytes, index * this.entryBytes)
+    if (bytesRead < this.entryBytes)
+      throw new DiskError('EIO', this.file.path, `index entry ${index} is missing`)
     return { bytes: scratch, start: 0 }
   }
 
@@ -111,23 +112,23 @@ export class IndexFile {
    * index must not fail an append that is already in the log.
    */
   flush(): void {
-    if (this.#exists && this.#waitingBytes === 0) return
+    if (this.#exists && this.#bufferedBytes === 0) return
     try {
       const stored = this.#stored()
       const file = this.file.useOrCreate()
       // Discard what an earlier segment left under the same name.
       if (!this.#exists && file.sizeBytes() > 0) file.truncateSync(0)
       this.#exists = true
-      if (this.#waiting === null || this.#waitingBytes === 0) return
-      this.#isChanged = true
-      file.writeSync([this.#waiting.subarray(0, this.#waitingBytes)], stored * this.entryBytes)
-      this.#storedCount = stored + this.#waitingBytes / this.entryBytes
+      if (this.#buffer === null || this.#bufferedBytes === 0) return
+      this.#isDirty = true
+      file.writeSync([this.#buffer.subarray(0, this.#bufferedBytes)], stored * this.entryBytes)
+      this.#storedCount = stored + this.#bufferedBytes / this.entryBytes
     } catch (error) {
       if (error instanceof DiskError && isPassing(error)) return
       throw error
     }
-    this.#waiting = null
-    this.#waitingBytes = 0
+    this.#buffer = null
+    this.#bufferedBytes = 0
   }
 
   /** Keeps the first `count` entries. */
@@ -136,20 +137,20 @@ export class IndexFile {
     if (count >= this.count) return
     const kept = Math.min(count, stored)
     // A short write may have left some of the buffered entries in the file.
-    if (kept < stored || (this.#exists && this.isBehind)) {
-      this.#isChanged = true
+    if (kept < stored || (this.#exists && this.hasBufferedEntries)) {
+      this.#isDirty = true
       this.file.use().truncateSync(kept * this.entryBytes)
       this.#storedCount = kept
     }
-    this.#waitingBytes = (count - kept) * this.entryBytes
+    this.#bufferedBytes = (count - kept) * this.entryBytes
   }
 
   /** Removes all entries, including a partial one at the end of a torn file. */
   reset(): void {
-    this.#waiting = null
-    this.#waitingBytes = 0
+    this.#buffer = null
+    this.#bufferedBytes = 0
     if (this.#exists) {
-      this.#isChanged = true
+      this.#isDirty = true
       this.file.use().truncateSync(0)
     }
     this.#storedCount = 0
@@ -159,7 +160,7 @@ export class IndexFile {
   readAll(): Buffer {
     const sizeBytes = this.#exists ? this.file.use().sizeBytes() : 0
     const all = Buffer.allocUnsafe(sizeBytes)
-    const got = sizeBytes === 0 ? 0 : this.file.use().readSync(all, 0, sizeBytes, 0)
-    return all.subarray(0, got)
+    const bytesRead = sizeBytes === 0 ? 0 : this.file.use().readSync(all, 0, sizeBytes, 0)
+    return all.subarray(0, bytesRead)
   }
 }

@@ -13,11 +13,11 @@ const LOAD_MAX = 0.75
 
 const hash = new Uint32Array(4)
 
-function rotated(value: number, bits: number): number {
+function rotateLeft(value: number, bits: number): number {
   return (value << bits) | (value >>> (32 - bits))
 }
 
-function finished(value: number): number {
+function finalMix(value: number): number {
   let h = value
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35)
@@ -38,14 +38,14 @@ function hashKey(key: Buffer): void {
   const blocks = key.length >>> 4
   for (let i = 0; i < blocks; i++) {
     const at = i * 16
-    h1 ^= Math.imul(rotated(Math.imul(key.readInt32LE(at), C1), 15), C2)
-    h1 = (Math.imul(rotated(h1, 19) + h2, 5) + 0x561ccd1b) | 0
-    h2 ^= Math.imul(rotated(Math.imul(key.readInt32LE(at + 4), C2), 16), C3)
-    h2 = (Math.imul(rotated(h2, 17) + h3, 5) + 0x0bcaa747) | 0
-    h3 ^= Math.imul(rotated(Math.imul(key.readInt32LE(at + 8), C3), 17), C4)
-    h3 = (Math.imul(rotated(h3, 15) + h4, 5) + 0x96cd1c35) | 0
-    h4 ^= Math.imul(rotated(Math.imul(key.readInt32LE(at + 12), C4), 18), C1)
-    h4 = (Math.imul(rotated(h4, 13) + h1, 5) + 0x32ac3b17) | 0
+    h1 ^= Math.imul(rotateLeft(Math.imul(key.readInt32LE(at), C1), 15), C2)
+    h1 = (Math.imul(rotateLeft(h1, 19) + h2, 5) + 0x561ccd1b) | 0
+    h2 ^= Math.imul(rotateLeft(Math.imul(key.readInt32LE(at + 4), C2), 16), C3)
+    h2 = (Math.imul(rotateLeft(h2, 17) + h3, 5) + 0x0bcaa747) | 0
+    h3 ^= Math.imul(rotateLeft(Math.imul(key.readInt32LE(at + 8), C3), 17), C4)
+    h3 = (Math.imul(rotateLeft(h3, 15) + h4, 5) + 0x96cd1c35) | 0
+    h4 ^= Math.imul(rotateLeft(Math.imul(key.readInt32LE(at + 12), C4), 18), C1)
+    h4 = (Math.imul(rotateLeft(h4, 13) + h1, 5) + 0x32ac3b17) | 0
   }
   const word = (start: number): number => {
     let value = 0
@@ -54,10 +54,10 @@ function hashKey(key: Buffer): void {
   }
   const tail = blocks * 16
   const rest = key.length & 15
-  if (rest > 12) h4 ^= Math.imul(rotated(Math.imul(word(tail + 12), C4), 18), C1)
-  if (rest > 8) h3 ^= Math.imul(rotated(Math.imul(word(tail + 8), C3), 17), C4)
-  if (rest > 4) h2 ^= Math.imul(rotated(Math.imul(word(tail + 4), C2), 16), C3)
-  if (rest > 0) h1 ^= Math.imul(rotated(Math.imul(word(tail), C1), 15), C2)
+  if (rest > 12) h4 ^= Math.imul(rotateLeft(Math.imul(word(tail + 12), C4), 18), C1)
+  if (rest > 8) h3 ^= Math.imul(rotateLeft(Math.imul(word(tail + 8), C3), 17), C4)
+  if (rest > 4) h2 ^= Math.imul(rotateLeft(Math.imul(word(tail + 4), C2), 16), C3)
+  if (rest > 0) h1 ^= Math.imul(rotateLeft(Math.imul(word(tail), C1), 15), C2)
   h1 ^= key.length
   h2 ^= key.length
   h3 ^= key.length
@@ -66,10 +66,10 @@ function hashKey(key: Buffer): void {
   h2 = (h2 + h1) | 0
   h3 = (h3 + h1) | 0
   h4 = (h4 + h1) | 0
-  h1 = finished(h1)
-  h2 = finished(h2)
-  h3 = finished(h3)
-  h4 = finished(h4)
+  h1 = finalMix(h1)
+  h2 = finalMix(h2)
+  h3 = finalMix(h3)
+  h4 = finalMix(h4)
   h1 = (h1 + h2 + h3 + h4) | 0
   hash[0] = h1
   hash[1] = h2 + h1
@@ -103,7 +103,7 @@ export function keyedVisitor(
   }
 }
 
-export class KeyOffsets {
+export class OffsetMap {
   readonly #hashes: Uint32Array
   readonly #offsets: Float64Array
   readonly #mask: number

@@ -10,11 +10,11 @@ import type { EpochEndOffset } from './read-outcome.ts'
 
 const UNKNOWN: EpochEndOffset = { leaderEpoch: -1, endOffset: -1 }
 
-export class LeaderEpochs {
+export class LeaderEpochCache {
   #entries: EpochStart[]
   #isDirty = false
   #hasUnsavedEpoch = false
-  #isGoneUnsaved = false
+  #hasUnsavedRemoval = false
 
   constructor(entries: readonly EpochStart[] = []) {
     this.#entries = [...entries]
@@ -39,33 +39,33 @@ export class LeaderEpochs {
   }
 
   /** The checkpoint file may contain an epoch that was removed. */
-  get isGoneUnsaved(): boolean {
-    return this.#isGoneUnsaved
+  get hasUnsavedRemoval(): boolean {
+    return this.#hasUnsavedRemoval
   }
 
   markSaved(): void {
     this.#isDirty = false
     this.#hasUnsavedEpoch = false
-    this.#isGoneUnsaved = false
+    this.#hasUnsavedRemoval = false
   }
 
   /** Reverts `markSaved` after a failed write. */
   markUnsaved(): void {
-    this.#markBegun()
-    this.#isGoneUnsaved = true
+    this.#markAdded()
+    this.#hasUnsavedRemoval = true
   }
 
-  #markBegun(): void {
+  #markAdded(): void {
     this.#isDirty = true
     this.#hasUnsavedEpoch = true
   }
 
-  #keep(isKept: (entry: EpochStart) => boolean): void {
+  #retain(isKept: (entry: EpochStart) => boolean): void {
     const kept = this.#entries.filter(isKept)
     if (kept.length === this.#entries.length) return
     this.#entries = kept
     this.#isDirty = true
-    this.#isGoneUnsaved = true
+    this.#hasUnsavedRemoval = true
   }
 
   /** Loads the entries of the checkpoint file. */
@@ -82,9 +82,9 @@ export class LeaderEpochs {
     const last = this.#entries.at(-1)
     if (last !== undefined && last.epoch === epoch && last.startOffset <= startOffset) return false
     if (epoch < 0) return false
-    this.#keep((entry) => entry.epoch < epoch && entry.startOffset < startOffset)
+    this.#retain((entry) => entry.epoch < epoch && entry.startOffset < startOffset)
     this.#entries.push({ epoch, startOffset })
-    this.#markBegun()
+    this.#markAdded()
     return true
   }
 
@@ -109,12 +109,12 @@ export class LeaderEpochs {
 
   /** Removes the epochs that start at or above `offset`. */
   truncateFromEnd(offset: number): void {
-    this.#keep((entry) => entry.startOffset < offset)
+    this.#retain((entry) => entry.startOffset < offset)
   }
 
   /** Removes the epochs above `epoch`, which cannot precede a batch of that epoch. */
-  forgetLaterThan(epoch: number): void {
-    this.#keep((entry) => entry.epoch <= epoch)
+  removeEpochsAbove(epoch: number): void {
+    this.#retain((entry) => entry.epoch <= epoch)
   }
 
   /** Lowers the start offset of the first epoch. */
@@ -122,20 +122,20 @@ export class LeaderEpochs {
     const [first, ...later] = this.#entries
     if (first === undefined) return
     this.#entries = [{ ...first, startOffset: offset }, ...later]
-    this.#markBegun()
+    this.#markAdded()
   }
 
   /** Removes the epochs that end at or below `offset`. The epoch that contains it starts there. */
   truncateFromStart(offset: number): void {
     const first = this.#entries[0]
     if (first === undefined || first.startOffset >= offset) return
-    const cut = this.#entries.findLast((entry) => entry.startOffset <= offset)
+    const containing = this.#entries.findLast((entry) => entry.startOffset <= offset)
     this.#entries = this.#entries.filter((entry) => entry.startOffset > offset)
-    if (cut !== undefined) this.#entries.unshift({ epoch: cut.epoch, startOffset: offset })
+    if (containing !== undefined) this.#entries.unshift({ epoch: containing.epoch, startOffset: offset })
     this.#isDirty = true
   }
 
   clear(): void {
-    this.#keep(() => false)
+    this.#retain(() => false)
   }
 }

@@ -9,7 +9,7 @@ import { errorCode } from '../protocol/errors.ts'
 import { setBaseOffset, setLeaderEpoch, setLogAppendTime } from '../protocol/records/batch.ts'
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { inspectReplica } from './append-inspection.ts'
+import { validateReplicaBatches } from './append-inspection.ts'
 import type { InspectedBatches } from './append-outcome.ts'
 import {
   type AppendFailure,
@@ -19,7 +19,7 @@ import {
   refuse,
 } from './append-outcome.ts'
 import { validateBlocking } from './append-validation.ts'
-import { type BatchFacts, nextOffsetOf } from './batch-facts.ts'
+import { type BatchInfo, nextOffsetOf } from './batch-facts.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogWriter } from './log-writer.ts'
@@ -34,7 +34,7 @@ export interface RollListener {
    * The log rolled from `sealed` to a new segment at `baseOffset`. `changes` are the producer changes already
    * applied by the append that caused the roll.
    */
-  rolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void
+  onRolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void
 }
 
 export class LogAppender {
@@ -60,51 +60,51 @@ export class LogAppender {
       return refuse(errorCode.REQUEST_TIMED_OUT, 'too many appends to this log are waiting for the disk')
     }
     return options.origin === 'replica'
-      ? this.#appendReplica(records, options)
-      : this.#appendOwn(records, options)
+      ? this.#appendAsFollower(records, options)
+      : this.#appendAsLeader(records, options)
   }
 
-  #appendOwn(received: Buffer, options: AppendOptions): AppendOutcome {
+  #appendAsLeader(received: Buffer, options: AppendOptions): AppendOutcome {
     const inspected = options.validated ?? validateBlocking(received, options, this.#state.config)
     if (!inspected.ok) return inspected
     const { records } = inspected
     const changes: ProducerChange[] = []
     let offset = this.#state.logEndOffset
     for (const batch of inspected.batches) {
-      const verdict = this.#admit(records, batch, offset, options, changes)
-      if (verdict !== null) {
+      const result = this.#applyToProducers(records, batch, offset, options, changes)
+      if (result !== null) {
         for (const change of changes.reverse()) this.#state.producers.undo(change)
-        return verdict.ok && inspected.batches.length > 1
-          ? this.#repeated(inspected.batches, verdict)
-          : verdict
+        return result.ok && inspected.batches.length > 1
+          ? this.#resolveDuplicates(inspected.batches, result)
+          : result
       }
       batch.baseOffset = offset
       offset = nextOffsetOf(batch)
     }
-    const stampsTime = this.#state.config.timestampType === 'LogAppendTime'
+    const usesLogAppendTime = this.#state.config.timestampType === 'LogAppendTime'
     for (const batch of inspected.batches) {
       setBaseOffset(records, batch.position, batch.baseOffset)
       setLeaderEpoch(records, batch.position, options.leaderEpoch)
       batch.leaderEpoch = options.leaderEpoch
-      if (stampsTime && !batch.isControl) {
+      if (usesLogAppendTime && !batch.isControl) {
         setLogAppendTime(records, batch.position, options.nowMs)
         batch.maxTimestampMs = options.nowMs
       }
     }
-    return this.#enqueue(received, inspected, options, changes, stampsTime ? options.nowMs : -1)
+    return this.#enqueue(received, inspected, options, changes, usesLogAppendTime ? options.nowMs : -1)
   }
 
   /**
    * An append of several batches contains a duplicate. It succeeds only if all of its batches are duplicates.
    */
-  #repeated(batches: readonly BatchFacts[], found: AppendSuccess): AppendOutcome {
+  #resolveDuplicates(batches: readonly BatchInfo[], found: AppendSuccess): AppendOutcome {
     let { baseOffset, lastOffset } = found
     for (const batch of batches) {
-      const verdict = this.#state.producers.examine(batch)
-      if (!batch.hasProducer || verdict.kind !== 'duplicate')
+      const result = this.#state.producers.checkBatch(batch)
+      if (!batch.hasProducer || result.kind !== 'duplicate')
         return refuse(errorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
-      lastOffset = Math.max(lastOffset, verdict.original.lastOffset)
-      baseOffset = Math.min(baseOffset, verdict.original.lastOffset - verdict.original.offsetDelta)
+      lastOffset = Math.max(lastOffset, result.original.lastOffset)
+      baseOffset = Math.min(baseOffset, result.original.lastOffset - result.original.offsetDelta)
     }
     return { ...found, baseOffset, lastOffset }
   }
@@ -113,9 +113,9 @@ export class LogAppender {
    * Checks a batch against the producer state and applies it. Returns null, or the outcome that ends the
    * append.
    */
-  #admit(
+  #applyToProducers(
     records: Buffer,
-    batch: BatchFacts,
+    batch: BatchInfo,
     offset: number,
     options: AppendOptions,
     changes: ProducerChange[],
@@ -125,17 +125,17 @@ export class LogAppender {
     if (batch.isControl) {
       const marker = readTransactionMarker(records, batch.position)
       if (marker === null) return null
-      const verdict = producers.examineMarker(marker, options.transactionVersion ?? 0)
-      if (verdict.kind === 'refuse') return refuse(verdict.errorCode, verdict.message)
+      const result = producers.checkMarker(marker, options.transactionVersion ?? 0)
+      if (result.kind === 'reject') return refuse(result.errorCode, result.message)
       changes.push(producers.applyMarker(marker, offset))
       this.#verifications.end(marker.producerId)
       return null
     }
     if (options.origin === 'client') {
-      const verdict = producers.examine(batch)
-      if (verdict.kind === 'refuse') return refuse(verdict.errorCode, verdict.message)
-      if (verdict.kind === 'duplicate') {
-        const { original } = verdict
+      const result = producers.checkBatch(batch)
+      if (result.kind === 'reject') return refuse(result.errorCode, result.message)
+      if (result.kind === 'duplicate') {
+        const { original } = result
         return {
           ok: true,
           baseOffset: original.lastOffset - original.offsetDelta,
@@ -155,7 +155,7 @@ export class LogAppender {
   }
 
   /** The first batch of a transaction requires the coordinator to have verified the partition (KIP-890). */
-  #verify(batch: BatchFacts, options: AppendOptions): AppendFailure | null {
+  #verify(batch: BatchInfo, options: AppendOptions): AppendFailure | null {
     if (!batch.isTransactional || !this.#state.config.verifiesTransactions) return null
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
     if (this.#state.producers.hasOpenTransaction(batch.producerId, batch.producerEpoch)) return null
@@ -165,8 +165,8 @@ export class LogAppender {
     return null
   }
 
-  #appendReplica(records: Buffer, options: AppendOptions): AppendOutcome {
-    const inspected = inspectReplica(records, this.#state.logEndOffset, options.leaderEpoch)
+  #appendAsFollower(records: Buffer, options: AppendOptions): AppendOutcome {
+    const inspected = validateReplicaBatches(records, this.#state.logEndOffset, options.leaderEpoch)
     if (!inspected.ok) return inspected
     if (inspected.batches.length === 0) return this.#nothingAppended()
     const changes: ProducerChange[] = []
@@ -211,7 +211,7 @@ export class LogAppender {
     try {
       segment = this.#segmentFor(inspected, first, endOffset - 1, options.nowMs, changes)
     } catch (error) {
-      return this.#failed(toDiskError(error), changes)
+      return this.#onRollFailed(toDiskError(error), changes)
     }
     let recordCount = 0
     for (const batch of batches) {
@@ -251,7 +251,7 @@ export class LogAppender {
   }
 
   /** Reverts the producer changes, so that a retry is not mistaken for a duplicate. */
-  #failed(error: DiskError, changes: readonly ProducerChange[]): AppendFailure {
+  #onRollFailed(error: DiskError, changes: readonly ProducerChange[]): AppendFailure {
     for (const change of changes.toReversed()) this.#state.producers.undo(change)
     if (!isPassing(error)) this.#state.environment.directoryFailed(error)
     return refuse(errorCode.KAFKA_STORAGE_ERROR, error.message)
@@ -260,7 +260,7 @@ export class LogAppender {
   /** Returns the segment for this append, rolling first if necessary. Throws `DiskError`. */
   #segmentFor(
     { sizeBytes }: InspectedBatches,
-    first: BatchFacts,
+    first: BatchInfo,
     lastOffset: number,
     nowMs: number,
     changes: readonly ProducerChange[],
@@ -270,7 +270,7 @@ export class LogAppender {
     const isFull =
       active.sizeBytes > config.segmentBytes - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||
-      this.#isOld(active, first.maxTimestampMs)
+      this.#exceedsRollTime(active, first.maxTimestampMs)
     // Roll at the log end offset even if compaction on the leader left a gap, because recovery truncates a
     // log at a gap between segments. The exception is a gap too large for the index.
     if (lastOffset - logEndOffset > RELATIVE_OFFSET_MAX) this.roll(first.baseOffset, nowMs, changes)
@@ -279,12 +279,14 @@ export class LogAppender {
     return segments.active
   }
 
-  #isOld(active: Segment, timestampMs: number): boolean {
+  #exceedsRollTime(active: Segment, timestampMs: number): boolean {
     const { compacts, maxCompactionLagMs, segmentMs } = this.#state.config
     // The active segment is never compacted, so it must roll within the maximum compaction lag.
     const ageMsMax = compacts ? Math.min(segmentMs, maxCompactionLagMs) : segmentMs
-    const began = active.firstTimestampMs
-    return began >= 0 && timestampMs - began > ageMsMax - this.#jitterMs(active, ageMsMax)
+    const firstTimestampMs = active.firstTimestampMs
+    return (
+      firstTimestampMs >= 0 && timestampMs - firstTimestampMs > ageMsMax - this.#jitterMs(active, ageMsMax)
+    )
   }
 
   /** Spreads the rolls of many partitions. The jitter is fixed per segment and always below `ageMsMax`. */
@@ -302,6 +304,6 @@ export class LogAppender {
     const { segments, environment, folder } = this.#state
     const sealed = segments.active
     segments.add(Segment.fresh(environment.files, folder, baseOffset, nowMs))
-    this.#rollListener.rolled(sealed, baseOffset, changes)
+    this.#rollListener.onRolled(sealed, baseOffset, changes)
   }
 }

@@ -7,8 +7,8 @@
  */
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import type { BatchFacts } from './batch-facts.ts'
-import { attempt, awaitAll, graverFailure, isPassing, toDiskError } from './disk-failures.ts'
+import type { BatchInfo } from './batch-facts.ts'
+import { attempt, awaitAll, isPassing, toDiskError, worseError } from './disk-failures.ts'
 import type { RollListener } from './log-appender.ts'
 import { saveEpochs, snapshotProducers, writeSnapshot } from './log-files.ts'
 import type { LogState } from './log-state.ts'
@@ -25,7 +25,7 @@ interface DueSnapshot {
 
 type Done = (error: DiskError | null) => void
 
-export class LogCheckpointing implements RollListener {
+export class RecoveryPointTracker implements RollListener {
   readonly #state: LogState
   readonly #syncer: LogSyncer
   /**
@@ -36,7 +36,7 @@ export class LogCheckpointing implements RollListener {
    * A truncation is pending or failed halfway. The state in memory may not match the files, so nothing
    * advances.
    */
-  #isCutting = false
+  #isTruncating = false
   #bytesSinceSnapshot = 0
   /** Rolled segments that are not sealed yet, in order. The recovery point cannot pass them. */
   #unsealed: Segment[] = []
@@ -63,25 +63,25 @@ export class LogCheckpointing implements RollListener {
 
   /** The recovery point has reached the log end, so the next startup may skip recovery. */
   get isComplete(): boolean {
-    return !this.#isCutting && this.recoveryPoint >= this.#state.logEndOffset
+    return !this.#isTruncating && this.recoveryPoint >= this.#state.logEndOffset
   }
 
-  rolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void {
+  onRolled(sealed: Segment, baseOffset: number, changes: readonly ProducerChange[]): void {
     this.#unsealed.push(sealed)
     const content = encodeProducerSnapshot(this.#state.producers.entriesBefore(changes))
     this.#dueSnapshots.push({ offset: baseOffset, content })
   }
 
   /** Indexes the batches of an append that was written. */
-  noteWritten(append: QueuedAppend): void {
+  onWritten(append: QueuedAppend): void {
     this.#bytesSinceSnapshot += append.bytes.length
     let { position } = append
     for (const batch of append.batches) {
-      this.#noteBatch(append.segment, batch, position)
+      this.#indexBatch(append.segment, batch, position)
       position += batch.sizeBytes
     }
     // Index aborts even if the other indexes failed: readers have no other source for them.
-    this.#attemptCache(() => {
+    this.#tryIndexWrite(() => {
       for (const { completed } of append.producerChanges) {
         if (completed?.isAbort !== true) continue
         append.segment.transactionIndex.append(completed)
@@ -91,11 +91,11 @@ export class LogCheckpointing implements RollListener {
   }
 
   /** Like `#tryIndexWrite`, without allocating a closure per batch. */
-  #noteBatch(segment: Segment, batch: BatchFacts, position: number): void {
+  #indexBatch(segment: Segment, batch: BatchInfo, position: number): void {
     try {
-      segment.noteBatch(batch, position, this.#state.config.indexIntervalBytes)
+      segment.indexBatch(batch, position, this.#state.config.indexIntervalBytes)
     } catch (error) {
-      this.#endureCache(toDiskError(error))
+      this.#onIndexError(toDiskError(error))
     }
   }
 
@@ -103,9 +103,9 @@ export class LogCheckpointing implements RollListener {
   afterWrite(): void {
     if (this.#unsealed.length === 0 && this.#dueSnapshots.length === 0) return
     this.#sealRolled()
-    this.#attemptCache(() => this.#writeDueSnapshots())
+    this.#tryIndexWrite(() => this.#writeDueSnapshots())
     // Sync a rolled segment regardless of the flush policy.
-    this.#syncer.want(this.#state.segments.active.baseOffset)
+    this.#syncer.requestSync(this.#state.segments.active.baseOffset)
     this.#state.environment.checkpointsChanged()
   }
 
@@ -116,9 +116,9 @@ export class LogCheckpointing implements RollListener {
       // Retention may have deleted the segment while the disk was full.
       if (segment.isRetired) return false
       if (segment.writtenBytes < segment.sizeBytes) return true
-      const failed = this.#attemptCache(() => segment.seal())
+      const failed = this.#tryIndexWrite(() => segment.seal())
       if (failed === null) return false
-      failure = graverFailure(failure, failed)
+      failure = worseError(failure, failed)
       return true
     })
     return failure
@@ -140,17 +140,17 @@ export class LogCheckpointing implements RollListener {
   }
 
   /** Reverts the rolls above `offset` after appends were rolled back. */
-  takenBack(offset: number): void {
+  onRolledBack(offset: number): void {
     const { segments } = this.#state
-    const never = segments.all.filter(
+    const emptyRolls = segments.all.filter(
       (segment) => segment !== segments.first && segment.sizeBytes === 0 && !segment.hasLog,
     )
-    segments.removeAll(new Set(never))
+    segments.removeAll(new Set(emptyRolls))
     this.#unsealed = this.#unsealed.filter((segment) => segment !== segments.active)
     this.#dueSnapshots = this.#dueSnapshots.filter((snapshot) => snapshot.offset <= offset)
   }
 
-  durableMoved(): void {
+  onDurable(): void {
     this.#state.environment.checkpointsChanged()
   }
 
@@ -159,16 +159,16 @@ export class LogCheckpointing implements RollListener {
    * always runs. After a transient error, the recovery point is unchanged.
    */
   advance(done: () => void): void {
-    if (this.#isCutting) {
+    if (this.#isTruncating) {
       done()
       return
     }
     const target = this.#syncer.durableOffset
-    const { cuts } = this.#state
+    const { truncationCount } = this.#state
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
       // Truncation and recovery also change the transaction index.
-      segment.indexesUnsynced ||= segment.transactionIndex.entries.isChanged
+      segment.indexesUnsynced ||= segment.transactionIndex.entries.isDirty
       return segment.indexesUnsynced
     })
     const isDone = target <= this.#recoveryPoint && !this.#state.epochs.isDirty
@@ -176,11 +176,11 @@ export class LogCheckpointing implements RollListener {
       done()
       return
     }
-    this.#attemptCache(() => this.#snapshotIfDue())
+    this.#tryIndexWrite(() => this.#snapshotIfDue())
     const finish = awaitAll(3 + unsynced.length, this.#diskFailed, (failure) => {
       // After a concurrent truncation, `target` no longer refers to the synced data.
-      const isCut = this.#isCutting || this.#state.cuts !== cuts
-      if (failure === null && !isCut) {
+      const wasTruncated = this.#isTruncating || this.#state.truncationCount !== truncationCount
+      if (failure === null && !wasTruncated) {
         const incompleteOffset = this.#unsealed[0]?.baseOffset ?? target
         // A later call may have finished first.
         this.#recoveryPoint = Math.max(this.#recoveryPoint, Math.min(target, incompleteOffset))
@@ -200,8 +200,8 @@ export class LogCheckpointing implements RollListener {
 
   #snapshotIfDue(): void {
     const state = this.#state
-    const isQuiet = state.writtenOffset === state.logEndOffset
-    if (!isQuiet || this.#bytesSinceSnapshot < limits.bytesBetweenProducerSnapshotsMax) return
+    const isIdle = state.writtenOffset === state.logEndOffset
+    if (!isIdle || this.#bytesSinceSnapshot < limits.bytesBetweenProducerSnapshotsMax) return
     snapshotProducers(state)
     this.#bytesSinceSnapshot = 0
   }
@@ -217,19 +217,20 @@ export class LogCheckpointing implements RollListener {
       },
       (failure) => {
         // The segment may have been sealed or truncated during the sync.
-        if (failure === null) segment.indexesUnsynced = files.some(({ isChanged }) => isChanged)
+        if (failure === null) segment.indexesUnsynced = files.some(({ isDirty }) => isDirty)
         done(segment.isRetired ? null : failure)
       },
     )
     for (const entries of files) {
       try {
-        if (entries.isBehind) entries.flush()
-        if (entries.isBehind) throw new DiskError('ENOSPC', entries.file.path, 'no disk space for an index')
+        if (entries.hasBufferedEntries) entries.flush()
+        if (entries.hasBufferedEntries)
+          throw new DiskError('ENOSPC', entries.file.path, 'no disk space for an index')
         if (!entries.exists) {
           finish(null)
           continue
         }
-        entries.noteSyncing()
+        entries.onSyncStarted()
         entries.file.sync(finish)
       } catch (error) {
         finish(toDiskError(error))
@@ -245,10 +246,10 @@ export class LogCheckpointing implements RollListener {
     this.#dueSnapshots = this.#dueSnapshots.filter(({ offset }) => offset <= recoveryPoint)
     const { environment, topic, partition } = this.#state
     // A pending truncation may have lowered the recovery point in memory but not yet on disk.
-    const isClaimed = this.#isCutting || recoveryPoint < this.#recoveryPoint
-    this.#isCutting = true
+    const mayBeCheckpointed = this.#isTruncating || recoveryPoint < this.#recoveryPoint
+    this.#isTruncating = true
     this.#recoveryPoint = Math.min(this.#recoveryPoint, recoveryPoint)
-    if (isClaimed) environment.lowerRecoveryPoint(topic, partition, recoveryPoint, done)
+    if (mayBeCheckpointed) environment.lowerRecoveryPoint(topic, partition, recoveryPoint, done)
     else environment.lowerCleanedOffset(topic, partition, recoveryPoint, done)
   }
 
@@ -256,36 +257,36 @@ export class LogCheckpointing implements RollListener {
    * Runs the truncation and returns its error. After an error, the recovery point is frozen until a retry
    * succeeds.
    */
-  attemptCut(cut: () => void): DiskError | null {
-    const failure = attempt(cut)
-    this.#isCutting = failure !== null
+  runTruncation(truncate: () => void): DiskError | null {
+    const failure = attempt(truncate)
+    this.#isTruncating = failure !== null
     return failure
   }
 
   /** Writes the indexes, producer snapshot and epochs at a clean shutdown. All batches must be durable. */
   finish(done: () => void): void {
-    if (this.#isCutting) {
+    if (this.#isTruncating) {
       done()
       return
     }
     const state = this.#state
     const { active } = state.segments
     // If the index is incomplete, hold back the recovery point so that no clean shutdown marker is written.
-    if (this.#attemptCache(() => active.complete()) !== null) this.#unsealed.push(active)
-    this.#attemptCache(() => {
+    if (this.#tryIndexWrite(() => active.complete()) !== null) this.#unsealed.push(active)
+    this.#tryIndexWrite(() => {
       if (state.producers.size > 0 || state.snapshotOffset >= 0) snapshotProducers(state)
     })
     this.advance(done)
   }
 
   /** Writes derived data. Returns any error, but fails the log directory only if the error is fatal. */
-  #attemptCache(work: () => void): DiskError | null {
+  #tryIndexWrite(work: () => void): DiskError | null {
     const failure = attempt(work)
-    if (failure !== null) this.#endureCache(failure)
+    if (failure !== null) this.#onIndexError(failure)
     return failure
   }
 
-  #endureCache(failure: DiskError): void {
+  #onIndexError(failure: DiskError): void {
     if (!isPassing(failure)) this.#diskFailed(failure)
   }
 }

@@ -10,7 +10,7 @@ import { isUuid } from '../protocol/uuid.ts'
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../runtime/disk.ts'
 import { readSmallFile, replaceFileSync } from './atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from './checkpoint.ts'
-import { failedSync, isPassing, toDiskError } from './disk-failures.ts'
+import { asSyncFailure, isPassing, toDiskError } from './disk-failures.ts'
 import { type LogState, pathIn } from './log-state.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
@@ -143,7 +143,7 @@ export function syncTopicId(state: LogState, done: (error: DiskError | null) => 
   }
   file.sync((error) => {
     file.close()
-    done(failedSync(error))
+    done(asSyncFailure(error))
   })
 }
 

@@ -10,9 +10,9 @@ import type { CleaningPlan } from './compaction-plan.ts'
 import type { LogManager } from './directories/log-manager.ts'
 import { folderName } from './folder-names.ts'
 import type { Log } from './log.ts'
-import { Slices } from './segment-stream.ts'
+import { TimeSlicer } from './segment-stream.ts'
 
-export interface MaintenanceOptions {
+export interface CleanupOptions {
   /** `log.retention.check.interval.ms` */
   readonly retentionCheckIntervalMs: number
   /** The current `log.cleaner.backoff.ms`: the pause when no log needs compaction. */
@@ -31,31 +31,31 @@ interface DueLog {
 export class LogMaintenance {
   readonly #manager: LogManager
   readonly #clock: Clock
-  readonly #events: EventLog
-  readonly #options: MaintenanceOptions
+  readonly #logger: EventLog
+  readonly #options: CleanupOptions
   #timers: Timer[] = []
   #isRunning = false
   #isCleaning = false
 
-  constructor(manager: LogManager, clock: Clock, events: EventLog, options: MaintenanceOptions) {
+  constructor(manager: LogManager, clock: Clock, logger: EventLog, options: CleanupOptions) {
     this.#manager = manager
     this.#clock = clock
-    this.#events = events
+    this.#logger = logger
     this.#options = options
   }
 
   start(): void {
     this.#isRunning = true
     const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
-    this.#every(
+    this.#repeat(
       () => retentionCheckIntervalMs,
       () => this.applyRetention(),
     )
-    this.#every(
+    this.#repeat(
       () => producerCheckIntervalMs,
       () => this.expireProducers(),
     )
-    if (cleans) this.#every(cleanerBackoffMs, () => this.clean())
+    if (cleans) this.#repeat(cleanerBackoffMs, () => this.clean())
   }
 
   stop(): void {
@@ -69,31 +69,31 @@ export class LogMaintenance {
   }
 
   /** Repeats `work`. Each interval starts when the previous run ends. */
-  #every(intervalMs: () => number, work: () => Promise<unknown>): void {
+  #repeat(intervalMs: () => number, work: () => Promise<unknown>): void {
     const timer = this.#clock.schedule(intervalMs(), () => {
       this.#timers = this.#timers.filter((pending) => pending !== timer)
       work().then(
-        () => this.#again(intervalMs, work),
+        () => this.#reschedule(intervalMs, work),
         (error: unknown) => {
-          this.#events.error('Log cleanup failed; it will run again at the next interval', {
+          this.#logger.error('Log cleanup failed; it will run again at the next interval', {
             error: String(error),
           })
-          this.#again(intervalMs, work)
+          this.#reschedule(intervalMs, work)
         },
       )
     })
     this.#timers.push(timer)
   }
 
-  #again(intervalMs: () => number, work: () => Promise<unknown>): void {
-    if (this.#isRunning) this.#every(intervalMs, work)
+  #reschedule(intervalMs: () => number, work: () => Promise<unknown>): void {
+    if (this.#isRunning) this.#repeat(intervalMs, work)
   }
 
   async #forEachLog(work: (log: Log) => void): Promise<void> {
-    const slices = new Slices(this.#clock)
+    const slicer = new TimeSlicer(this.#clock)
     for (const log of [...this.#manager.logs()]) {
       work(log)
-      const pause = slices.pause()
+      const pause = slicer.maybeYield()
       if (pause !== null) await pause
     }
   }
@@ -149,7 +149,7 @@ export class LogMaintenance {
     const result = await log.upkeep.clean(plan)
     if (result === null || result.cleanedOffset === null) return false
     this.#manager.directoryOf(log)?.cleanerMoved(folderName(log.topic, log.partition), result.cleanedOffset)
-    this.#events.info('Compacted log', {
+    this.#logger.info('Compacted log', {
       topic: log.topic,
       partition: log.partition,
       cleanedOffset: result.cleanedOffset,

@@ -5,9 +5,9 @@
 
 import { joinPath } from '../runtime/disk.ts'
 import { AtomicFile } from './atomic-file.ts'
-import { DELETED_TOPIC_ID, removeDisowned } from './disowned-folder.ts'
-import { completeSwaps, type FolderFile, planFolder, type SwapEnd } from './folder-plan.ts'
-import { LeaderEpochs } from './leader-epochs.ts'
+import { DELETED_TOPIC_ID, removeMarkedDir } from './disowned-folder.ts'
+import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './folder-plan.ts'
+import { LeaderEpochCache } from './leader-epochs.ts'
 import { Log } from './log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogEnvironment } from './log-environment.ts'
@@ -19,15 +19,15 @@ import {
   rewriteSmallFiles,
   writeTopicId,
 } from './log-files.ts'
-import { firstDamage, mendEpochs, type RecoveryFacts, recoverLog } from './log-recovery.ts'
+import { earliestCorruption, type RecoveryInput, recoverLog, repairFirstEpoch } from './log-recovery.ts'
 import type { LogState } from './log-state.ts'
 import { PooledFile } from './open-files.ts'
 import { snapshotOffsets } from './producer-replay.ts'
 import { ProducerState } from './producer-state.ts'
-import { Segment, type SegmentFacts } from './segment.ts'
+import { Segment, type SegmentFiles } from './segment.ts'
 import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
 import { scanSegment } from './segment-scan.ts'
-import { Segments } from './segments.ts'
+import { SegmentList } from './segments.ts'
 import { markAsNew, NEW_LOG_FILE } from './stale-lines.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
@@ -39,7 +39,7 @@ export interface LogIdentity {
 }
 
 /** The log's entries in the checkpoint files. */
-export interface OpenFacts extends RecoveryFacts {
+export interface OpenFacts extends RecoveryInput {
   /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
   /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
@@ -58,11 +58,11 @@ export function createLog(
   config: LogConfig,
   topicId: string | null,
   startOffset = 0,
-  hasNamesake = false,
+  hasStaleCheckpoints = false,
 ): Log {
   environment.disk.makeDirectory(identity.folder)
   // Create the marker first, so that it survives any power loss that another file survives.
-  if (hasNamesake) markAsNew(environment.disk, identity.folder)
+  if (hasStaleCheckpoints) markAsNew(environment.disk, identity.folder)
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
   segment.createFile()
   const state = newState(environment, identity, config, [segment])
@@ -70,20 +70,25 @@ export function createLog(
   state.logEndOffset = startOffset
   state.writtenOffset = startOffset
   state.highWatermark = startOffset
-  state.isNew = hasNamesake
+  state.isNew = hasStaleCheckpoints
   if (topicId !== null) writeTopicId(state, topicId, true)
   return new Log({
     state,
     wasClean: true,
     durableOffset: 0,
     recoveryPoint: 0,
-    folderIsNew: true,
+    isDirNew: true,
     damage: null,
     topicId,
   })
 }
 
-const OF_NOBODY = { recoveryPoint: 0, cleanedOffset: -1, logStartOffset: null, highWatermark: null } as const
+const NO_CHECKPOINTS = {
+  recoveryPoint: 0,
+  cleanedOffset: -1,
+  logStartOffset: null,
+  highWatermark: null,
+} as const
 
 /**
  * Loads a log. An empty directory is an empty log. If the directory is marked as deleted, removes it and
@@ -95,22 +100,23 @@ export function openLog(
   config: LogConfig,
   checkpointed: OpenFacts,
 ): Log | null {
-  const files = preparedFiles(environment, identity)
+  const files = resolveLeftoverFiles(environment, identity)
   const has = (name: string): boolean => files.some((file) => file.name === name)
   const topicId = has(PARTITION_METADATA_FILE) ? readTopicId(environment.disk, identity.folder) : null
   if (topicId === DELETED_TOPIC_ID) {
-    removeDisowned(environment.disk, identity.folder)
+    removeMarkedDir(environment.disk, identity.folder)
     return null
   }
   // After a power loss, only the directory of a new log may remain, without its marker.
-  const isBare = files.length === 0 && !checkpointed.wasClean
-  if (isBare) markAsNew(environment.disk, identity.folder)
-  const isMarked = isBare || has(NEW_LOG_FILE)
-  const facts = isMarked && !checkpointed.wasClean ? { ...checkpointed, ...OF_NOBODY } : checkpointed
-  const segmentFacts = segmentsIn(files)
-  const segments = segmentFacts.map((segment) => new Segment(environment.files, identity.folder, segment))
+  const isEmptyDir = files.length === 0 && !checkpointed.wasClean
+  if (isEmptyDir) markAsNew(environment.disk, identity.folder)
+  const isMarked = isEmptyDir || has(NEW_LOG_FILE)
+  const checkpoints =
+    isMarked && !checkpointed.wasClean ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
+  const segmentFiles = segmentsIn(files)
+  const segments = segmentFiles.map((segment) => new Segment(environment.files, identity.folder, segment))
   if (segments.length === 0) {
-    const startOffset = facts.logStartOffset ?? 0
+    const startOffset = checkpoints.logStartOffset ?? 0
     const fresh = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
     fresh.createFile()
     segments.push(fresh)
@@ -121,27 +127,27 @@ export function openLog(
   state.isNew = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
-  state.logStartOffset = Math.max(facts.logStartOffset ?? 0, state.segments.first.baseOffset)
-  const recovered = recoverLog(state, facts, epochs !== null, snapshotOffsets(state, files))
+  state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
+  const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
   state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
-  const damage = firstDamage(recovered.damage, mendEpochs(state))
+  const damage = earliestCorruption(recovered.damage, repairFirstEpoch(state))
   state.epochs.truncateFromStart(state.logStartOffset)
-  const durableOffset = facts.wasClean
+  const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
-    : Math.min(facts.recoveryPoint ?? 0, recovered.endOffset)
-  if (facts.rewritesTail && damage === null) rewriteTail(state, durableOffset)
-  if (facts.rewritesTail) rewriteSmallFiles(state)
-  const highWatermark = facts.highWatermark ?? state.logStartOffset
+    : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
+  if (checkpoints.rewritesTail && damage === null) rewriteTail(state, durableOffset)
+  if (checkpoints.rewritesTail) rewriteSmallFiles(state)
+  const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
-  state.producers.highWatermarkMoved(state.highWatermark)
+  state.producers.onHighWatermark(state.highWatermark)
   return new Log({
     state,
-    wasClean: facts.wasClean,
+    wasClean: checkpoints.wasClean,
     durableOffset,
     // Do not lower the recovery point of a corrupt log: the next startup would truncate the corruption as a
     // torn tail.
-    recoveryPoint: damage === null ? durableOffset : (facts.recoveryPoint ?? durableOffset),
-    folderIsNew: segmentFacts.length === 0,
+    recoveryPoint: damage === null ? durableOffset : (checkpoints.recoveryPoint ?? durableOffset),
+    isDirNew: segmentFiles.length === 0,
     damage,
     topicId,
   })
@@ -159,8 +165,8 @@ function newState(
     partition: identity.partition,
     folder: identity.folder,
     config,
-    segments: new Segments(segments),
-    epochs: new LeaderEpochs(),
+    segments: new SegmentList(segments),
+    epochs: new LeaderEpochCache(),
     epochFile: new AtomicFile(environment.disk, joinPath(identity.folder, LEADER_EPOCH_FILE)),
     producers: new ProducerState(),
     logStartOffset: 0,
@@ -169,13 +175,13 @@ function newState(
     highWatermark: 0,
     snapshotOffset: -1,
     isNew: false,
-    isReadAlong: false,
-    cuts: 0,
+    hasTailReader: false,
+    truncationCount: 0,
   }
 }
 
-function listFiles(environment: LogEnvironment, folder: string): FolderFile[] {
-  const files: FolderFile[] = []
+function listFiles(environment: LogEnvironment, folder: string): FileInfo[] {
+  const files: FileInfo[] = []
   for (const { name, kind } of environment.disk.list(folder)) {
     if (kind !== 'file') continue
     const needsStatus = name.endsWith('.log') || name.endsWith('.log.swap')
@@ -186,11 +192,11 @@ function listFiles(environment: LogEnvironment, folder: string): FolderFile[] {
 }
 
 /** Finishes interrupted deletions and swaps, and lists the remaining files. */
-function preparedFiles(environment: LogEnvironment, identity: LogIdentity): FolderFile[] {
+function resolveLeftoverFiles(environment: LogEnvironment, identity: LogIdentity): FileInfo[] {
   const { folder } = identity
   const files = listFiles(environment, folder)
   const swapEnds = completeSwaps(files).map((offset) => swapEnd(environment, folder, files, offset))
-  const { steps } = planFolder(files, swapEnds)
+  const { steps } = planLeftoverFiles(files, swapEnds)
   if (steps.length === 0) return files
   for (const step of steps) {
     if (step.kind === 'remove') environment.disk.remove(joinPath(folder, step.name))
@@ -203,7 +209,7 @@ function preparedFiles(environment: LogEnvironment, identity: LogIdentity): Fold
 function swapEnd(
   environment: LogEnvironment,
   folder: string,
-  files: readonly FolderFile[],
+  files: readonly FileInfo[],
   baseOffset: number,
 ): SwapEnd {
   const name = `${segmentFileName(baseOffset, 'log')}.swap`
@@ -219,9 +225,9 @@ function swapEnd(
   return { baseOffset, nextOffset }
 }
 
-function segmentsIn(files: readonly FolderFile[]): SegmentFacts[] {
+function segmentsIn(files: readonly FileInfo[]): SegmentFiles[] {
   const names = new Set(files.map((file) => file.name))
-  const segments: SegmentFacts[] = []
+  const segments: SegmentFiles[] = []
   for (const file of files) {
     const parsed = parseSegmentFileName(file.name)
     if (parsed === null || parsed.role !== 'log' || parsed.stage !== 'live') continue

@@ -2,27 +2,27 @@ import { errorCode } from '../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { type ChunkEnd, walkBatches } from './batch-walk.ts'
+import { type ChunkEnd, selectBatches } from './batch-walk.ts'
 import { isPassing } from './disk-failures.ts'
 import type { LogState } from './log-state.ts'
-import type { LogDamage } from './partition-log.ts'
+import type { LogCorruption } from './partition-log.ts'
 import {
+  borrowedSlice,
   type LogSlice,
-  lentSlice,
   type ReadFailure,
   type ReadOptions,
   type ReadOutcome,
 } from './read-outcome.ts'
 import type { Segment } from './segment.ts'
-import { trustedUpTo } from './segment-scan.ts'
+import { validPrefixEnd } from './segment-scan.ts'
 
 export interface ReaderOwner {
   /** A batch at or after `offset` is corrupt. The log serves nothing from that offset on. */
-  foundDamage(offset: number, reason: string): void
+  onCorruption(offset: number, reason: string): void
   diskFailed(error: DiskError): void
   /** Returns false if the indexes cannot be rebuilt. */
   rebuildIndexes(segment: Segment): boolean
-  readonly log: { readonly damage: LogDamage | null; readonly isOffline: boolean }
+  readonly log: { readonly damage: LogCorruption | null; readonly isOffline: boolean }
 }
 
 type ReadDone = (outcome: ReadOutcome) => void
@@ -52,7 +52,7 @@ export class LogReader {
   read(fromOffset: number, options: ReadOptions, done: ReadDone): void {
     const { state } = this
     const { isOffline, damage } = this.owner.log
-    const damagedFrom = damage?.offset ?? Number.POSITIVE_INFINITY
+    const corruptFrom = damage?.offset ?? Number.POSITIVE_INFINITY
     if (isOffline) {
       done(readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
       return
@@ -62,11 +62,11 @@ export class LogReader {
       done(readFailure(errorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is outside the range ${range}`))
       return
     }
-    if (fromOffset >= damagedFrom) {
-      done(readFailure(errorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${damagedFrom}`))
+    if (fromOffset >= corruptFrom) {
+      done(readFailure(errorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${corruptFrom}`))
       return
     }
-    const bound = Math.min(options.upperBoundOffset, state.writtenOffset, damagedFrom)
+    const bound = Math.min(options.upperBoundOffset, state.writtenOffset, corruptFrom)
     if (fromOffset >= bound) {
       done(emptySlice(fromOffset))
       return
@@ -83,7 +83,7 @@ class ReadJob {
   readonly #bound: number
   readonly #options: ReadOptions
   readonly #done: ReadDone
-  readonly #cuts: number
+  readonly #truncationCount: number
   #segment: Segment
   #position: number
   /** The position is known to be the start of the next wanted batch. */
@@ -93,7 +93,7 @@ class ReadJob {
   #neededBytes = 0
   #skippedEmpty = false
   readonly #buffers: Buffer[] = []
-  readonly #lent: Buffer[] = []
+  readonly #acquired: Buffer[] = []
   #sizeBytes = 0
   #baseOffset: number
   #nextOffset: number
@@ -104,7 +104,7 @@ class ReadJob {
     this.#bound = bound
     this.#options = options
     this.#done = done
-    this.#cuts = reader.state.cuts
+    this.#truncationCount = reader.state.truncationCount
     this.#baseOffset = fromOffset
     this.#nextOffset = fromOffset
     const { segments } = reader.state
@@ -134,13 +134,13 @@ class ReadJob {
           return
         }
         const length = this.#chunkLength()
-        const buffer = this.#reader.state.environment.buffers.lend(length)
+        const buffer = this.#reader.state.environment.buffers.acquire(length)
         if (!this.#isWarm()) {
           this.#readCold(buffer, length)
           return
         }
-        const got = this.#segment.log.use().readSync(buffer, 0, length, this.#position)
-        if (!this.#take(buffer, got)) return
+        const bytesRead = this.#segment.log.use().readSync(buffer, 0, length, this.#position)
+        if (!this.#consumeChunk(buffer, bytesRead)) return
       }
     } catch (error) {
       this.#fail(error)
@@ -170,34 +170,34 @@ class ReadJob {
     const segment = this.#segment
     if (this.#position < segment.coldBytes) return false
     const { segments } = this.#reader.state
-    let behind = segment.writtenBytes - this.#position
-    for (let i = segments.count - 1; behind <= limits.warmTailBytes; i--) {
+    let bytesToEnd = segment.writtenBytes - this.#position
+    for (let i = segments.count - 1; bytesToEnd <= limits.warmTailBytes; i--) {
       const later = segments.at(i)
       if (later === undefined || later.baseOffset <= segment.baseOffset) return true
-      behind += later.writtenBytes
+      bytesToEnd += later.writtenBytes
     }
     return false
   }
 
   #readCold(buffer: Buffer, length: number): void {
     const { log } = this.#segment
-    log.hold().read(buffer, 0, length, this.#position, (error, got) => {
-      log.free()
+    log.pin().read(buffer, 0, length, this.#position, (error, bytesRead) => {
+      log.unpin()
       const reader = this.#reader
       // The log was truncated during the read, so restart it.
-      if (reader.state.cuts !== this.#cuts) {
-        reader.state.environment.buffers.takeBack(buffer)
-        this.#giveBack()
+      if (reader.state.truncationCount !== this.#truncationCount) {
+        reader.state.environment.buffers.release(buffer)
+        this.#releaseBuffers()
         reader.read(this.#fromOffset, this.#options, this.#done)
         return
       }
       if (error !== null) {
-        reader.state.environment.buffers.takeBack(buffer)
+        reader.state.environment.buffers.release(buffer)
         this.#fail(error)
         return
       }
       try {
-        if (this.#take(buffer, got)) this.run()
+        if (this.#consumeChunk(buffer, bytesRead)) this.run()
       } catch (failure) {
         this.#fail(failure)
       }
@@ -205,45 +205,50 @@ class ReadJob {
   }
 
   /** Adds the wanted batches of a chunk to the result. Returns whether to continue. */
-  #take(buffer: Buffer, got: number): boolean {
+  #consumeChunk(buffer: Buffer, bytesRead: number): boolean {
     // The batch at an index entry must contain the entry's offset. A later batch would skip records.
-    const isMisled =
-      this.#indexedOffset >= 0 && got >= BATCH_HEADER_BYTES && baseOffset(buffer, 0) > this.#indexedOffset
-    if (isMisled && this.#startsOverWithoutIndex()) {
-      this.#reader.state.environment.buffers.takeBack(buffer)
+    const isIndexWrong =
+      this.#indexedOffset >= 0 &&
+      bytesRead >= BATCH_HEADER_BYTES &&
+      baseOffset(buffer, 0) > this.#indexedOffset
+    if (isIndexWrong && this.#retryWithRebuiltIndex()) {
+      this.#reader.state.environment.buffers.release(buffer)
       return true
     }
     const { segments, logEndOffset } = this.#reader.state
-    const walk = walkBatches(buffer, got, {
+    const selection = selectBatches(buffer, bytesRead, {
       fromOffset: this.#fromOffset,
       boundOffset: this.#bound,
-      segmentEndOffset: segments.baseBehind(this.#segment) ?? logEndOffset,
-      beginsFrom: this.#isExact ? this.#nextOffset : -1,
+      segmentEndOffset: segments.nextBaseOffset(this.#segment) ?? logEndOffset,
+      baseOffsetMin: this.#isExact ? this.#nextOffset : -1,
       spaceBytes: this.#options.sizeBytesMax - this.#sizeBytes,
-      takesFirstWhole: this.#options.atLeastOneBatch && this.#sizeBytes === 0,
+      allowsOversizedFirst: this.#options.atLeastOneBatch && this.#sizeBytes === 0,
       skipsEmpty: this.#options.skipsEmptyBatches && this.#sizeBytes === 0,
       verifyFrom: this.#segment.verifiedBytes - this.#position,
       verifyTo: this.#segment.coldBytes - this.#position,
     })
-    if (walk.fault !== null) {
-      this.#reader.state.environment.buffers.takeBack(buffer)
-      return this.#startsOverWithoutIndex() || this.#damaged(walk.fault)
+    if (selection.fault !== null) {
+      this.#reader.state.environment.buffers.release(buffer)
+      return this.#retryWithRebuiltIndex() || this.#failCorrupt(selection.fault)
     }
-    this.#skippedEmpty ||= walk.skippedEmpty
+    this.#skippedEmpty ||= selection.skippedEmpty
     if (this.#position <= this.#segment.verifiedBytes) {
-      this.#segment.verifiedBytes = Math.max(this.#segment.verifiedBytes, this.#position + walk.endPosition)
+      this.#segment.verifiedBytes = Math.max(
+        this.#segment.verifiedBytes,
+        this.#position + selection.endPosition,
+      )
     }
-    if (walk.sizeBytes > 0) {
-      if (this.#sizeBytes === 0) this.#baseOffset = walk.baseOffset
-      this.#buffers.push(buffer.subarray(walk.startPosition, walk.endPosition))
-      this.#lent.push(buffer)
-      this.#sizeBytes += walk.sizeBytes
-      this.#nextOffset = walk.nextOffset
-    } else this.#reader.state.environment.buffers.takeBack(buffer)
-    return this.#goOn(walk.end, walk.endPosition, walk.neededBytes, got)
+    if (selection.sizeBytes > 0) {
+      if (this.#sizeBytes === 0) this.#baseOffset = selection.baseOffset
+      this.#buffers.push(buffer.subarray(selection.startPosition, selection.endPosition))
+      this.#acquired.push(buffer)
+      this.#sizeBytes += selection.sizeBytes
+      this.#nextOffset = selection.nextOffset
+    } else this.#reader.state.environment.buffers.release(buffer)
+    return this.#advance(selection.end, selection.endPosition, selection.neededBytes, bytesRead)
   }
 
-  #goOn(end: ChunkEnd, consumedBytes: number, neededBytes: number, got: number): boolean {
+  #advance(end: ChunkEnd, consumedBytes: number, neededBytes: number, bytesRead: number): boolean {
     this.#position += consumedBytes
     // Avoid another read if the next batch cannot fit.
     const leftBytes = this.#options.sizeBytesMax - this.#sizeBytes
@@ -255,8 +260,8 @@ class ReadJob {
     // The chunk ended inside a batch. The next read starts at that batch and covers all of it.
     this.#neededBytes = neededBytes
     this.#isExact ||= this.#sizeBytes > 0
-    if (consumedBytes === 0 && got >= this.#segment.writtenBytes - this.#position) {
-      return this.#startsOverWithoutIndex() || this.#damaged('the segment ends inside a record batch')
+    if (consumedBytes === 0 && bytesRead >= this.#segment.writtenBytes - this.#position) {
+      return this.#retryWithRebuiltIndex() || this.#failCorrupt('the segment ends inside a record batch')
     }
     this.#indexedOffset = -1
     return true
@@ -271,9 +276,9 @@ class ReadJob {
       return
     }
     this.#reader.cursors.remember(this.#nextOffset, this.#segment, this.#position)
-    const lent = this.#lent
+    const acquired = this.#acquired
     const { buffers } = this.#reader.state.environment
-    if (this.#nextOffset >= this.#bound) this.#reader.state.isReadAlong = true
+    if (this.#nextOffset >= this.#bound) this.#reader.state.hasTailReader = true
     const slice = {
       buffers: this.#buffers,
       sizeBytes: this.#sizeBytes,
@@ -281,18 +286,18 @@ class ReadJob {
       nextOffset: this.#nextOffset,
     }
     this.#done(
-      lentSlice(slice, () => {
-        for (const buffer of lent) buffers.takeBack(buffer)
+      borrowedSlice(slice, () => {
+        for (const buffer of acquired) buffers.release(buffer)
       }),
     )
   }
 
-  #giveBack(): void {
-    for (const buffer of this.#lent.splice(0)) this.#reader.state.environment.buffers.takeBack(buffer)
+  #releaseBuffers(): void {
+    for (const buffer of this.#acquired.splice(0)) this.#reader.state.environment.buffers.release(buffer)
   }
 
   /** The index entry did not lead to a valid batch. Rebuilds the index and retries the lookup once. */
-  #startsOverWithoutIndex(): boolean {
+  #retryWithRebuiltIndex(): boolean {
     if (this.#indexedOffset < 0) return false
     this.#indexedOffset = -1
     this.#position = this.#reader.owner.rebuildIndexes(this.#segment)
@@ -301,18 +306,18 @@ class ReadJob {
     return true
   }
 
-  #damaged(reason: string): false {
-    this.#giveBack()
+  #failCorrupt(reason: string): false {
+    this.#releaseBuffers()
     const { owner, state } = this.#reader
-    const trusted = trustedUpTo(this.#segment, state.environment.buffers)
+    const trusted = validPrefixEnd(this.#segment, state.environment.buffers)
     const offset = Math.min(trusted, Math.max(this.#nextOffset, this.#fromOffset))
-    owner.foundDamage(offset, `${reason} (${this.#segment.log.path} near ${this.#position})`)
+    owner.onCorruption(offset, `${reason} (${this.#segment.log.path} near ${this.#position})`)
     this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
     return false
   }
 
   #fail(error: unknown): void {
-    this.#giveBack()
+    this.#releaseBuffers()
     if (!(error instanceof DiskError)) throw error
     if (error.code === 'ENOENT' && this.#segment.isRetired) {
       // Retention or compaction deleted the segment. Restart on the current segments.
@@ -324,9 +329,9 @@ class ReadJob {
   }
 }
 
-const PLACES_MAX = 8
+const CURSORS_MAX = 8
 
-interface Place {
+interface Cursor {
   readonly offset: number
   readonly segment: Segment
   readonly position: number
@@ -338,26 +343,26 @@ interface Place {
  * A few entries suffice for the followers and consumers at the tail. The oldest entry is overwritten.
  */
 class ReadCursors {
-  #places: Place[] = []
+  #cursors: Cursor[] = []
   #next = 0
 
   /** The position in `segment` at which to continue reading from `offset`, or -1 if unknown. */
   find(offset: number, segment: Segment): number {
-    for (const place of this.#places) {
-      if (place.offset === offset && place.segment === segment) return place.position
+    for (const cursor of this.#cursors) {
+      if (cursor.offset === offset && cursor.segment === segment) return cursor.position
     }
     return -1
   }
 
   remember(offset: number, segment: Segment, position: number): void {
-    const same = this.#places.findIndex((place) => place.offset === offset && place.segment === segment)
+    const same = this.#cursors.findIndex((cursor) => cursor.offset === offset && cursor.segment === segment)
     if (same >= 0) return
-    this.#places[this.#next] = { offset, segment, position }
-    this.#next = (this.#next + 1) % PLACES_MAX
+    this.#cursors[this.#next] = { offset, segment, position }
+    this.#next = (this.#next + 1) % CURSORS_MAX
   }
 
   clear(): void {
-    this.#places = []
+    this.#cursors = []
     this.#next = 0
   }
 }

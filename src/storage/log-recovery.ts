@@ -2,32 +2,41 @@
  * Finds the end of a log at startup. After an unclean shutdown, validates the batches from the recovery point
  * on, and rebuilds the indexes, leader epochs and producer state.
  */
-import { type BatchFacts, nextOffsetOf } from './batch-facts.ts'
+import { type BatchInfo, nextOffsetOf } from './batch-facts.ts'
 import type { EpochStart } from './checkpoint.ts'
-import { LeaderEpochs } from './leader-epochs.ts'
+import { LeaderEpochCache } from './leader-epochs.ts'
 import type { LogState } from './log-state.ts'
 import type { OffsetPosition } from './offset-index.ts'
-import type { LogDamage } from './partition-log.ts'
+import type { LogCorruption } from './partition-log.ts'
 import { loadSnapshot, removeSnapshots, replayProducers } from './producer-replay.ts'
-import { checkFrom, judgeFault, type StopFacts } from './recovery.ts'
-import { recallProducers } from './removed-producers.ts'
+import { classifyFault, recoveryStartOffset, type ShutdownState } from './recovery.ts'
+import { restoreLogStartSnapshot } from './removed-producers.ts'
 import type { Segment } from './segment.ts'
 import { deleteSegmentFiles } from './segment-deletion.ts'
 import { rebuildIndexes } from './segment-indexes.ts'
-import { damageFoundBy, type ScanResult, scanHeaders, scanSegment, trustedUpTo } from './segment-scan.ts'
+import {
+  corruptionFoundBy,
+  type ScanResult,
+  scanHeaders,
+  scanSegment,
+  validPrefixEnd,
+} from './segment-scan.ts'
 
-export interface RecoveryFacts extends StopFacts {
+export interface RecoveryInput extends ShutdownState {
   /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
   readonly cleanedOffset: number
 }
 
 export interface RecoveredLog {
   readonly endOffset: number
-  readonly damage: LogDamage | null
+  readonly damage: LogCorruption | null
 }
 
 /** Returns the corruption with the lower offset, because nothing after it is served. */
-export function firstDamage(one: LogDamage | null, other: LogDamage | null): LogDamage | null {
+export function earliestCorruption(
+  one: LogCorruption | null,
+  other: LogCorruption | null,
+): LogCorruption | null {
   if (one === null || other === null) return one ?? other
   return { ...(other.offset < one.offset ? other : one), hidesEnd: one.hidesEnd || other.hidesEnd }
 }
@@ -39,23 +48,23 @@ export function firstDamage(one: LogDamage | null, other: LogDamage | null): Log
  */
 export function recoverLog(
   state: LogState,
-  stop: RecoveryFacts,
+  shutdown: RecoveryInput,
   epochsKnown: boolean,
   snapshots: readonly number[],
 ): RecoveredLog {
-  const checkedFrom = checkFrom(stop, state.segments.first.baseOffset)
-  let damage: LogDamage | null = null
+  const checkedFrom = recoveryStartOffset(shutdown, state.segments.first.baseOffset)
+  let damage: LogCorruption | null = null
   if (checkedFrom !== null) {
-    const savedEpochs = new LeaderEpochs(epochsKnown ? state.epochs.entries : [])
-    damage = checkTail(state, stop, checkedFrom, savedEpochs)
+    const savedEpochs = new LeaderEpochCache(epochsKnown ? state.epochs.entries : [])
+    damage = recoverTail(state, shutdown, checkedFrom, savedEpochs)
   }
-  mendIndexes(state)
+  rebuildMissingIndexes(state)
   const end = findEnd(state)
   damage ??= end.damage
-  const recoveryPoint = stop.wasClean ? null : stop.recoveryPoint
+  const recoveryPoint = shutdown.wasClean ? null : shutdown.recoveryPoint
   if (damage === null && recoveryPoint !== null && end.offset < recoveryPoint) {
     damage = {
-      offset: trustedUpTo(state.segments.active, state.environment.buffers),
+      offset: validPrefixEnd(state.segments.active, state.environment.buffers),
       reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
       hidesEnd: true,
     }
@@ -63,11 +72,11 @@ export function recoverLog(
   if (damage !== null && end.damage !== null) damage = { ...damage, hidesEnd: true }
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
-  damage = firstDamage(damage, bringEpochs(state, end, epochsKnown))
+  damage = earliestCorruption(damage, recoverEpochs(state, end, epochsKnown))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
-  forgetSnapshotsAbove(state, snapshots, end.offset)
-  damage = firstDamage(damage, bringProducers(state, snapshots, end.offset, checkedFrom))
+  removeSnapshotsAbove(state, snapshots, end.offset)
+  damage = earliestCorruption(damage, recoverProducers(state, snapshots, end.offset, checkedFrom))
   return { endOffset: end.offset, damage }
 }
 
@@ -76,19 +85,19 @@ export function recoverLog(
  * of epochs whose batches are compacted or corrupt. A checkpoint from before a truncation may contain removed
  * epochs, and is discarded. Returns any corruption found, since an epoch may have started there.
  */
-function bringEpochs(state: LogState, end: FoundEnd, areKnown: boolean): LogDamage | null {
+function recoverEpochs(state: LogState, end: LogEnd, areKnown: boolean): LogCorruption | null {
   const { epochs, segments } = state
   if (end.offset === segments.first.baseOffset) return null
-  const told = epochs.epochOf(end.offset - 1)
-  if (areKnown && (end.lastEpoch < 0 || told === end.lastEpoch)) return null
-  if (told > end.lastEpoch) epochs.clear()
+  const savedEpoch = epochs.epochOf(end.offset - 1)
+  if (areKnown && (end.lastEpoch < 0 || savedEpoch === end.lastEpoch)) return null
+  if (savedEpoch > end.lastEpoch) epochs.clear()
   return replayEpochs(state)
 }
 
 /**
  * These snapshots describe lost batches. Sync their removal, so that they cannot reappear beside new appends.
  */
-function forgetSnapshotsAbove(state: LogState, snapshots: readonly number[], endOffset: number): void {
+function removeSnapshotsAbove(state: LogState, snapshots: readonly number[], endOffset: number): void {
   const lost = snapshots.filter((offset) => offset > endOffset)
   if (lost.length === 0) return
   removeSnapshots(state, lost)
@@ -99,19 +108,19 @@ function forgetSnapshotsAbove(state: LogState, snapshots: readonly number[], end
  * Rebuilds the producer state, and the transaction indexes from `checkedFrom` on. Returns any corruption
  * found.
  */
-function bringProducers(
+function recoverProducers(
   state: LogState,
   snapshots: readonly number[],
   endOffset: number,
   checkedFrom: number | null,
-): LogDamage | null {
-  const proven = checkedFrom ?? endOffset
-  const usable = snapshots.filter((offset) => offset <= proven)
+): LogCorruption | null {
+  const syncedOffset = checkedFrom ?? endOffset
+  const usable = snapshots.filter((offset) => offset <= syncedOffset)
   const from = loadSnapshot(state, usable, endOffset)
   if (checkedFrom !== null)
-    recallProducers(
+    restoreLogStartSnapshot(
       state,
-      snapshots.filter((offset) => offset > proven && offset <= endOffset),
+      snapshots.filter((offset) => offset > syncedOffset && offset <= endOffset),
     )
   // After an unclean shutdown, a transaction index may have entries for lost markers.
   const isKnown = from >= endOffset && checkedFrom === null
@@ -122,12 +131,12 @@ function bringProducers(
  * Validates and reindexes every segment from `checkedFrom` on. Truncates a torn tail, or returns the
  * corruption.
  */
-function checkTail(
+function recoverTail(
   state: LogState,
-  stop: RecoveryFacts,
+  shutdown: RecoveryInput,
   checkedFrom: number,
-  savedEpochs: LeaderEpochs,
-): LogDamage | null {
+  savedEpochs: LeaderEpochCache,
+): LogCorruption | null {
   const { segments } = state
   // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
   let index = Math.max(0, segments.indexOf(checkedFrom - 1))
@@ -136,12 +145,12 @@ function checkTail(
     const isLastSegment = index === segments.count - 1
     // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
     // cleaner leaves such gaps), or if the previous segment's index could not have held the missing offsets.
-    const gapsUpTo = Math.max(checkedFrom, stop.cleanedOffset)
-    const isOutOfReach = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
-    const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || isOutOfReach
+    const gapsUpTo = Math.max(checkedFrom, shutdown.cleanedOffset)
+    const exceedsIndexRange = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
+    const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || exceedsIndexRange
     const scanned: ScanResult =
       follows && segment.baseOffset >= nextOffset
-        ? checkSegment(state, segment, checkedFrom, stop.cleanedOffset, savedEpochs)
+        ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, savedEpochs)
         : {
             endPosition: 0,
             nextOffset,
@@ -153,21 +162,21 @@ function checkTail(
       continue
     }
     const fault = { offset: scanned.nextOffset, reason: scanned.fault, isLastSegment }
-    if (judgeFault(stop, fault).kind === 'damage')
-      return damageFoundBy(scanned, segment, state.environment.buffers)
-    cutTail(state, index, scanned)
+    if (classifyFault(shutdown, fault).kind === 'corruption')
+      return corruptionFoundBy(scanned, segment, state.environment.buffers)
+    truncateTornTail(state, index, scanned)
     return null
   }
   return null
 }
 
 /** Validates and reindexes a segment from its last trusted index entry on. */
-function checkSegment(
+function recoverSegment(
   state: LogState,
   segment: Segment,
   checkedFrom: number,
   cleanedOffset: number,
-  savedEpochs: LeaderEpochs,
+  savedEpochs: LeaderEpochCache,
 ): ScanResult {
   const startPosition = trustedPosition(state, segment, checkedFrom)
   if (startPosition === 0) segment.resetIndexes()
@@ -179,21 +188,21 @@ function checkSegment(
   // segment that was never cleaned. Truncation can make a cleaned segment active again, hence the offset
   // check.
   const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
-  const tellsGaps = !state.config.compacts && isUncleaned
+  const gapMeansLoss = !state.config.compacts && isUncleaned
   const scanned = scanSegment(segment.log, state.environment.buffers, {
     startPosition,
     endPosition: segment.writtenBytes,
     verifyFromPosition: startPosition,
     offsetMin: segment.baseOffset,
-    visit: (facts) => {
+    visit: (info) => {
       // The recovery point was once the log end offset, so some batch must end there.
-      if (expected < checkedFrom && checkedFrom <= facts.baseOffset) missingFrom = expected
-      if (tellsGaps && missingFrom >= 0) return false
-      if (facts.baseOffset < checkedFrom) epochFault = epochFaultOf(savedEpochs, facts)
+      if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
+      if (gapMeansLoss && missingFrom >= 0) return false
+      if (info.baseOffset < checkedFrom) epochFault = epochFaultOf(savedEpochs, info)
       if (epochFault !== null) return false
-      expected = nextOffsetOf(facts)
-      segment.noteBatch(facts, facts.position, state.config.indexIntervalBytes)
-      bringEpoch(state, facts)
+      expected = nextOffsetOf(info)
+      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
+      recoverEpoch(state, info)
       return true
     },
   })
@@ -201,7 +210,7 @@ function checkSegment(
   const fault = scanned.fault ?? epochFault
   // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.
   // Report the fault at the gap, so that it is not mistaken for a torn tail.
-  if (missingFrom < 0 || (!tellsGaps && fault === null)) return { ...scanned, fault }
+  if (missingFrom < 0 || (!gapMeansLoss && fault === null)) return { ...scanned, fault }
   return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
 }
 
@@ -210,17 +219,19 @@ function checkSegment(
  * before the recovery point passes its first batch, so a batch cannot have a higher epoch than the
  * checkpoint. It can have a lower one, if the checkpoint holds an epoch in which nothing was written.
  */
-function epochFaultOf(saved: LeaderEpochs, { baseOffset, leaderEpoch }: BatchFacts): string | null {
-  const told = saved.epochOf(baseOffset)
-  return told >= 0 && leaderEpoch > told ? `leader epoch ${leaderEpoch} at ${baseOffset}, not ${told}` : null
+function epochFaultOf(saved: LeaderEpochCache, { baseOffset, leaderEpoch }: BatchInfo): string | null {
+  const savedEpoch = saved.epochOf(baseOffset)
+  return savedEpoch >= 0 && leaderEpoch > savedEpoch
+    ? `leader epoch ${leaderEpoch} at ${baseOffset}, not ${savedEpoch}`
+    : null
 }
 
 /** Keeps the checkpointed epochs of compacted batches, unless this batch contradicts them. */
-function bringEpoch({ epochs }: LogState, facts: BatchFacts): void {
-  const { baseOffset, leaderEpoch } = facts
-  if (epochs.epochOf(nextOffsetOf(facts) - 1) === leaderEpoch) return
+function recoverEpoch({ epochs }: LogState, info: BatchInfo): void {
+  const { baseOffset, leaderEpoch } = info
+  if (epochs.epochOf(nextOffsetOf(info) - 1) === leaderEpoch) return
   epochs.truncateFromEnd(baseOffset)
-  epochs.forgetLaterThan(leaderEpoch)
+  epochs.removeEpochsAbove(leaderEpoch)
   if (leaderEpoch > epochs.latestEpoch) epochs.assign(leaderEpoch, baseOffset)
 }
 
@@ -232,10 +243,10 @@ function bringEpoch({ epochs }: LogState, facts: BatchFacts): void {
 function trustedPosition(state: LogState, segment: Segment, checkedFrom: number): number {
   const { offsetIndex, timeIndex } = segment
   if (checkedFrom <= segment.baseOffset || !offsetIndex.entries.exists || !timeIndex.entries.exists) return 0
-  if (!offsetIndex.isSound(segment.writtenBytes) || !timeIndex.isSound(Number.POSITIVE_INFINITY)) return 0
-  const timed = timeIndex.last
-  if (timed === null) return 0
-  const floor = offsetIndex.floor(Math.min(checkedFrom - 1, timed.offset))
+  if (!offsetIndex.isValid(segment.writtenBytes) || !timeIndex.isValid(Number.POSITIVE_INFINITY)) return 0
+  const lastTimeEntry = timeIndex.last
+  if (lastTimeEntry === null) return 0
+  const floor = offsetIndex.floor(Math.min(checkedFrom - 1, lastTimeEntry.offset))
   if (floor.position === 0 || !isBatchOf(state, segment, floor)) return 0
   // Keep the entry itself, so that reindexing continues from it as the original appends did.
   offsetIndex.truncateTo(floor.offset + 1)
@@ -248,22 +259,22 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
  * the index only.
  */
 function isBatchOf(state: LogState, segment: Segment, entry: OffsetPosition): boolean {
-  let isRight = false
+  let matches = false
   const scanned = scanSegment(segment.log, state.environment.buffers, {
     startPosition: entry.position,
     endPosition: segment.writtenBytes,
     verifyFromPosition: entry.position,
     offsetMin: segment.baseOffset,
-    visit: (facts) => {
-      isRight = facts.baseOffset <= entry.offset && entry.offset < nextOffsetOf(facts)
+    visit: (info) => {
+      matches = info.baseOffset <= entry.offset && entry.offset < nextOffsetOf(info)
       return false
     },
   })
-  return scanned.fault === null && isRight
+  return scanned.fault === null && matches
 }
 
 /** Truncates the segment before the torn batch and deletes all later segments. */
-function cutTail(state: LogState, index: number, scanned: ScanResult): void {
+function truncateTornTail(state: LogState, index: number, scanned: ScanResult): void {
   const { segments, environment } = state
   const segment = segments.at(index)
   if (segment === undefined) return
@@ -280,7 +291,7 @@ function cutTail(state: LogState, index: number, scanned: ScanResult): void {
     // Only complete batches were indexed, so the max timestamp is still right. The sparse index may not have
     // it yet.
     const { maxTimestampMs, offsetOfMaxTimestamp } = segment
-    segment.cutTo(scanned.endPosition)
+    segment.truncateFile(scanned.endPosition)
     segment.truncateIndexes(scanned.nextOffset)
     segment.raiseMaxTimestamp(maxTimestampMs, offsetOfMaxTimestamp)
   }
@@ -292,15 +303,15 @@ function cutTail(state: LogState, index: number, scanned: ScanResult): void {
   environment.disk.syncDirectorySync(state.folder)
 }
 
-interface FoundEnd {
+interface LogEnd {
   readonly offset: number
   /** The epoch of the last batch, or -1 if the active segment is empty. */
   readonly lastEpoch: number
-  readonly damage: LogDamage | null
+  readonly damage: LogCorruption | null
 }
 
 /** A crash between the renames of a swap can leave a segment without indexes. */
-function mendIndexes(state: LogState): void {
+function rebuildMissingIndexes(state: LogState): void {
   for (const segment of state.segments.all) {
     if (segment.writtenBytes === 0) continue
     const isLarge = segment.writtenBytes > state.config.indexIntervalBytes
@@ -310,25 +321,25 @@ function mendIndexes(state: LogState): void {
 }
 
 /** Finds the log end by scanning the active segment from its last index entry. */
-function findEnd(state: LogState): FoundEnd {
+function findEnd(state: LogState): LogEnd {
   const { active } = state.segments
   if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, damage: null }
   const last = active.offsetIndex.last
   const isPlausible = last !== null && last.position > 0 && last.position < active.writtenBytes
   let lastEpoch = -1
-  const noteEpoch = ({ leaderEpoch }: BatchFacts): boolean => {
+  const recordEpoch = ({ leaderEpoch }: BatchInfo): boolean => {
     lastEpoch = leaderEpoch
     return true
   }
   const { buffers } = state.environment
-  let scanned = scanHeaders(active, buffers, isPlausible ? last.position : 0, noteEpoch)
+  let scanned = scanHeaders(active, buffers, isPlausible ? last.position : 0, recordEpoch)
   if (scanned.fault !== null && isPlausible) {
     rebuildIndexes(state, active)
-    scanned = scanHeaders(active, buffers, 0, noteEpoch)
+    scanned = scanHeaders(active, buffers, 0, recordEpoch)
   }
   const { nextOffset: offset, fault: reason } = scanned
   if (reason === null) return { offset, lastEpoch, damage: null }
-  const damage = { offset: trustedUpTo(active, buffers), reason, hidesEnd: true }
+  const damage = { offset: validPrefixEnd(active, buffers), reason, hidesEnd: true }
   return { offset, lastEpoch, damage }
 }
 
@@ -336,7 +347,7 @@ function findEnd(state: LogState): FoundEnd {
  * Repairs epochs that start after the first batch. That happens if they were checkpointed for a log start
  * offset that was not. Returns any corruption found.
  */
-export function mendEpochs(state: LogState): LogDamage | null {
+export function repairFirstEpoch(state: LogState): LogCorruption | null {
   const first = state.epochs.entries[0]
   if (first === undefined || first.startOffset <= state.logStartOffset) return null
   const segment = state.segments.at(Math.max(0, state.segments.indexOf(state.logStartOffset)))
@@ -346,10 +357,10 @@ export function mendEpochs(state: LogState): LogDamage | null {
     segment,
     state.environment.buffers,
     segment.offsetIndex.floor(state.logStartOffset).position,
-    (facts) => {
-      const { baseOffset: startOffset, leaderEpoch: epoch } = facts
+    (info) => {
+      const { baseOffset: startOffset, leaderEpoch: epoch } = info
       if (startOffset < first.startOffset) missing.push({ epoch, startOffset })
-      return missing.length === 0 && nextOffsetOf(facts) <= state.logStartOffset
+      return missing.length === 0 && nextOffsetOf(info) <= state.logStartOffset
     },
   )
   const [batch] = missing
@@ -360,15 +371,15 @@ export function mendEpochs(state: LogState): LogDamage | null {
 }
 
 /** Rebuilds the epochs from the batches, from the log start offset on. Returns any corruption found. */
-function replayEpochs(state: LogState): LogDamage | null {
+function replayEpochs(state: LogState): LogCorruption | null {
   const { segments, environment, logStartOffset } = state
-  let damage: LogDamage | null = null
+  let damage: LogCorruption | null = null
   for (const segment of segments.from(logStartOffset)) {
-    const scanned = scanHeaders(segment, environment.buffers, 0, (facts) => {
-      bringEpoch(state, facts)
+    const scanned = scanHeaders(segment, environment.buffers, 0, (info) => {
+      recoverEpoch(state, info)
       return true
     })
-    damage ??= damageFoundBy(scanned, segment, environment.buffers)
+    damage ??= corruptionFoundBy(scanned, segment, environment.buffers)
   }
   return damage
 }

@@ -2,14 +2,14 @@
 
 import { syncOrDropEpochs } from './log-files.ts'
 import type { LogState } from './log-state.ts'
-import { moveLogStart } from './log-state.ts'
+import { advanceLogStart } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
-import { syncProducers } from './removed-producers.ts'
+import { syncLogStartSnapshot } from './removed-producers.ts'
 import type { RetainedSegment } from './retention.ts'
 import { planRetention, type RetentionPlan } from './retention.ts'
 import type { Segment } from './segment.ts'
 import { deleteSegmentFiles } from './segment-deletion.ts'
-import { rebuildIndexes, tellsItsLargestTimestamp } from './segment-indexes.ts'
+import { hasValidMaxTimestamp, rebuildIndexes } from './segment-indexes.ts'
 
 export interface RetainedLog {
   readonly state: LogState
@@ -23,29 +23,29 @@ export interface RetainedLog {
  * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
  * plans again.
  */
-function believedPlan(state: LogState, isDamaged: boolean, nowMs: number): RetentionPlan {
-  const believed = new Set<Segment>()
+function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): RetentionPlan {
+  const verified = new Set<Segment>()
   for (;;) {
-    const facts = {
+    const input = {
       nowMs,
       logStartOffset: state.logStartOffset,
       highWatermark: state.highWatermark,
       segments: retainedSegments(state),
-      isDamaged,
+      isCorrupt,
       config: state.config,
     }
-    const plan = planRetention(facts)
+    const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
-    const ofAnyAge = planRetention({ ...facts, config: { ...state.config, retentionMs: -1 } })
-    const asked = state.segments.all
-      .slice(ofAnyAge.deleteCount, plan.deleteCount)
-      .filter((segment) => !believed.has(segment))
-    const doubtful = asked.filter(
-      (segment) => segment.writtenBytes > 0 && !tellsItsLargestTimestamp(state, segment),
+    const ignoringAge = planRetention({ ...input, config: { ...state.config, retentionMs: -1 } })
+    const candidates = state.segments.all
+      .slice(ignoringAge.deleteCount, plan.deleteCount)
+      .filter((segment) => !verified.has(segment))
+    const suspect = candidates.filter(
+      (segment) => segment.writtenBytes > 0 && !hasValidMaxTimestamp(state, segment),
     )
-    if (doubtful.length === 0) return plan
-    for (const segment of doubtful) rebuildIndexes(state, segment)
-    for (const segment of asked) believed.add(segment)
+    if (suspect.length === 0) return plan
+    for (const segment of suspect) rebuildIndexes(state, segment)
+    for (const segment of candidates) verified.add(segment)
   }
 }
 
@@ -54,7 +54,7 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
   const { state, syncer, damage } = log
   // Skip this round while appends are queued.
   if (state.writtenOffset !== state.logEndOffset) return 0
-  const plan = believedPlan(state, damage !== null, nowMs)
+  const plan = verifiedPlan(state, damage !== null, nowMs)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
   if (plan.rollsFirst) log.roll(nowMs)
   const { segments, environment } = state
@@ -65,23 +65,23 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
     active.createFile()
     environment.disk.syncDirectorySync(state.folder)
   }
-  syncProducers(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
-  const gone = segments.all.slice(0, plan.deleteCount)
+  syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
+  const deleted = segments.all.slice(0, plan.deleteCount)
   let freedBytes = 0
-  for (const segment of gone) {
+  for (const segment of deleted) {
     freedBytes += segment.sizeBytes
     syncer.forget(segment)
   }
-  segments.removeAll(new Set(gone))
+  segments.removeAll(new Set(deleted))
   // Raise the log start offset first. Deleting the files may fail, and no read may reach a removed segment.
-  moveLogStart(state, plan.logStartOffset)
-  syncer.noteNames()
-  deleteSegmentFiles(state, gone)
+  advanceLogStart(state, plan.logStartOffset)
+  syncer.markDirChanged()
+  deleteSegmentFiles(state, deleted)
   environment.checkpointsChanged()
   environment.events.info('Deleted segments past retention', {
     topic: state.topic,
     partition: state.partition,
-    segments: gone.length,
+    segments: deleted.length,
     bytes: freedBytes,
     logStartOffset: state.logStartOffset,
   })
@@ -97,7 +97,7 @@ function retainedSegments(state: LogState): RetainedSegment[] {
     sizeBytes: segment.sizeBytes,
     modifiedMs: segment.modifiedMs,
     get maxTimestampMs() {
-      return Math.max(segment.maxTimestampMs, segment.unreadUntilMs)
+      return Math.max(segment.maxTimestampMs, segment.unindexedMaxTimestampMs)
     },
   }))
 }

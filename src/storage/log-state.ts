@@ -1,11 +1,11 @@
 /** The mutable state of one log, shared by the modules that append, read, truncate and clean it. */
 import { joinPath } from '../runtime/disk.ts'
 import type { AtomicFile } from './atomic-file.ts'
-import type { LeaderEpochs } from './leader-epochs.ts'
+import type { LeaderEpochCache } from './leader-epochs.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogEnvironment } from './log-environment.ts'
 import type { ProducerState } from './producer-state.ts'
-import type { Segments } from './segments.ts'
+import type { SegmentList } from './segments.ts'
 
 export interface LogState {
   readonly environment: LogEnvironment
@@ -14,8 +14,8 @@ export interface LogState {
   /** The path of the partition directory. It changes when the log is deleted or a future log is promoted. */
   folder: string
   config: LogConfig
-  readonly segments: Segments
-  readonly epochs: LeaderEpochs
+  readonly segments: SegmentList
+  readonly epochs: LeaderEpochCache
   readonly epochFile: AtomicFile
   readonly producers: ProducerState
   logStartOffset: number
@@ -27,9 +27,9 @@ export interface LogState {
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
   isNew: boolean
   /** A reader recently reached the log end, so new appends are worth caching. */
-  isReadAlong: boolean
+  hasTailReader: boolean
   /** Counts truncations, so that asynchronous work can detect that its view is stale. */
-  cuts: number
+  truncationCount: number
 }
 
 export function pathIn(state: LogState, name: string): string {
@@ -40,11 +40,11 @@ export function pathIn(state: LogState, name: string): string {
  * Updates all paths after the partition directory was renamed. Pending work must use the new path, because a
  * new log may take the old one. Open files stay open.
  */
-export function folderRenamed(state: LogState, folder: string): void {
+export function onDirRenamed(state: LogState, folder: string): void {
   const renamed = (path: string): string => folder + path.slice(state.folder.length)
   for (const segment of state.segments.all)
-    for (const file of segment.pooledFiles()) file.renamed(renamed(file.path))
-  state.epochFile.renamed(renamed(state.epochFile.path))
+    for (const file of segment.pooledFiles()) file.onRenamed(renamed(file.path))
+  state.epochFile.onRenamed(renamed(state.epochFile.path))
   state.folder = folder
 }
 
@@ -57,7 +57,7 @@ export function assertOffset(offset: number): void {
  * Raises the log start offset and truncates the epochs to match. Retention deletes the segments below it
  * later. `offset` must not exceed the high watermark. Returns whether the offset changed.
  */
-export function moveLogStart(state: LogState, offset: number): boolean {
+export function advanceLogStart(state: LogState, offset: number): boolean {
   assertOffset(offset)
   if (offset <= state.logStartOffset) return false
   state.logStartOffset = offset

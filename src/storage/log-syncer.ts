@@ -22,8 +22,8 @@ export interface SyncerOwner {
 /** What one sync must cover. */
 interface SyncWork {
   readonly segments: readonly Segment[]
-  readonly names: boolean
-  readonly folder: boolean
+  readonly dirEntries: boolean
+  readonly parentDir: boolean
   readonly topicId: boolean
 }
 
@@ -33,41 +33,41 @@ export class LogSyncer {
   readonly #state: LogState
   readonly #owner: SyncerOwner
   #durableOffset: number
-  #wantedOffset = 0
+  #requestedOffset = 0
   /** The lowest truncation offset since the current sync started. The sync proves nothing above it. */
-  #cutOffset = Number.POSITIVE_INFINITY
-  #wantsFiles = false
+  #truncatedOffset = Number.POSITIVE_INFINITY
+  #isFileSyncRequested = false
   #isSyncing = false
-  #isDead = false
+  #isStopped = false
   #unsynced: Segment[] = []
-  #namesChanged: boolean
-  #folderIsNew: boolean
+  #isDirChanged: boolean
+  #isDirNew: boolean
   /** Starts as true, because the previous process may have exited without syncing the topic id. */
   #isTopicIdUnsynced = true
   #idleWaiters: Array<() => void> = []
   #flushTimer: Timer | null = null
 
-  constructor(state: LogState, durableOffset: number, folderIsNew: boolean, owner: SyncerOwner) {
+  constructor(state: LogState, durableOffset: number, isDirNew: boolean, owner: SyncerOwner) {
     this.#state = state
     this.#owner = owner
     this.#durableOffset = durableOffset
-    this.#folderIsNew = folderIsNew
-    this.#namesChanged = folderIsNew
+    this.#isDirNew = isDirNew
+    this.#isDirChanged = isDirNew
   }
 
   /** Files were written, truncated, created, renamed or removed since the last sync started. */
   get hasUnsyncedFiles(): boolean {
-    return this.#namesChanged || this.#folderIsNew || this.#unsynced.length > 0
+    return this.#isDirChanged || this.#isDirNew || this.#unsynced.length > 0
   }
 
   /** A power loss could still undo the creation, renaming or removal of a file. */
   get hasUnsyncedNames(): boolean {
-    return this.#namesChanged || this.#isSyncing
+    return this.#isDirChanged || this.#isSyncing
   }
 
   /** The log is new and has never been written to. */
   get isUntouched(): boolean {
-    return this.#folderIsNew && this.#unsynced.length === 0
+    return this.#isDirNew && this.#unsynced.length === 0
   }
 
   get isSyncing(): boolean {
@@ -78,82 +78,82 @@ export class LogSyncer {
     return this.#durableOffset
   }
 
-  noteWritten(segment: Segment): void {
-    if (segment.syncedBytes === 0) this.#namesChanged = true
-    this.#mustSync(segment)
+  onWritten(segment: Segment): void {
+    if (segment.syncedBytes === 0) this.#isDirChanged = true
+    this.#markUnsynced(segment)
   }
 
-  #mustSync(segment: Segment): void {
+  #markUnsynced(segment: Segment): void {
     // Search from the end, where the active segment is.
     if (this.#unsynced.lastIndexOf(segment) < 0) this.#unsynced.push(segment)
   }
 
   /** Applies `flush.messages` and `flush.ms` after a write. */
-  followPolicy(): void {
+  applyFlushPolicy(): void {
     const { durability } = this.#state.config
     if (durability.kind === 'group-commit') return
     const { writtenOffset } = this.#state
-    if (writtenOffset - this.#durableOffset >= durability.flushMessages) this.want(writtenOffset)
+    if (writtenOffset - this.#durableOffset >= durability.flushMessages) this.requestSync(writtenOffset)
     else if (Number.isFinite(durability.flushMs) && this.#flushTimer === null) {
       this.#flushTimer = this.#state.environment.clock.schedule(durability.flushMs, () => {
         this.#flushTimer = null
-        this.want(this.#state.writtenOffset)
+        this.requestSync(this.#state.writtenOffset)
       })
     }
   }
 
   /** Call after creating, renaming or removing a file in the partition directory. */
-  noteNames(): void {
-    this.#namesChanged = true
+  markDirChanged(): void {
+    this.#isDirChanged = true
   }
 
   /**
    * Requests a sync of everything below `offset` once it is written. `withFiles` includes pending file
    * changes.
    */
-  want(offset: number, withFiles = false): void {
-    if (offset > this.#wantedOffset) this.#wantedOffset = offset
-    this.#wantsFiles ||= withFiles && this.hasUnsyncedFiles
-    this.startIfWanted()
+  requestSync(offset: number, withFiles = false): void {
+    if (offset > this.#requestedOffset) this.#requestedOffset = offset
+    this.#isFileSyncRequested ||= withFiles && this.hasUnsyncedFiles
+    this.maybeSync()
   }
 
-  startIfWanted(): void {
-    if (this.#isSyncing || this.#isDead) return
+  maybeSync(): void {
+    if (this.#isSyncing || this.#isStopped) return
     const { writtenOffset } = this.#state
-    const wantsData = this.#durableOffset < this.#wantedOffset && this.#durableOffset < writtenOffset
-    if (!wantsData && !this.#wantsFiles) return
+    const needsDataSync = this.#durableOffset < this.#requestedOffset && this.#durableOffset < writtenOffset
+    if (!needsDataSync && !this.#isFileSyncRequested) return
     this.#isSyncing = true
-    this.#wantsFiles = false
+    this.#isFileSyncRequested = false
     this.#state.environment.syncs.acquire(this.#start)
   }
 
   readonly #start = (): void => {
     const target = this.#state.writtenOffset
-    this.#cutOffset = Number.POSITIVE_INFINITY
+    this.#truncatedOffset = Number.POSITIVE_INFINITY
     const work = {
       segments: this.#unsynced,
-      names: this.#namesChanged,
-      folder: this.#folderIsNew,
+      dirEntries: this.#isDirChanged,
+      parentDir: this.#isDirNew,
       topicId: this.#isTopicIdUnsynced,
     }
     this.#unsynced = []
-    this.#namesChanged = false
-    this.#folderIsNew = false
+    this.#isDirChanged = false
+    this.#isDirNew = false
     this.#isTopicIdUnsynced = false
     const jobs = this.#jobs(work)
     const finish = awaitAll(
       jobs.length,
       (error) => this.#owner.diskFailed(error),
-      (error) => this.#finished(target, work, error),
+      (error) => this.#onSyncCompleted(target, work, error),
     )
     for (const job of jobs) job(finish)
   }
 
-  #jobs({ segments, names, folder, topicId }: SyncWork): Job[] {
+  #jobs({ segments, dirEntries, parentDir, topicId }: SyncWork): Job[] {
     const { disk, folderNames } = this.#state.environment
     const jobs: Job[] = segments.map((segment) => (done) => this.#syncSegment(segment, done))
-    if (names) jobs.push((done) => disk.syncDirectory(this.#state.folder, done))
-    if (folder) jobs.push((done) => folderNames.request(done))
+    if (dirEntries) jobs.push((done) => disk.syncDirectory(this.#state.folder, done))
+    if (parentDir) jobs.push((done) => folderNames.request(done))
     if (topicId) jobs.push((done) => syncTopicId(this.#state, done))
     if (jobs.length === 0) jobs.push((done) => done(null))
     return jobs
@@ -167,36 +167,36 @@ export class LogSyncer {
     })
   }
 
-  #finished(target: number, work: SyncWork, error: DiskError | null): void {
+  #onSyncCompleted(target: number, work: SyncWork, error: DiskError | null): void {
     this.#state.environment.syncs.release()
     this.#isSyncing = false
-    if (error === null) this.#succeeded(target)
-    else if (isPassing(error)) this.#postpone(work)
-    else this.die()
+    if (error === null) this.#onSyncSucceeded(target)
+    else if (isPassing(error)) this.#retryLater(work)
+    else this.stop()
     this.#runIdleWaiters()
   }
 
-  #succeeded(target: number): void {
-    if (this.#isDead) return
-    this.#durableOffset = Math.max(this.#durableOffset, Math.min(target, this.#cutOffset))
+  #onSyncSucceeded(target: number): void {
+    if (this.#isStopped) return
+    this.#durableOffset = Math.max(this.#durableOffset, Math.min(target, this.#truncatedOffset))
     this.#owner.durable(this.#durableOffset)
-    this.startIfWanted()
+    this.maybeSync()
   }
 
   /** No file descriptor was available. The sync never ran, so a retry is safe. */
-  #postpone({ segments, names, folder, topicId }: SyncWork): void {
-    for (const segment of segments) if (!segment.isRetired) this.#mustSync(segment)
-    this.#namesChanged ||= names
-    this.#folderIsNew ||= folder
+  #retryLater({ segments, dirEntries, parentDir, topicId }: SyncWork): void {
+    for (const segment of segments) if (!segment.isRetired) this.#markUnsynced(segment)
+    this.#isDirChanged ||= dirEntries
+    this.#isDirNew ||= parentDir
     this.#isTopicIdUnsynced ||= topicId
     // A caller may be waiting only for a file change, and no append would trigger the retry.
-    this.#wantsFiles = true
-    this.#state.environment.clock.schedule(limits.syncRetryMs, () => this.startIfWanted())
+    this.#isFileSyncRequested = true
+    this.#state.environment.clock.schedule(limits.syncRetryMs, () => this.maybeSync())
   }
 
   /** Stops syncing for good. The result of a sync in flight is ignored. */
-  die(): void {
-    this.#isDead = true
+  stop(): void {
+    this.#isStopped = true
     this.#flushTimer?.cancel()
   }
 
@@ -214,9 +214,9 @@ export class LogSyncer {
   }
 
   truncateTo(offset: number): void {
-    this.#cutOffset = Math.min(this.#cutOffset, offset)
+    this.#truncatedOffset = Math.min(this.#truncatedOffset, offset)
     this.#durableOffset = Math.min(this.#durableOffset, offset)
-    this.#wantedOffset = Math.min(this.#wantedOffset, offset)
+    this.#requestedOffset = Math.min(this.#requestedOffset, offset)
   }
 
   /**
@@ -226,11 +226,11 @@ export class LogSyncer {
    */
   restartAt(offset: number): void {
     this.#unsynced = []
-    this.#cutOffset = 0
+    this.#truncatedOffset = 0
     this.#durableOffset = 0
-    this.#wantedOffset = offset
-    this.#namesChanged = true
-    this.startIfWanted()
+    this.#requestedOffset = offset
+    this.#isDirChanged = true
+    this.maybeSync()
   }
 
   forget(segment: Segment): void {

@@ -2,66 +2,66 @@ import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { nextOffsetOf } from './batch-facts.ts'
 import { awaitAll, isPassing, toDiskError } from './disk-failures.ts'
-import type { LogCheckpointing } from './log-checkpointing.ts'
+import type { RecoveryPointTracker } from './log-checkpointing.ts'
 import { saveEpochs } from './log-files.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
-import type { LogDamage } from './partition-log.ts'
+import type { LogCorruption } from './partition-log.ts'
 import { loadSnapshot, removeSnapshots, replayProducers, snapshotOffsets } from './producer-replay.ts'
 import { Segment } from './segment.ts'
 import { deleteSegmentFiles } from './segment-deletion.ts'
 import { rebuildIndexes } from './segment-indexes.ts'
-import { damageFoundBy, type ScanResult, scanHeaders } from './segment-scan.ts'
+import { corruptionFoundBy, type ScanResult, scanHeaders } from './segment-scan.ts'
 
-export interface CutLog {
+export interface TruncatedLog {
   readonly state: LogState
   readonly syncer: LogSyncer
-  readonly checkpointing: LogCheckpointing
+  readonly checkpointing: RecoveryPointTracker
   readonly isOffline: boolean
   readonly isClosing: boolean
-  readonly damage: LogDamage | null
+  readonly damage: LogCorruption | null
 }
 
-export interface CuttingOwner {
+export interface TruncatorOwner {
   diskFailed(error: DiskError): void
-  foundDamage(offset: number, reason: string): void
+  onCorruption(offset: number, reason: string): void
   logStartMoved(): void
   /** Runs `callback` when no write or sync is in flight. */
-  whenQuiet(callback: () => void): void
-  forgetPlaces(): void
+  whenIdle(callback: () => void): void
+  clearReadCursors(): void
   /** The truncation removed the corrupt data. */
-  healed(): void
+  clearCorruption(): void
 }
 
-interface CutWish {
+interface TruncationJob {
   /** The highest recovery point that may be on disk when `truncate` runs. */
   readonly recoveryPoint: number
   /** `truncate` removes files without syncing the directory. */
   readonly removesFiles: boolean
-  readonly cut: () => void
+  readonly truncate: () => void
 }
 
-export class LogCutting {
-  readonly #log: CutLog
-  readonly #owner: CuttingOwner
-  #isUnderWay = false
+export class LogTruncator {
+  readonly #log: TruncatedLog
+  readonly #owner: TruncatorOwner
+  #isPending = false
 
-  constructor(log: CutLog, owner: CuttingOwner) {
+  constructor(log: TruncatedLog, owner: TruncatorOwner) {
     this.#log = log
     this.#owner = owner
   }
 
-  get isUnderWay(): boolean {
-    return this.#isUnderWay
+  get isPending(): boolean {
+    return this.#isPending
   }
 
   /** Removes everything at and above `offset`. `done` receives whether anything was removed. */
-  cutTo(offset: number, done: (isCut: boolean) => void): void {
-    this.#isUnderWay = true
-    this.#owner.whenQuiet(() => this.#begin(offset, done))
+  truncateTo(offset: number, done: (isTruncated: boolean) => void): void {
+    this.#isPending = true
+    this.#owner.whenIdle(() => this.#begin(offset, done))
   }
 
-  #begin(offset: number, done: (isCut: boolean) => void): void {
+  #begin(offset: number, done: (isTruncated: boolean) => void): void {
     const { state, syncer, isOffline, isClosing, damage } = this.#log
     const isAbove = offset >= state.logEndOffset && damage === null
     // Remove epochs that start at or above the offset, even if no record is removed (KAFKA-10706).
@@ -70,65 +70,65 @@ export class LogCutting {
       this.#end(() => done(false))
       return
     }
-    let plan: CutPlan | RefusedCut
+    let plan: TruncationPlan | RejectedTruncation
     try {
-      plan = planCut(state, offset, damage !== null)
+      plan = planTruncation(state, offset, damage !== null)
     } catch (error) {
-      this.#endure(toDiskError(error), () => this.#begin(offset, done), done)
+      this.#retryOrFail(toDiskError(error), () => this.#begin(offset, done), done)
       return
     }
-    if (plan.type === 'refused') {
-      this.#owner.foundDamage(plan.damage.offset, plan.damage.reason)
+    if (plan.type === 'rejected') {
+      this.#owner.onCorruption(plan.damage.offset, plan.damage.reason)
       this.#end(() => done(false))
       return
     }
     const removesFiles = plan.type === 'shorten' && plan.removesFiles
-    const cut = (): void => this.#judge(carryOutCut(state, syncer, plan))
-    this.#cut({ recoveryPoint: plan.endOffset, removesFiles, cut }, done)
+    const truncate = (): void => this.#updateCorruption(executeTruncation(state, syncer, plan))
+    this.#execute({ recoveryPoint: plan.endOffset, removesFiles, truncate }, done)
   }
 
   /** Removes everything and continues with an empty log at `offset`. */
   restartAt(offset: number, done: () => void): void {
-    this.#isUnderWay = true
-    this.#owner.whenQuiet(() => {
+    this.#isPending = true
+    this.#owner.whenIdle(() => {
       if (this.#log.isOffline) {
         this.#end(done)
         return
       }
       const restart = (): void => {
         restartLog(this.#log.state, this.#log.syncer, offset)
-        this.#owner.healed()
+        this.#owner.clearCorruption()
       }
-      this.#cut({ recoveryPoint: 0, removesFiles: false, cut: restart }, done)
+      this.#execute({ recoveryPoint: 0, removesFiles: false, truncate: restart }, done)
     })
   }
 
   /** `found` is the corruption that the truncation itself detected. */
-  #judge(unread: LogDamage | null): void {
+  #updateCorruption(found: LogCorruption | null): void {
     const { state, damage } = this.#log
     // Corruption below the new log end offset remains.
-    if (damage !== null && damage.offset >= state.logEndOffset) this.#owner.healed()
-    if (unread !== null) this.#owner.foundDamage(unread.offset, unread.reason)
+    if (damage !== null && damage.offset >= state.logEndOffset) this.#owner.clearCorruption()
+    if (found !== null) this.#owner.onCorruption(found.offset, found.reason)
   }
 
   #end(done: () => void): void {
-    this.#isUnderWay = false
+    this.#isPending = false
     done()
   }
 
-  #cut(wish: CutWish, done: (isCut: boolean) => void): void {
-    const { recoveryPoint, removesFiles, cut } = wish
+  #execute(job: TruncationJob, done: (isTruncated: boolean) => void): void {
+    const { recoveryPoint, removesFiles, truncate } = job
     const { state, checkpointing } = this.#log
     const startBefore = state.logStartOffset
     checkpointing.lowerRecoveryPoint(recoveryPoint, () => {
       if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
-      state.cuts++
-      this.#owner.forgetPlaces()
-      const failure = checkpointing.attemptCut(cut)
+      state.truncationCount++
+      this.#owner.clearReadCursors()
+      const failure = checkpointing.runTruncation(truncate)
       // The steps are idempotent, so a retry repeats all of them.
-      if (failure !== null) return this.#endure(failure, () => this.#cut(wish, done), done)
+      if (failure !== null) return this.#retryOrFail(failure, () => this.#execute(job, done), done)
       if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
-      settleCut(
+      syncTruncation(
         state,
         removesFiles,
         (error) => this.#owner.diskFailed(error),
@@ -137,9 +137,9 @@ export class LogCutting {
     })
   }
 
-  #endure(failure: DiskError, again: () => void, done: (isCut: boolean) => void): void {
+  #retryOrFail(failure: DiskError, retry: () => void, done: (isTruncated: boolean) => void): void {
     if (isPassing(failure)) {
-      this.#log.state.environment.clock.schedule(limits.syncRetryMs, again)
+      this.#log.state.environment.clock.schedule(limits.syncRetryMs, retry)
       return
     }
     this.#owner.diskFailed(failure)
@@ -162,21 +162,21 @@ interface Shortening {
   /** The max timestamp of the batches after the last retained index entry. */
   readonly largest: LargestTimestamp
   /** The index did not lead to a retained batch, and must be rebuilt. */
-  readonly isMisled: boolean
+  readonly isIndexWrong: boolean
   /** Segments or producer snapshots are removed, so the directory needs a sync. */
   readonly removesFiles: boolean
 }
 
 /** No checkpoint on disk may exceed `endOffset` when the plan is executed. */
-type CutPlan = Restart | Shortening
+type TruncationPlan = Restart | Shortening
 
 /**
  * The data to retain turned out to be corrupt. Truncating would also drop the records between the corruption
  * and the requested offset, which other replicas rely on.
  */
-interface RefusedCut {
-  readonly type: 'refused'
-  readonly damage: LogDamage
+interface RejectedTruncation {
+  readonly type: 'rejected'
+  readonly damage: LogCorruption
 }
 
 interface LargestTimestamp {
@@ -189,28 +189,33 @@ interface LargestTimestamp {
  * batch or a compaction gap. `isCorrupt` means that corrupt data may start exactly at `offset`. Throws
  * `DiskError`.
  */
-function planCut(state: LogState, offset: number, isDamaged: boolean): CutPlan | RefusedCut {
+function planTruncation(
+  state: LogState,
+  offset: number,
+  isCorrupt: boolean,
+): TruncationPlan | RejectedTruncation {
   assertOffset(offset)
   const { segments, logStartOffset, environment } = state
   const restart: Restart = { type: 'restart', endOffset: offset }
   if (offset < segments.first.baseOffset) return restart
-  const last = lastSegmentBelow(state, offset, isDamaged)
-  const { isInsideBatch, ...kept } = keptBelow(state, last, offset)
-  const { nextOffset: endOffset } = kept
-  const removesFiles = last !== segments.active || snapshotOffsets(state).some((held) => held > endOffset)
-  const plan: Shortening = { type: 'shorten', last, endOffset, removesFiles, ...kept }
-  if (isDamaged) return plan
+  const last = lastSegmentBelow(state, offset, isCorrupt)
+  const { isInsideBatch, ...retained } = scanRetained(state, last, offset)
+  const { nextOffset: endOffset } = retained
+  const removesFiles =
+    last !== segments.active || snapshotOffsets(state).some((snapshot) => snapshot > endOffset)
+  const plan: Shortening = { type: 'shorten', last, endOffset, removesFiles, ...retained }
+  if (isCorrupt) return plan
   // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
   // committed offsets, which this replica would assign again as leader.
   if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
-  const damage = damageFoundBy(kept, last, environment.buffers)
-  return damage === null ? plan : { type: 'refused', damage }
+  const damage = corruptionFoundBy(retained, last, environment.buffers)
+  return damage === null ? plan : { type: 'rejected', damage }
 }
 
 /** The segment that becomes active. */
-function lastSegmentBelow(state: LogState, offset: number, isDamaged: boolean): Segment {
+function lastSegmentBelow(state: LogState, offset: number, isCorrupt: boolean): Segment {
   const { segments } = state
-  const index = segments.indexOf(offset) - (isDamaged && overrunsInto(state, offset) ? 1 : 0)
+  const index = segments.indexOf(offset) - (isCorrupt && overrunsInto(state, offset) ? 1 : 0)
   return segments.at(index) ?? segments.first
 }
 
@@ -226,51 +231,51 @@ function overrunsInto({ segments, environment }: LogState, offset: number): bool
   return nextOffset > offset || (nextOffset === offset && fault !== null)
 }
 
-interface Kept extends ScanResult, Pick<Shortening, 'largest' | 'isMisled'> {
+interface RetainedRange extends ScanResult, Pick<Shortening, 'largest' | 'isIndexWrong'> {
   /** The offset falls inside a batch, which is removed in full. */
   readonly isInsideBatch: boolean
 }
 
 /** Scans the part of the segment that a truncation to `offset` retains. */
-function keptBelow(
+function scanRetained(
   state: LogState,
   segment: Segment,
   offset: number,
   // Start at a retained batch. The index entry of a removed batch may be the only record of an earlier max
   // timestamp.
   fromPosition = segment.offsetIndex.floor(offset - 1).position,
-): Kept {
+): RetainedRange {
   let largest: LargestTimestamp = { timestampMs: -1, offset: -1 }
   let isInsideBatch = false
-  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, (facts) => {
-    const lastOffset = nextOffsetOf(facts) - 1
+  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, (info) => {
+    const lastOffset = nextOffsetOf(info) - 1
     if (lastOffset >= offset) {
-      isInsideBatch = facts.baseOffset < offset
+      isInsideBatch = info.baseOffset < offset
       return false
     }
-    if (facts.maxTimestampMs > largest.timestampMs)
-      largest = { timestampMs: facts.maxTimestampMs, offset: lastOffset }
+    if (info.maxTimestampMs > largest.timestampMs)
+      largest = { timestampMs: info.maxTimestampMs, offset: lastOffset }
     return true
   })
   // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
   // to no batch or to a removed one, so rescan from the start.
   if (fromPosition > 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
-    return { ...keptBelow(state, segment, offset, 0), isMisled: true }
-  return { ...scanned, isInsideBatch, largest, isMisled: false }
+    return { ...scanRetained(state, segment, offset, 0), isIndexWrong: true }
+  return { ...scanned, isInsideBatch, largest, isIndexWrong: false }
 }
 
 /**
  * Executes a plan, and can be retried after a failure. Returns any corruption found in the retained data.
  * Throws `DiskError`.
  */
-function carryOutCut(state: LogState, syncer: LogSyncer, plan: CutPlan): LogDamage | null {
+function executeTruncation(state: LogState, syncer: LogSyncer, plan: TruncationPlan): LogCorruption | null {
   // Retention may have deleted the segment since the plan was made.
   if (plan.type === 'shorten' && !plan.last.isRetired) return shortenLog(state, syncer, plan)
   restartLog(state, syncer, plan.endOffset)
   return null
 }
 
-function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogDamage | null {
+function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCorruption | null {
   const { segments, environment, topic, partition, highWatermark } = state
   const { last, endOffset } = plan
   if (endOffset < highWatermark)
@@ -301,22 +306,22 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogDa
   state.logStartOffset = Math.min(state.logStartOffset, endOffset)
   state.epochs.truncateFromEnd(endOffset)
   syncer.truncateTo(endOffset)
-  syncer.noteWritten(last)
+  syncer.onWritten(last)
   // Undo in memory where possible. Producers wait while a follower truncates, and a replay could read the
   // whole log.
-  const isKnown = !plan.removesFiles && state.producers.cutTo(endOffset)
-  const unread = isKnown ? null : replayProducers(state, loadSnapshot(state, snapshots, endOffset))
+  const isUndone = !plan.removesFiles && state.producers.truncateTo(endOffset)
+  const found = isUndone ? null : replayProducers(state, loadSnapshot(state, snapshots, endOffset))
   environment.logCut(topic, partition, endOffset)
-  return unread
+  return found
 }
 
 function shortenSegment(
   state: LogState,
-  { last, endPosition, endOffset, largest, isMisled }: Shortening,
+  { last, endPosition, endOffset, largest, isIndexWrong }: Shortening,
 ): void {
-  last.cutTo(endPosition)
+  last.truncateFile(endPosition)
   last.truncateIndexes(endOffset)
-  if (isMisled) rebuildIndexes(state, last)
+  if (isIndexWrong) rebuildIndexes(state, last)
   else if (largest.offset >= 0) last.raiseMaxTimestamp(largest.timestampMs, largest.offset)
 }
 
@@ -352,16 +357,16 @@ function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
  * After a leader change, a follower usually drops a batch or two while producers wait. That case costs one
  * sync.
  */
-function settleCut(
+function syncTruncation(
   state: LogState,
   removesFiles: boolean,
   diskFailed: (error: DiskError) => void,
   done: () => void,
 ): void {
   const finish = awaitAll(4, diskFailed, done)
-  if (removesFiles) syncNames(state, finish)
+  if (removesFiles) syncDir(state, finish)
   else finish(null)
-  if (state.epochs.isGoneUnsaved) saveEpochs(state, finish)
+  if (state.epochs.hasUnsavedRemoval) saveEpochs(state, finish)
   else finish(null)
   // Only a truncation that empties the log can have lowered the log start offset.
   if (state.logStartOffset === state.logEndOffset) state.environment.saveLogStarts(() => finish(null))
@@ -370,10 +375,10 @@ function settleCut(
 }
 
 /** Retries while no file descriptor is available. */
-function syncNames(state: LogState, done: (error: DiskError | null) => void): void {
+function syncDir(state: LogState, done: (error: DiskError | null) => void): void {
   const { disk, clock } = state.environment
   disk.syncDirectory(state.folder, (error) => {
-    if (error !== null && isPassing(error)) clock.schedule(limits.syncRetryMs, () => syncNames(state, done))
+    if (error !== null && isPassing(error)) clock.schedule(limits.syncRetryMs, () => syncDir(state, done))
     else done(error)
   })
 }

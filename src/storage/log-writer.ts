@@ -8,7 +8,7 @@
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { RecordsMemory } from './append-outcome.ts'
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
 import type { LogEnvironment } from './log-environment.ts'
 import type { ProducerChange } from './producer-state.ts'
@@ -19,7 +19,7 @@ export interface QueuedAppend {
   /** The position in the segment file. */
   readonly position: number
   readonly bytes: Buffer
-  readonly batches: readonly BatchFacts[]
+  readonly batches: readonly BatchInfo[]
   /** The previous log end offset. It is below `baseOffset` if compaction on the leader left a gap. */
   readonly endOffsetBefore: number
   readonly baseOffset: number
@@ -34,7 +34,7 @@ export interface WriterOwner {
   /** `appends` were written, in order. */
   written(appends: readonly QueuedAppend[]): void
   /** `appends`, oldest first, will never be written. */
-  takenBack(appends: readonly QueuedAppend[], error: DiskError): void
+  rolledBack(appends: readonly QueuedAppend[], error: DiskError): void
   diskFailed(error: DiskError): void
 }
 
@@ -74,7 +74,7 @@ export class LogWriter {
 
   /** Rolls back all queued appends after the log directory failed. */
   abandon(error: DiskError): void {
-    this.#takeBackAll([], error)
+    this.#rollBackAll([], error)
   }
 
   readonly #drain = (): void => {
@@ -122,8 +122,8 @@ export class LogWriter {
         return
       }
       this.#isWriting = true
-      segment.log.hold().write(buffers, position, (error) => {
-        segment.log.free()
+      segment.log.pin().write(buffers, position, (error) => {
+        segment.log.unpin()
         this.#isWriting = false
         if (error === null) this.#succeed(run, sizeBytes)
         else this.#fail(run, error)
@@ -153,20 +153,20 @@ export class LogWriter {
         if (wasOpen && segment.hasLog && segment.writtenBytes < segment.log.use().sizeBytes()) {
           segment.log.use().truncateSync(segment.writtenBytes)
         }
-        this.#takeBackAll(run, error)
+        this.#rollBackAll(run, error)
         return
       } catch (truncateError) {
         cause = toDiskError(truncateError)
       }
     }
-    this.#takeBackAll(run, cause)
+    this.#rollBackAll(run, cause)
     this.#owner.diskFailed(cause)
   }
 
-  #takeBackAll(run: readonly QueuedAppend[], error: DiskError): void {
+  #rollBackAll(run: readonly QueuedAppend[], error: DiskError): void {
     const all = [...run, ...this.#queue]
     this.#queue = []
     this.#queuedBytes = 0
-    if (all.length > 0) this.#owner.takenBack(all, error)
+    if (all.length > 0) this.#owner.rolledBack(all, error)
   }
 }

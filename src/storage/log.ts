@@ -9,17 +9,17 @@ import { errorCode } from '../protocol/errors.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { type AppendOptions, type AppendOutcome, refuse } from './append-outcome.ts'
 import { LogAppender } from './log-appender.ts'
-import { LogCheckpointing } from './log-checkpointing.ts'
+import { RecoveryPointTracker } from './log-checkpointing.ts'
 import type { LogConfig } from './log-config.ts'
 import { writeTopicId } from './log-files.ts'
 import { deafListener, type LogListener } from './log-listener.ts'
 import { LogReader } from './log-reader.ts'
-import { folderRenamed, type LogState, moveLogStart } from './log-state.ts'
+import { advanceLogStart, type LogState, onDirRenamed } from './log-state.ts'
 import { LogSyncer } from './log-syncer.ts'
-import { LogCutting } from './log-truncation.ts'
-import { LogUpkeep, type UpkeepOwner } from './log-upkeep.ts'
+import { LogTruncator } from './log-truncation.ts'
+import { type CleanupOwner, LogCleanup } from './log-upkeep.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
-import type { LogDamage, PartitionLog, ProducerDescription } from './partition-log.ts'
+import type { LogCorruption, PartitionLog, ProducerDescription } from './partition-log.ts'
 import type { PayloadStreams } from './payload-streams.ts'
 import { lastSequenceOf } from './producer-entry.ts'
 import type {
@@ -41,8 +41,8 @@ export interface OpenedState {
   readonly durableOffset: number
   /** The value to keep in the checkpoint file. */
   readonly recoveryPoint: number
-  readonly folderIsNew: boolean
-  readonly damage: LogDamage | null
+  readonly isDirNew: boolean
+  readonly damage: LogCorruption | null
   readonly topicId: string | null
 }
 
@@ -50,7 +50,7 @@ export class Log implements PartitionLog {
   readonly state: LogState
   #topicId: string | null
   #listener: LogListener = deafListener
-  #damage: LogDamage | null
+  #corruption: LogCorruption | null
   #isOffline = false
   #isRetired = false
   /** `persistedOffset` stays here while the write that reached `flush.messages` waits for its sync. */
@@ -60,9 +60,9 @@ export class Log implements PartitionLog {
   readonly syncer: LogSyncer
   readonly #appender: LogAppender
   readonly #reader: LogReader
-  readonly checkpointing: LogCheckpointing
-  readonly upkeep: LogUpkeep
-  readonly #cutting: LogCutting
+  readonly checkpointing: RecoveryPointTracker
+  readonly upkeep: LogCleanup
+  readonly #truncator: LogTruncator
   readonly #verifications = new TransactionVerifications()
   #durableWaiters: Array<{ offset: number; done: (durable: boolean) => void }> = []
 
@@ -70,43 +70,43 @@ export class Log implements PartitionLog {
     const { state } = opened
     this.state = state
     this.#topicId = opened.topicId
-    this.#damage = opened.damage
+    this.#corruption = opened.damage
     this.#writer = new LogWriter(state.environment, {
-      written: (appends) => this.#written(appends),
-      takenBack: (appends, error) => this.#takenBack(appends, error),
-      diskFailed: (error) => this.#diskFailed(error),
+      written: (appends) => this.#onWritten(appends),
+      rolledBack: (appends, error) => this.#onRolledBack(appends, error),
+      diskFailed: (error) => this.#onDiskFailed(error),
     })
-    this.syncer = new LogSyncer(state, opened.durableOffset, opened.folderIsNew, {
-      durable: (offset) => this.#durable(offset),
-      diskFailed: (error) => this.#diskFailed(error),
+    this.syncer = new LogSyncer(state, opened.durableOffset, opened.isDirNew, {
+      durable: (offset) => this.#onDurable(offset),
+      diskFailed: (error) => this.#onDiskFailed(error),
     })
     if (!opened.wasClean) {
       // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
-      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.noteWritten(segment)
-      this.syncer.noteNames()
+      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onWritten(segment)
+      this.syncer.markDirChanged()
     }
-    this.checkpointing = new LogCheckpointing(state, this.syncer, opened.recoveryPoint, (error) =>
-      this.#diskFailed(error),
+    this.checkpointing = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, (error) =>
+      this.#onDiskFailed(error),
     )
-    const owner: UpkeepOwner = {
-      diskFailed: (error) => this.#diskFailed(error),
-      foundDamage: (offset, reason) => this.#foundDamage(offset, reason),
+    const owner: CleanupOwner = {
+      diskFailed: (error) => this.#onDiskFailed(error),
+      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
       logStartMoved: () => this.#listener.logStartOffsetMoved(state.logStartOffset),
     }
-    this.upkeep = new LogUpkeep(this, owner)
-    this.#cutting = new LogCutting(this, {
+    this.upkeep = new LogCleanup(this, owner)
+    this.#truncator = new LogTruncator(this, {
       ...owner,
-      whenQuiet: (callback) => this.#whenQuiet(callback),
-      forgetPlaces: () => this.#reader.cursors.clear(),
-      healed: () => {
-        this.#damage = null
+      whenIdle: (callback) => this.#whenIdle(callback),
+      clearReadCursors: () => this.#reader.cursors.clear(),
+      clearCorruption: () => {
+        this.#corruption = null
       },
     })
     this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.checkpointing)
     this.#reader = new LogReader(state, {
       log: this,
-      foundDamage: (offset, reason) => this.#foundDamage(offset, reason),
-      diskFailed: (error) => this.#diskFailed(error),
+      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
+      diskFailed: (error) => this.#onDiskFailed(error),
       rebuildIndexes: (segment) => rebuildIndexes(state, segment),
     })
   }
@@ -169,11 +169,11 @@ export class Log implements PartitionLog {
   get isOffline(): boolean {
     return this.#isOffline
   }
-  get damage(): LogDamage | null {
-    return this.#damage
+  get damage(): LogCorruption | null {
+    return this.#corruption
   }
-  get isCutting(): boolean {
-    return this.#cutting.isUnderWay
+  get isTruncating(): boolean {
+    return this.#truncator.isPending
   }
 
   setListener(listener: LogListener): void {
@@ -188,41 +188,41 @@ export class Log implements PartitionLog {
     if (this.#topicId === topicId) return
     writeTopicId(this.state, topicId, false)
     this.#topicId = topicId
-    this.syncer.noteNames()
+    this.syncer.markDirChanged()
   }
 
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     const before = this.state.logEndOffset
     try {
-      if (this.isCutting) throw new Error(`append to ${this.state.folder} during a truncation`)
+      if (this.isTruncating) throw new Error(`append to ${this.state.folder} during a truncation`)
       if (this.#isOffline || this.isClosing) return refuse(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
-      if (this.#damage !== null) return refuse(errorCode.KAFKA_STORAGE_ERROR, this.#damage.reason)
+      if (this.#corruption !== null) return refuse(errorCode.KAFKA_STORAGE_ERROR, this.#corruption.reason)
       return this.#appender.append(records, options)
     } finally {
       if (this.state.logEndOffset === before) options.released?.()
     }
   }
 
-  #written(appends: readonly QueuedAppend[]): void {
+  #onWritten(appends: readonly QueuedAppend[]): void {
     const { state } = this
     this.#persistedBeforeWrite = this.persistedOffset
     for (const append of appends) {
-      this.checkpointing.noteWritten(append)
+      this.checkpointing.onWritten(append)
       state.writtenOffset = append.endOffset
     }
     const last = appends.at(-1)
-    if (last !== undefined) this.syncer.noteWritten(last.segment)
+    if (last !== undefined) this.syncer.onWritten(last.segment)
     this.checkpointing.afterWrite()
     for (const append of appends) {
-      state.environment.recentAppends.keep(state, append)
+      state.environment.recentAppends.add(state, append)
       append.released?.()
     }
     this.#listener.written(state.writtenOffset)
-    this.syncer.followPolicy()
-    this.syncer.startIfWanted()
+    this.syncer.applyFlushPolicy()
+    this.syncer.maybeSync()
   }
 
-  #takenBack(appends: readonly QueuedAppend[], error: DiskError): void {
+  #onRolledBack(appends: readonly QueuedAppend[], error: DiskError): void {
     const { state } = this
     const first = appends[0]
     if (first === undefined) return
@@ -232,14 +232,14 @@ export class Log implements PartitionLog {
     }
     // Sync the removal of the short write, even if the log continues in another segment. A power loss must
     // not undo it.
-    if (first.segment.hasLog) this.syncer.noteWritten(first.segment)
+    if (first.segment.hasLog) this.syncer.onWritten(first.segment)
     state.logEndOffset = first.endOffsetBefore
     // On a follower, the leader may already have moved the log start offset or the high watermark past these
     // appends.
     state.logStartOffset = Math.min(state.logStartOffset, state.logEndOffset)
     this.setHighWatermark(state.highWatermark)
     state.epochs.truncateFromEnd(first.baseOffset)
-    this.checkpointing.takenBack(first.baseOffset)
+    this.checkpointing.onRolledBack(first.baseOffset)
     for (const append of appends) append.released?.()
     const { topic, partition, environment } = state
     const { code } = error
@@ -248,8 +248,8 @@ export class Log implements PartitionLog {
     this.#listener.failed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
   }
 
-  #durable(offset: number): void {
-    this.checkpointing.durableMoved()
+  #onDurable(offset: number): void {
+    this.checkpointing.onDurable()
     this.#listener.durable(offset)
     if (this.#durableWaiters.length === 0) return
     const ready = this.#durableWaiters.filter((waiter) => waiter.offset <= offset)
@@ -267,14 +267,14 @@ export class Log implements PartitionLog {
   goOffline(error: DiskError): void {
     if (this.#isOffline) return
     this.#isOffline = true
-    this.syncer.die()
+    this.syncer.stop()
     this.#writer.abandon(error)
     this.#failDurableWaiters(-1)
     this.#listener.offline(error.message)
   }
 
   /** An error in a deleted partition directory says nothing about the log directory. */
-  #diskFailed(error: DiskError): void {
+  #onDiskFailed(error: DiskError): void {
     if (!this.#isRetired) this.state.environment.directoryFailed(error)
   }
 
@@ -293,17 +293,17 @@ export class Log implements PartitionLog {
    * Renames the partition directory, keeping files open. Returns false while I/O that uses the path is in
    * flight. Throws `DiskError`.
    */
-  moveFolder(folder: string): boolean {
+  renameDir(dir: string): boolean {
     const { state } = this
     if (state.epochFile.isWriting || this.syncer.isSyncing) return false
-    state.environment.disk.rename(state.folder, folder)
-    folderRenamed(state, folder)
+    state.environment.disk.rename(state.folder, dir)
+    onDirRenamed(state, dir)
     return true
   }
 
-  #foundDamage(offset: number, reason: string): void {
-    if (this.#damage !== null && this.#damage.offset <= offset) return
-    this.#damage = { offset, reason, hidesEnd: this.#damage?.hidesEnd === true }
+  #onCorruption(offset: number, reason: string): void {
+    if (this.#corruption !== null && this.#corruption.offset <= offset) return
+    this.#corruption = { offset, reason, hidesEnd: this.#corruption?.hidesEnd === true }
     this.state.environment.events.error('log is damaged', {
       topic: this.topic,
       partition: this.partition,
@@ -313,7 +313,7 @@ export class Log implements PartitionLog {
   }
 
   requestDurable(): void {
-    this.syncer.want(this.state.logEndOffset)
+    this.syncer.requestSync(this.state.logEndOffset)
   }
 
   whenDurable(done: (durable: boolean) => void): void {
@@ -322,7 +322,7 @@ export class Log implements PartitionLog {
     else if (offset <= this.durableOffset && !this.syncer.hasUnsyncedFiles) done(true)
     else {
       this.#durableWaiters.push({ offset, done })
-      this.syncer.want(offset, true)
+      this.syncer.requestSync(offset, true)
     }
   }
 
@@ -331,7 +331,7 @@ export class Log implements PartitionLog {
     const clamped = Math.min(Math.max(offset, state.logStartOffset), state.logEndOffset)
     if (clamped === state.highWatermark) return
     state.highWatermark = clamped
-    state.producers.highWatermarkMoved(clamped)
+    state.producers.onHighWatermark(clamped)
     state.environment.checkpointsChanged()
   }
 
@@ -401,21 +401,21 @@ export class Log implements PartitionLog {
   }
 
   truncateTo(offset: number, done: (truncated: boolean) => void): void {
-    this.#cutting.cutTo(offset, done)
+    this.#truncator.truncateTo(offset, done)
   }
 
   truncateFullyAndStartAt(offset: number, done: () => void): void {
-    this.#cutting.restartAt(offset, done)
+    this.#truncator.restartAt(offset, done)
   }
 
   /** Runs `callback` when no write or sync is in flight. The caller must prevent new appends. */
-  #whenQuiet(callback: () => void): void {
+  #whenIdle(callback: () => void): void {
     this.#writer.whenIdle(() => this.syncer.whenIdle(callback))
   }
 
   deleteRecordsBefore(offset: number): boolean {
     if (offset > this.state.highWatermark) return false
-    if (moveLogStart(this.state, offset)) {
+    if (advanceLogStart(this.state, offset)) {
       this.#listener.logStartOffsetMoved(this.state.logStartOffset)
     }
     return true
@@ -423,7 +423,7 @@ export class Log implements PartitionLog {
 
   /** Gives a future log the start offset of the current log. */
   setLogStart(offset: number): void {
-    moveLogStart(this.state, Math.min(offset, this.state.logEndOffset))
+    advanceLogStart(this.state, Math.min(offset, this.state.logEndOffset))
   }
 
   roll(nowMs: number): void {
@@ -435,19 +435,19 @@ export class Log implements PartitionLog {
   /** Syncs the log, writes its indexes, producer snapshot and epochs, and closes its files. */
   close(done: () => void): void {
     this.isClosing = true
-    this.#whenQuiet(() => {
+    this.#whenIdle(() => {
       if (this.#isOffline) {
         this.closeFiles()
         done()
         return
       }
       const end = (): void => {
-        this.syncer.die()
+        this.syncer.stop()
         this.closeFiles()
         done()
       }
       const finish = (): void => {
-        if (this.#damage === null) this.checkpointing.finish(end)
+        if (this.#corruption === null) this.checkpointing.finish(end)
         else end()
       }
       // A log that never had a record has nothing to lose, unless it starts above 0. Any other log must sync

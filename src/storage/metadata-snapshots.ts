@@ -132,20 +132,20 @@ export function decodeSnapshot(bytes: Buffer): SnapshotContent | null {
 
 export class MetadataSnapshots {
   readonly #disk: Disk
-  readonly #folder: string
+  readonly #dir: string
   readonly #wallMs: () => number
 
   /** `dir` is the directory of the metadata partition. */
-  constructor(disk: Disk, folder: string, wallMs: () => number) {
+  constructor(disk: Disk, dir: string, wallMs: () => number) {
     this.#disk = disk
-    this.#folder = folder
+    this.#dir = dir
     this.#wallMs = wallMs
   }
 
   /** Lists the snapshots, newest first, without validating them. */
   list(): SnapshotId[] {
     const found: SnapshotId[] = []
-    for (const { name } of this.#disk.list(this.#folder)) {
+    for (const { name } of this.#disk.list(this.#dir)) {
       const id = parseSnapshotFileName(name)
       if (id !== null) found.push(id)
     }
@@ -164,7 +164,7 @@ export class MetadataSnapshots {
 
   /** Returns null if the snapshot does not exist. */
   read(id: SnapshotId): Buffer | null {
-    return readSmallFile(this.#disk, joinPath(this.#folder, snapshotFileName(id)))
+    return readSmallFile(this.#disk, joinPath(this.#dir, snapshotFileName(id)))
   }
 
   /** Writes a snapshot, batch by batch; rejects with a `DiskError`. */
@@ -184,7 +184,7 @@ export class MetadataSnapshots {
     return new Promise((resolve) => {
       let file: DiskFile
       try {
-        file = this.#disk.open(joinPath(this.#folder, snapshotFileName(id)), 'read')
+        file = this.#disk.open(joinPath(this.#dir, snapshotFileName(id)), 'read')
       } catch (error) {
         toDiskError(error)
         resolve(null)
@@ -195,8 +195,8 @@ export class MetadataSnapshots {
       const bytes = Buffer.allocUnsafe(wanted)
       file.read(bytes, 0, wanted, position, (error, bytesRead) => {
         file.close()
-        const isWhole = error === null && bytesRead === wanted && wanted > 0
-        resolve(isWhole ? { bytes, isLast: position + wanted === sizeBytes } : null)
+        const isComplete = error === null && bytesRead === wanted && wanted > 0
+        resolve(isComplete ? { bytes, isLast: position + wanted === sizeBytes } : null)
       })
     })
   }
@@ -204,13 +204,13 @@ export class MetadataSnapshots {
   /** Writes a fetched chunk to a temporary file. Position 0 restarts the file. Rejects with a `DiskError`. */
   keepPiece(id: SnapshotId, position: number, bytes: Buffer): Promise<void> {
     return new Promise((resolve, reject) => {
-      const file = this.#disk.open(this.#receivedDraft(id), 'create')
+      const file = this.#disk.open(this.#fetchedTempPath(id), 'create')
       if (position === 0) file.truncateSync(0)
       file.write([bytes], position, (error) => {
         file.close()
         if (error === null) resolve()
         else {
-          this.#drop(this.#receivedDraft(id))
+          this.#removeTempFile(this.#fetchedTempPath(id))
           reject(error)
         }
       })
@@ -222,47 +222,47 @@ export class MetadataSnapshots {
    * null.
    */
   async installKept(id: SnapshotId): Promise<Snapshot | null> {
-    const draft = this.#receivedDraft(id)
-    const bytes = readSmallFile(this.#disk, draft)
+    const tempPath = this.#fetchedTempPath(id)
+    const bytes = readSmallFile(this.#disk, tempPath)
     const content = bytes === null ? null : decodeSnapshot(bytes)
     if (content === null) {
-      this.#disk.remove(draft)
+      this.#disk.remove(tempPath)
       return null
     }
     await new Promise<void>((resolve, reject) => {
       const finish = (error: DiskError | null): void => (error === null ? resolve() : reject(error))
-      const file = this.#disk.open(draft, 'read-write')
+      const file = this.#disk.open(tempPath, 'read-write')
       file.sync((error) => {
         file.close()
         if (error !== null) finish(error)
-        else this.#publish(draft, joinPath(this.#folder, snapshotFileName(id)), finish)
+        else this.#publish(tempPath, joinPath(this.#dir, snapshotFileName(id)), finish)
       })
     })
     return { ...id, ...content }
   }
 
-  #receivedDraft(id: SnapshotId): string {
-    return joinPath(this.#folder, `${snapshotFileName(id).slice(0, -SUFFIX.length)}.received${SUFFIX}.part`)
+  #fetchedTempPath(id: SnapshotId): string {
+    return joinPath(this.#dir, `${snapshotFileName(id).slice(0, -SUFFIX.length)}.received${SUFFIX}.part`)
   }
 
   #writeAll(id: SnapshotId, batches: Iterable<Buffer>): Promise<void> {
-    const path = joinPath(this.#folder, snapshotFileName(id))
-    const draft = `${path}.part`
+    const path = joinPath(this.#dir, snapshotFileName(id))
+    const tempPath = `${path}.part`
     const iterator = batches[Symbol.iterator]()
     return new Promise((resolve, reject) => {
-      const file = this.#disk.open(draft, 'create')
+      const file = this.#disk.open(tempPath, 'create')
       file.truncateSync(0)
       let position = 0
       const finish = (error: DiskError | null): void => {
         if (error === null) resolve()
         else {
-          this.#drop(draft)
+          this.#removeTempFile(tempPath)
           reject(error)
         }
       }
       const close = (error: DiskError | null): void => {
         file.close()
-        if (error === null) this.#publish(draft, path, finish)
+        if (error === null) this.#publish(tempPath, path, finish)
         else finish(error)
       }
       const next = (): void => {
@@ -279,20 +279,20 @@ export class MetadataSnapshots {
     })
   }
 
-  #publish(draft: string, path: string, finish: (error: DiskError | null) => void): void {
+  #publish(tempPath: string, path: string, finish: (error: DiskError | null) => void): void {
     try {
-      this.#disk.rename(draft, path)
+      this.#disk.rename(tempPath, path)
     } catch (error) {
       finish(toDiskError(error))
       return
     }
-    this.#disk.syncDirectory(this.#folder, finish)
+    this.#disk.syncDirectory(this.#dir, finish)
   }
 
   /** Frees the space of an incomplete file, which the log and the next snapshot need. */
-  #drop(draft: string): void {
+  #removeTempFile(tempPath: string): void {
     try {
-      this.#disk.remove(draft)
+      this.#disk.remove(tempPath)
     } catch (error) {
       // `removeOlderThan` retries after the next snapshot.
       toDiskError(error)
@@ -301,10 +301,10 @@ export class MetadataSnapshots {
 
   /** Removes the snapshots older than `id`, and all incomplete files. */
   removeOlderThan(id: SnapshotId): void {
-    for (const { name } of this.#disk.list(this.#folder)) {
+    for (const { name } of this.#disk.list(this.#dir)) {
       const found = parseSnapshotFileName(name)
       const isOlder = found !== null && found.endOffset < id.endOffset
-      if (isOlder || name.endsWith(`${SUFFIX}.part`)) this.#disk.remove(joinPath(this.#folder, name))
+      if (isOlder || name.endsWith(`${SUFFIX}.part`)) this.#disk.remove(joinPath(this.#dir, name))
     }
   }
 }

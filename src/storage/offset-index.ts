@@ -63,7 +63,7 @@ export class OffsetIndex {
   }
 
   /** Whether the entries increase and all point below `sizeBytes`. */
-  isSound(sizeBytes: number): boolean {
+  isValid(sizeBytes: number): boolean {
     const bytes = this.entries.readAll()
     if (bytes.length % ENTRY_BYTES !== 0) return false
     let offset = -1

@@ -6,7 +6,7 @@
  * flight is never closed.
  */
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../runtime/disk.ts'
-import { failedSync, toDiskError } from './disk-failures.ts'
+import { asSyncFailure, toDiskError } from './disk-failures.ts'
 
 export class OpenFiles {
   readonly disk: Disk
@@ -46,7 +46,7 @@ export class OpenFiles {
 
   #closeIdle(count: number): void {
     let left = count
-    for (let looked = this.#open.size * 2; looked > 0 && left > 0; looked--) {
+    for (let stepsLeft = this.#open.size * 2; stepsLeft > 0 && left > 0; stepsLeft--) {
       const [file] = this.#open
       if (file === undefined) return
       if (file.hasSecondChance()) {
@@ -65,9 +65,9 @@ export class PooledFile {
   #path: string
   readonly #files: OpenFiles
   #handle: DiskFile | null = null
-  #holds = 0
-  #usedSinceLook = false
-  #closesWhenFree = false
+  #pins = 0
+  #isRecentlyUsed = false
+  #closesWhenUnpinned = false
 
   constructor(files: OpenFiles, path: string) {
     this.#files = files
@@ -80,58 +80,58 @@ export class PooledFile {
 
   /** Opens the existing file. The handle is valid only for synchronous calls in this turn. */
   use(): DiskFile {
-    this.#usedSinceLook = true
+    this.#isRecentlyUsed = true
     return (this.#handle ??= this.#files.open(this, 'read-write'))
   }
 
   /** Like `use`, but creates a missing file. */
   useOrCreate(): DiskFile {
-    this.#usedSinceLook = true
+    this.#isRecentlyUsed = true
     return (this.#handle ??= this.#files.open(this, 'create'))
   }
 
   /** Like `use`, for asynchronous calls. The file stays open until `unpin`. */
-  hold(): DiskFile {
+  pin(): DiskFile {
     const handle = this.use()
-    this.#holds++
+    this.#pins++
     return handle
   }
 
-  free(): void {
-    this.#holds--
-    if (this.#holds === 0 && this.#closesWhenFree) this.close()
+  unpin(): void {
+    this.#pins--
+    if (this.#pins === 0 && this.#closesWhenUnpinned) this.close()
   }
 
   /** A failed sync is reported as fatal. A failure to open the file keeps its own error code. */
   sync(done: (error: DiskError | null) => void): void {
     let handle: DiskFile
     try {
-      handle = this.hold()
+      handle = this.pin()
     } catch (error) {
       done(toDiskError(error))
       return
     }
     handle.sync((error) => {
-      this.free()
-      done(failedSync(error))
+      this.unpin()
+      done(asSyncFailure(error))
     })
   }
 
   hasSecondChance(): boolean {
-    const used = this.#usedSinceLook || this.#holds > 0
-    this.#usedSinceLook = false
+    const used = this.#isRecentlyUsed || this.#pins > 0
+    this.#isRecentlyUsed = false
     return used
   }
 
   /** Follows a rename on disk. An open handle stays valid. */
-  renamed(path: string): void {
+  onRenamed(path: string): void {
     this.#path = path
   }
 
   /** Closes the file once it is unpinned. The next use reopens it. */
   close(): void {
-    this.#closesWhenFree = this.#holds > 0
-    if (this.#closesWhenFree || this.#handle === null) return
+    this.#closesWhenUnpinned = this.#pins > 0
+    if (this.#closesWhenUnpinned || this.#handle === null) return
     const handle = this.#handle
     this.#handle = null
     this.#files.forget(this)

@@ -3,12 +3,12 @@ import { type Disk, joinPath } from '../runtime/disk.ts'
 import type { Random } from '../runtime/random.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
 import { isPassing, toDiskError } from './disk-failures.ts'
-import { FOLDER_NAME_LENGTH_MAX, type FolderName, folderName, suffixedFolderName } from './folder-names.ts'
+import { DIR_NAME_LENGTH_MAX, type FolderName, folderName, suffixedFolderName } from './folder-names.ts'
 import type { Log } from './log.ts'
 import { readTopicId } from './log-files.ts'
-import { unmark } from './stale-lines.ts'
+import { removeNewMarker } from './stale-lines.ts'
 
-interface FolderWorld {
+interface DirWorld {
   readonly disk: Disk
   readonly random: Random
 }
@@ -18,28 +18,28 @@ interface FolderWorld {
  * it. Throws `DiskError`.
  */
 export function clearTheWay(
-  { disk, random }: FolderWorld,
+  { disk, random }: DirWorld,
   directoryPath: string,
   topic: string,
   partition: number,
 ): void {
-  const folder = joinPath(directoryPath, folderName(topic, partition))
-  if (disk.status(folder) === null) return
+  const dir = joinPath(directoryPath, folderName(topic, partition))
+  if (disk.status(dir) === null) return
   const aside = suffixedFolderName(topic, partition, 'stray', random.bytes(16).toString('hex'))
-  disk.rename(folder, joinPath(directoryPath, aside))
+  disk.rename(dir, joinPath(directoryPath, aside))
 }
 
 /**
  * Renames a future log to the partition's directory. Returns false if the caller must retry, for example
  * while the checkpoint files have entries of an earlier log, or if the log directory has failed.
  */
-export function nameCopy(world: FolderWorld, directory: LogDirectory, copy: Log): boolean {
-  const { topic, partition, state } = copy
+export function nameCopy(world: DirWorld, directory: LogDirectory, future: Log): boolean {
+  const { topic, partition, state } = future
   const name = folderName(topic, partition)
-  const folder = joinPath(directory.path, name)
+  const dir = joinPath(directory.path, name)
   try {
     // After a failed sync, the directory already has its new name.
-    if (state.folder !== folder) {
+    if (state.folder !== dir) {
       if (directory.staleLines.has(name)) {
         // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
         directory.environment.checkpointsChanged()
@@ -47,9 +47,9 @@ export function nameCopy(world: FolderWorld, directory: LogDirectory, copy: Log)
         return false
       }
       // For the same reason, remove a marker that startup added when it found the directory empty.
-      unmark(world.disk, state)
+      removeNewMarker(world.disk, state)
       clearTheWay(world, directory.path, topic, partition)
-      if (!copy.moveFolder(folder)) return false
+      if (!future.renameDir(dir)) return false
     }
     world.disk.syncDirectorySync(directory.path)
     return true
@@ -66,14 +66,14 @@ export function nameCopy(world: FolderWorld, directory: LogDirectory, copy: Log)
  */
 export function wholeTopicOf(
   disk: Disk,
-  folder: string,
+  dir: string,
   { topic, partition, kind }: FolderName,
-  originals: Iterable<Log>,
+  currentLogs: Iterable<Log>,
 ): string {
-  const name = folder.slice(folder.lastIndexOf('/') + 1)
-  if (kind !== 'future' || name.length < FOLDER_NAME_LENGTH_MAX) return topic
-  const topicId = readTopicId(disk, folder)
-  for (const log of originals)
+  const name = dir.slice(dir.lastIndexOf('/') + 1)
+  if (kind !== 'future' || name.length < DIR_NAME_LENGTH_MAX) return topic
+  const topicId = readTopicId(disk, dir)
+  for (const log of currentLogs)
     if (log.partition === partition && log.topicId === topicId && log.topic.startsWith(topic))
       return log.topic
   return topic

@@ -19,7 +19,7 @@ import type {
 import type { VerificationGuard } from './transaction-verification.ts'
 
 /** A corrupt batch below the recovery point. The log serves only the records before it. */
-export interface LogDamage {
+export interface LogCorruption {
   /** Reads below this offset work. Appends fail until the log is truncated to this offset or lower. */
   readonly offset: number
   readonly reason: string
@@ -70,7 +70,7 @@ export interface PartitionLog {
   readonly sizeBytes: number
   readonly segmentCount: number
   readonly isOffline: boolean
-  readonly damage: LogDamage | null
+  readonly damage: LogCorruption | null
 
   /** Replaces the previous listener. */
   setListener(listener: LogListener): void

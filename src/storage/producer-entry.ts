@@ -6,12 +6,12 @@
  */
 
 /** As in Kafka, a retry of any of the last five batches is detected as a duplicate. */
-export const BATCHES_REMEMBERED = 5
+export const RECENT_BATCHES_MAX = 5
 
 const SEQUENCE_MAX = 0x7fffffff
 
 /** An appended batch. Its first sequence and first offset follow from `offsetDelta`. */
-export interface RememberedBatch {
+export interface RecentBatch {
   readonly lastSequence: number
   readonly lastOffset: number
   readonly offsetDelta: number
@@ -28,7 +28,7 @@ export interface ProducerEntry {
   /** -1 when no transaction is open. */
   readonly transactionStartOffset: number
   /** Oldest first, all of the current epoch. */
-  readonly batches: readonly RememberedBatch[]
+  readonly batches: readonly RecentBatch[]
 }
 
 /** The header fields of a batch that concern its producer. */
@@ -64,7 +64,7 @@ export function lastSequenceOf(entry: ProducerEntry): number {
 }
 
 /** Returns the recent batch that `batch` duplicates, or null. */
-export function duplicateOf(entry: ProducerEntry, batch: ProducerBatch): RememberedBatch | null {
+export function duplicateOf(entry: ProducerEntry, batch: ProducerBatch): RecentBatch | null {
   if (batch.producerEpoch !== entry.producerEpoch) return null
   const lastSequence = sequenceAfter(batch.baseSequence, batch.lastOffsetDelta)
   return (
@@ -83,14 +83,14 @@ export function withBatch(
   baseOffset: number,
   nowMs: number,
 ): ProducerEntry {
-  const remembered: RememberedBatch = {
+  const recent: RecentBatch = {
     lastSequence: sequenceAfter(batch.baseSequence, batch.lastOffsetDelta),
     lastOffset: baseOffset + batch.lastOffsetDelta,
     offsetDelta: batch.lastOffsetDelta,
     timestampMs: batch.maxTimestampMs,
   }
   const sameEpoch = entry !== undefined && entry.producerEpoch === batch.producerEpoch
-  const older = sameEpoch ? entry.batches.slice(1 - BATCHES_REMEMBERED) : []
+  const older = sameEpoch ? entry.batches.slice(1 - RECENT_BATCHES_MAX) : []
   const openSince = entry?.transactionStartOffset ?? -1
   return {
     producerId: batch.producerId,
@@ -98,7 +98,7 @@ export function withBatch(
     coordinatorEpoch: entry?.coordinatorEpoch ?? -1,
     lastTimestampMs: nowMs,
     transactionStartOffset: batch.isTransactional && openSince < 0 ? baseOffset : openSince,
-    batches: [...older, remembered],
+    batches: [...older, recent],
   }
 }
 
@@ -107,7 +107,7 @@ export function withBatch(
  * later batch in flight would be accepted as the first, and the retry of the real first batch would stay out
  * of order. Returns null if the producer did not start at 0.
  */
-export function beginningOf(entry: ProducerEntry): ProducerEntry | null {
+export function entryBeforeFirstBatch(entry: ProducerEntry): ProducerEntry | null {
   const [first] = entry.batches
   if (first === undefined || sequenceBefore(first.lastSequence, first.offsetDelta) !== 0) return null
   return { ...entry, transactionStartOffset: -1, batches: [] }

@@ -1,12 +1,12 @@
 /** Rebuilds producer state from the newest valid snapshot and the batches after it. */
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import { readSnapshot } from './log-files.ts'
 import { type LogState, pathIn } from './log-state.ts'
-import type { LogDamage } from './partition-log.ts'
+import type { LogCorruption } from './partition-log.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { type CompletedTransaction, ProducerState } from './producer-state.ts'
 import { parseSegmentFileName, segmentFileName } from './segment-names.ts'
-import { damageFoundBy, scanSegment } from './segment-scan.ts'
+import { corruptionFoundBy, scanSegment } from './segment-scan.ts'
 import { readTransactionMarker } from './transaction-marker-record.ts'
 
 /** The offsets of the producer snapshots among `files`, newest first. */
@@ -47,9 +47,9 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
       endPosition: segment.writtenBytes,
       verifyFromPosition: 0,
       offsetMin: segment.baseOffset,
-      visit: (facts, chunk, at) => {
-        if (facts.baseOffset >= offset) return false
-        if (facts.baseOffset >= fromOffset) applyBatch(producers, nowMs, facts, chunk, at)
+      visit: (info, chunk, at) => {
+        if (info.baseOffset >= offset) return false
+        if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
         return true
       },
     })
@@ -89,17 +89,17 @@ export function loadSnapshot(state: LogState, offsets: readonly number[], offset
 function applyBatch(
   producers: ProducerState,
   nowMs: number,
-  facts: BatchFacts,
+  info: BatchInfo,
   chunk: Buffer,
   at: number,
 ): CompletedTransaction | null {
-  if (!facts.hasProducer) return null
-  if (!facts.isControl) {
-    producers.applyBatch(facts, facts.baseOffset, nowMs)
+  if (!info.hasProducer) return null
+  if (!info.isControl) {
+    producers.applyBatch(info, info.baseOffset, nowMs)
     return null
   }
   const marker = readTransactionMarker(chunk, at)
-  return marker === null ? null : producers.applyMarker(marker, facts.baseOffset).completed
+  return marker === null ? null : producers.applyMarker(marker, info.baseOffset).completed
 }
 
 /**
@@ -112,15 +112,15 @@ function applyBatch(
 export function replayProducers(
   state: LogState,
   fromOffset: number,
-  provenOffset = Number.POSITIVE_INFINITY,
-): LogDamage | null {
+  syncedOffset = Number.POSITIVE_INFINITY,
+): LogCorruption | null {
   const { segments, environment } = state
   const nowMs = environment.clock.wallMs()
   for (const segment of segments.from(fromOffset)) {
     const { transactionIndex } = segment
-    const isLost = transactionIndex.entries.isMissing && Number.isFinite(provenOffset)
-    const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, provenOffset)
-    if (Number.isFinite(provenOffset)) transactionIndex.recoverTo(abortsFrom)
+    const isLost = transactionIndex.entries.isMissing && Number.isFinite(syncedOffset)
+    const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, syncedOffset)
+    if (Number.isFinite(syncedOffset)) transactionIndex.recoverTo(abortsFrom)
     if (segment.writtenBytes === 0) continue
     const startPosition = fromOffset > segment.baseOffset ? segment.offsetIndex.floor(fromOffset).position : 0
     const scanned = scanSegment(segment.log, environment.buffers, {
@@ -129,16 +129,16 @@ export function replayProducers(
       // Verify checksums: a corrupt batch can have a plausible header with a producer id that never existed.
       verifyFromPosition: startPosition,
       offsetMin: segment.baseOffset,
-      visit: (facts, chunk, at) => {
-        if (facts.baseOffset < fromOffset) return true
-        const completed = applyBatch(state.producers, nowMs, facts, chunk, at)
-        if (completed?.isAbort === true && facts.baseOffset >= abortsFrom) transactionIndex.append(completed)
+      visit: (info, chunk, at) => {
+        if (info.baseOffset < fromOffset) return true
+        const completed = applyBatch(state.producers, nowMs, info, chunk, at)
+        if (completed?.isAbort === true && info.baseOffset >= abortsFrom) transactionIndex.append(completed)
         return true
       },
     })
-    const damage = damageFoundBy(scanned, segment, environment.buffers)
+    const damage = corruptionFoundBy(scanned, segment, environment.buffers)
     if (damage !== null) return damage
   }
-  state.producers.highWatermarkMoved(state.highWatermark)
+  state.producers.onHighWatermark(state.highWatermark)
   return null
 }

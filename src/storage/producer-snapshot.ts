@@ -7,7 +7,7 @@
  * each producer.
  */
 import { crc32c } from '../protocol/records/crc32c.ts'
-import { BATCHES_REMEMBERED, type ProducerEntry, type RememberedBatch } from './producer-entry.ts'
+import { type ProducerEntry, RECENT_BATCHES_MAX, type RecentBatch } from './producer-entry.ts'
 import { readTimestamp, writeTimestamp } from './time-index.ts'
 
 const VERSION = 1
@@ -17,14 +17,14 @@ const HEADER_BYTES = 10
 const ENTRY_BYTES = 46
 
 /** The placeholder for a producer without batches. */
-const NO_BATCH: RememberedBatch = { lastSequence: -1, lastOffset: -1, offsetDelta: 0, timestampMs: -1 }
+const NO_BATCH: RecentBatch = { lastSequence: -1, lastOffset: -1, offsetDelta: 0, timestampMs: -1 }
 
 /** With a `batchesMax` of 1, the output equals Kafka's. */
 export function encodeProducerSnapshot(
   entries: Iterable<ProducerEntry>,
-  batchesMax = BATCHES_REMEMBERED,
+  batchesMax = RECENT_BATCHES_MAX,
 ): Buffer {
-  const rows: Array<[ProducerEntry, RememberedBatch]> = []
+  const rows: Array<[ProducerEntry, RecentBatch]> = []
   for (const entry of entries) {
     if (entry.batches.length === 0) rows.push([entry, NO_BATCH])
     for (const batch of entry.batches.slice(-batchesMax)) rows.push([entry, batch])
@@ -39,7 +39,7 @@ export function encodeProducerSnapshot(
   return bytes
 }
 
-function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: RememberedBatch): void {
+function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: RecentBatch): void {
   const isLast = batch === NO_BATCH || batch === entry.batches.at(-1)
   bytes.writeBigInt64BE(entry.producerId, start)
   bytes.writeInt16BE(entry.producerEpoch, start + 8)
@@ -54,7 +54,7 @@ function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: R
 function readEntry(bytes: Buffer, start: number): ProducerEntry {
   const lastTimestampMs = readTimestamp(bytes, start + 26)
   const lastOffset = Number(bytes.readBigInt64BE(start + 14))
-  const batch: RememberedBatch = {
+  const batch: RecentBatch = {
     lastSequence: bytes.readInt32BE(start + 10),
     lastOffset,
     offsetDelta: bytes.readInt32BE(start + 22),
@@ -81,7 +81,7 @@ export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | null {
     const entry = readEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES)
     const older = byProducer.get(entry.producerId)
     const joins = older !== undefined && older.producerEpoch === entry.producerEpoch
-    const batches = joins ? [...older.batches, ...entry.batches].slice(-BATCHES_REMEMBERED) : entry.batches
+    const batches = joins ? [...older.batches, ...entry.batches].slice(-RECENT_BATCHES_MAX) : entry.batches
     byProducer.set(entry.producerId, { ...entry, batches })
   }
   return [...byProducer.values()]

@@ -9,21 +9,21 @@
 import { errorCode } from '../protocol/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import {
-  beginningOf,
   duplicateOf,
+  entryBeforeFirstBatch,
   lastSequenceOf,
   type ProducerBatch,
   type ProducerEntry,
-  type RememberedBatch,
+  type RecentBatch,
   type TransactionMarker,
   withBatch,
   withMarker,
 } from './producer-entry.ts'
 
-export type ProducerVerdict =
+export type ProducerCheck =
   | { readonly kind: 'append' }
-  | { readonly kind: 'duplicate'; readonly original: RememberedBatch }
-  | { readonly kind: 'refuse'; readonly errorCode: number; readonly message: string }
+  | { readonly kind: 'duplicate'; readonly original: RecentBatch }
+  | { readonly kind: 'reject'; readonly errorCode: number; readonly message: string }
 
 /** A transaction whose marker is in the log. */
 export interface CompletedTransaction {
@@ -48,10 +48,10 @@ export interface ProducerChange {
   readonly completed: CompletedTransaction | null
 }
 
-const APPEND: ProducerVerdict = { kind: 'append' }
+const APPEND: ProducerCheck = { kind: 'append' }
 
-function refuse(errorCode: number, message: string): ProducerVerdict {
-  return { kind: 'refuse', errorCode, message }
+function reject(errorCode: number, message: string): ProducerCheck {
+  return { kind: 'reject', errorCode, message }
 }
 
 export class ProducerState {
@@ -62,7 +62,7 @@ export class ProducerState {
   readonly #unreplicated = new Set<CompletedTransaction>()
   /** All changes from `#undoableFrom` on, oldest first. */
   #changes: ProducerChange[] = []
-  #knownFrom = 0
+  #undoableFrom = 0
 
   get size(): number {
     return this.#entries.size
@@ -95,44 +95,44 @@ export class ProducerState {
   }
 
   /** Checks a client's batch without changing any state. */
-  examine(batch: ProducerBatch): ProducerVerdict {
+  checkBatch(batch: ProducerBatch): ProducerCheck {
     const entry = this.#entries.get(batch.producerId)
     if (entry === undefined) return APPEND
     const original = duplicateOf(entry, batch)
     if (original !== null) return { kind: 'duplicate', original }
     if (batch.producerEpoch < entry.producerEpoch) {
-      return refuse(
+      return reject(
         errorCode.INVALID_PRODUCER_EPOCH,
         `Epoch of producer ${batch.producerId} is ${batch.producerEpoch}, which is smaller than the last seen epoch ${entry.producerEpoch}`,
       )
     }
     if (batch.producerEpoch > entry.producerEpoch) {
       return batch.baseSequence === 0
-        ? this.#examineTransaction(batch, entry)
-        : refuse(
+        ? this.#checkTransaction(batch, entry)
+        : reject(
             errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
             `Invalid sequence number for new epoch of producer ${batch.producerId}: ${batch.producerEpoch} (request epoch), ${batch.baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
           )
     }
     const lastSequence = lastSequenceOf(entry)
     const expected = lastSequence === 0x7fffffff ? 0 : lastSequence + 1
-    if (batch.baseSequence === expected) return this.#examineTransaction(batch, entry)
-    return refuse(
+    if (batch.baseSequence === expected) return this.#checkTransaction(batch, entry)
+    return reject(
       errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
       `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${lastSequence} (current end sequence number)`,
     )
   }
 
-  #examineTransaction(batch: ProducerBatch, entry: ProducerEntry): ProducerVerdict {
+  #checkTransaction(batch: ProducerBatch, entry: ProducerEntry): ProducerCheck {
     if (batch.isTransactional || entry.transactionStartOffset < 0) return APPEND
-    return refuse(
+    return reject(
       errorCode.INVALID_TXN_STATE,
       `Expected transactional write from producer ${batch.producerId} while its transaction is open`,
     )
   }
 
   /** Checks a coordinator's marker without changing any state. */
-  examineMarker(marker: TransactionMarker, transactionVersion: number): ProducerVerdict {
+  checkMarker(marker: TransactionMarker, transactionVersion: number): ProducerCheck {
     const entry = this.#entries.get(marker.producerId)
     if (entry === undefined) return APPEND
     const fenced =
@@ -140,13 +140,13 @@ export class ProducerState {
         ? marker.producerEpoch <= entry.producerEpoch
         : marker.producerEpoch < entry.producerEpoch
     if (fenced) {
-      return refuse(
+      return reject(
         errorCode.INVALID_PRODUCER_EPOCH,
         `Epoch of producer ${marker.producerId} in the marker is ${marker.producerEpoch}, the last seen epoch ${entry.producerEpoch}`,
       )
     }
     if (marker.coordinatorEpoch < entry.coordinatorEpoch) {
-      return refuse(
+      return reject(
         errorCode.TRANSACTION_COORDINATOR_FENCED,
         `Invalid coordinator epoch for producer ${marker.producerId}: ${marker.coordinatorEpoch} (zombie), ${entry.coordinatorEpoch} (current)`,
       )
@@ -160,7 +160,7 @@ export class ProducerState {
     this.#entries.set(batch.producerId, after)
     const opened = after.transactionStartOffset
     if (opened >= 0 && opened !== before?.transactionStartOffset) this.#open.set(opened, batch.producerId)
-    return this.#noted({ offset: baseOffset, producerId: batch.producerId, before, completed: null })
+    return this.#recordChange({ offset: baseOffset, producerId: batch.producerId, before, completed: null })
   }
 
   /** The returned change includes the transaction that the marker completed, if one was open. */
@@ -181,21 +181,21 @@ export class ProducerState {
       }
       this.#unreplicated.add(completed)
     }
-    return this.#noted({ offset, producerId: marker.producerId, before, completed })
+    return this.#recordChange({ offset, producerId: marker.producerId, before, completed })
   }
 
-  #noted(change: ProducerChange): ProducerChange {
+  #recordChange(change: ProducerChange): ProducerChange {
     this.#changes.push(change)
-    if (this.#changes.length > limits.producerChangesPerLogMax) this.#forgetBefore(change.offset)
+    if (this.#changes.length > limits.producerChangesPerLogMax) this.#dropChangesBefore(change.offset)
     return change
   }
 
   /** Drops the undo records of the batches below `offset`. */
-  #forgetBefore(offset: number): void {
+  #dropChangesBefore(offset: number): void {
     const kept = this.#changes.findIndex((change) => change.offset >= offset)
     if (kept === 0) return
     this.#changes = kept < 0 ? [] : this.#changes.slice(kept)
-    this.#knownFrom = offset
+    this.#undoableFrom = offset
   }
 
   /** Changes must be undone newest first. */
@@ -205,7 +205,7 @@ export class ProducerState {
     const opened = after?.transactionStartOffset ?? -1
     const openBefore = change.before?.transactionStartOffset ?? -1
     if (opened >= 0 && opened !== openBefore) this.#open.delete(opened)
-    const before = change.before ?? (after === undefined ? null : beginningOf(after))
+    const before = change.before ?? (after === undefined ? null : entryBeforeFirstBatch(after))
     if (before === null) this.#entries.delete(change.producerId)
     else this.#entries.set(change.producerId, before)
     if (change.completed === null) return
@@ -218,8 +218,8 @@ export class ProducerState {
    * Undoes the batches at and above `offset`. Returns false, changing nothing, if their undo records are
    * gone. Undo records are kept for uncommitted batches, up to `producerChangesPerLogMax`.
    */
-  cutTo(offset: number): boolean {
-    if (offset < this.#knownFrom) return false
+  truncateTo(offset: number): boolean {
+    if (offset < this.#undoableFrom) return false
     for (const change of this.#changes.toReversed()) {
       if (change.offset < offset) break
       this.undo(change)
@@ -227,8 +227,8 @@ export class ProducerState {
     return true
   }
 
-  highWatermarkMoved(highWatermark: number): void {
-    if (this.#changes.length > 0) this.#forgetBefore(highWatermark)
+  onHighWatermark(highWatermark: number): void {
+    if (this.#changes.length > 0) this.#dropChangesBefore(highWatermark)
     if (this.#unreplicated.size === 0) return
     for (const completed of this.#unreplicated) {
       if (completed.lastOffset < highWatermark) this.#unreplicated.delete(completed)
@@ -249,7 +249,7 @@ export class ProducerState {
   /** Replaces the state with a snapshot taken at `offset`. */
   restore(entries: Iterable<ProducerEntry>, offset: number): void {
     this.clear()
-    this.#knownFrom = offset
+    this.#undoableFrom = offset
     for (const entry of entries) this.#entries.set(entry.producerId, entry)
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStartOffset >= 0)
     open.sort((a, b) => a.transactionStartOffset - b.transactionStartOffset)
@@ -273,6 +273,6 @@ export class ProducerState {
     this.#open.clear()
     this.#unreplicated.clear()
     this.#changes = []
-    this.#knownFrom = 0
+    this.#undoableFrom = 0
   }
 }

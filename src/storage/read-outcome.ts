@@ -37,7 +37,7 @@ export interface LogSlice {
 }
 
 /** A slice of borrowed memory. Releasing it calls `onRelease`, and releasing it twice throws. */
-export function lentSlice(slice: Omit<LogSlice, 'ok' | 'release'>, giveBack: () => void): LogSlice {
+export function borrowedSlice(slice: Omit<LogSlice, 'ok' | 'release'>, onRelease: () => void): LogSlice {
   let isReleased = false
   return {
     ok: true,
@@ -45,7 +45,7 @@ export function lentSlice(slice: Omit<LogSlice, 'ok' | 'release'>, giveBack: () 
     release() {
       if (isReleased) throw new Error('a log slice was released twice')
       isReleased = true
-      giveBack()
+      onRelease()
     },
   }
 }

@@ -6,12 +6,12 @@
  */
 import { limits } from '../runtime/limits.ts'
 import type { RecordsMemory } from './append-outcome.ts'
-import { type LogSlice, lentSlice } from './read-outcome.ts'
+import { borrowedSlice, type LogSlice } from './read-outcome.ts'
 
 /** The part of `LogState` that the cache uses. */
 interface CachedLog {
-  readonly cuts: number
-  isReadAlong: boolean
+  readonly truncationCount: number
+  hasTailReader: boolean
 }
 
 interface WrittenAppend {
@@ -24,46 +24,57 @@ interface WrittenAppend {
 interface RecentAppend {
   readonly log: CachedLog
   /** The log's truncation count at the time of the write. A later truncation invalidates the entry. */
-  readonly cuts: number
+  readonly truncationCount: number
   readonly baseOffset: number
   readonly endOffset: number
   readonly bytes: Buffer
   /** The memory that backs `bytes`, or null if they are a copy. */
   readonly memory: RecordsMemory | null
   /** The size of the buffer that the entry retains, or 0 if the next entry shares that buffer. */
-  keptBytes: number
+  retainedBytes: number
   wasRead: boolean
 }
 
 export class RecentAppends {
   /** Oldest first. */
   readonly #recent: RecentAppend[] = []
-  #keptBytes = 0
+  #retainedBytes = 0
 
   /** Caches a written append if the log has tail readers. */
-  keep(log: CachedLog, append: WrittenAppend): void {
+  add(log: CachedLog, append: WrittenAppend): void {
     const { memory, bytes, baseOffset, endOffset } = append
-    if (memory === undefined || !log.isReadAlong) return
+    if (memory === undefined || !log.hasTailReader) return
     // Copy a small append, so that a slow reader does not retain the whole receive buffer.
     const isCopied = bytes.length * limits.recentAppendMemoryFactorMax < bytes.buffer.byteLength
-    const kept = isCopied ? { bytes: Buffer.from(bytes), memory: null } : { bytes, memory }
-    kept.memory?.retain()
-    const { buffer } = kept.bytes
-    const keptBytes = buffer.byteLength
+    const entry = isCopied ? { bytes: Buffer.from(bytes), memory: null } : { bytes, memory }
+    entry.memory?.retain()
+    const { buffer } = entry.bytes
+    const retainedBytes = buffer.byteLength
     const newest = this.#recent.at(-1)
-    if (newest?.bytes.buffer === buffer) newest.keptBytes = 0
-    else this.#keptBytes += keptBytes
-    this.#recent.push({ log, cuts: log.cuts, baseOffset, endOffset, ...kept, keptBytes, wasRead: false })
-    while (this.#recent.length > limits.recentAppendsMax || this.#keptBytes > limits.recentAppendsBytesMax)
-      this.#forgetOldest()
+    if (newest?.bytes.buffer === buffer) newest.retainedBytes = 0
+    else this.#retainedBytes += retainedBytes
+    this.#recent.push({
+      log,
+      truncationCount: log.truncationCount,
+      baseOffset,
+      endOffset,
+      ...entry,
+      retainedBytes,
+      wasRead: false,
+    })
+    while (
+      this.#recent.length > limits.recentAppendsMax ||
+      this.#retainedBytes > limits.recentAppendsBytesMax
+    )
+      this.#evictOldest()
   }
 
-  #forgetOldest(): void {
+  #evictOldest(): void {
     const oldest = this.#recent.shift()
     if (oldest === undefined) throw new Error('the append cache is empty but counts retained bytes')
-    this.#keptBytes -= oldest.keptBytes
+    this.#retainedBytes -= oldest.retainedBytes
     oldest.memory?.release()
-    if (!oldest.wasRead) oldest.log.isReadAlong = false
+    if (!oldest.wasRead) oldest.log.hasTailReader = false
   }
 
   /** Reads [fromOffset, boundOffset) up to the size limit. Returns null if the file would return more. */
@@ -74,7 +85,8 @@ export class RecentAppends {
     let isFull = false
     for (const recent of this.#recent) {
       const { baseOffset, endOffset, bytes } = recent
-      const isNext = recent.log === log && recent.cuts === log.cuts && baseOffset === nextOffset
+      const isNext =
+        recent.log === log && recent.truncationCount === log.truncationCount && baseOffset === nextOffset
       if (!isNext || endOffset > boundOffset) continue
       isFull = sizeBytes + bytes.length > sizeBytesMax
       if (isFull) break
@@ -95,7 +107,7 @@ function sliceOf(found: readonly RecentAppend[], sizeBytes: number): LogSlice {
   const buffers = found.map(({ bytes }) => bytes)
   const baseOffset = found[0]?.baseOffset ?? -1
   const nextOffset = found.at(-1)?.endOffset ?? -1
-  return lentSlice({ buffers, sizeBytes, baseOffset, nextOffset }, () => {
+  return borrowedSlice({ buffers, sizeBytes, baseOffset, nextOffset }, () => {
     for (const { memory } of found) memory?.release()
   })
 }

@@ -9,7 +9,7 @@ import { BatchField, NO_TIMESTAMP, refreshCrc } from '../protocol/records/batch.
 import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { limits } from '../runtime/limits.ts'
 import { type AppendFailure, type RecordError, refuse } from './append-outcome.ts'
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import type { ScanResult } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
 import { writeTimestamp } from './time-index.ts'
@@ -21,7 +21,7 @@ const SCAN_ERROR_CODES = {
 } as const
 
 /** Inspects one batch, whose base offset is 0. */
-export class RecordInspection implements RecordVisitor {
+export class RecordValidator implements RecordVisitor {
   readonly #config: LogConfig
   readonly #earliestMs: number
   readonly #latestMs: number
@@ -57,17 +57,17 @@ export class RecordInspection implements RecordVisitor {
    * Returns why the scanned batch is rejected, or null. An accepted batch gets the max timestamp of its records:
    * retention and time lookups rely on that header field, and some clients leave it at -1.
    */
-  conclude(scan: ScanResult, batch: Buffer, facts: BatchFacts): AppendFailure | null {
+  finish(scan: ScanResult, batch: Buffer, info: BatchInfo): AppendFailure | null {
     if (!scan.ok) return refuse(SCAN_ERROR_CODES[scan.failure], scan.reason)
     const [first] = this.#errors
     if (first !== undefined) {
       const code = this.#hasInvalidTimestamp ? errorCode.INVALID_TIMESTAMP : errorCode.INVALID_RECORD
       return refuse(code, `One or more records have been rejected. ${first.message}`, this.#errors)
     }
-    if (facts.maxTimestampMs !== this.#maxTimestampMs) {
+    if (info.maxTimestampMs !== this.#maxTimestampMs) {
       writeTimestamp(batch, this.#maxTimestampMs, BatchField.MAX_TIMESTAMP)
       refreshCrc(batch, 0)
-      facts.maxTimestampMs = this.#maxTimestampMs
+      info.maxTimestampMs = this.#maxTimestampMs
     }
     return null
   }

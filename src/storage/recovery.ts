@@ -5,7 +5,7 @@
  * invalid batch below the recovery point is reported as corruption, and is neither truncated nor served.
  */
 
-export interface StopFacts {
+export interface ShutdownState {
   /** The log directory has a clean shutdown marker. */
   readonly wasClean: boolean
   /** Null if the checkpoint file or the entry is missing, which must not be treated as 0. */
@@ -13,28 +13,28 @@ export interface StopFacts {
 }
 
 /** The offset from which batches are validated and derived data is rebuilt. Null after a clean shutdown. */
-export function checkFrom(facts: StopFacts, firstOffset: number): number | null {
-  if (facts.wasClean) return null
-  return Math.max(firstOffset, facts.recoveryPoint ?? firstOffset)
+export function recoveryStartOffset(shutdown: ShutdownState, firstOffset: number): number | null {
+  if (shutdown.wasClean) return null
+  return Math.max(firstOffset, shutdown.recoveryPoint ?? firstOffset)
 }
 
-export interface FaultFacts {
+export interface BatchFault {
   /** The offset of the first missing record. */
   readonly offset: number
   readonly reason: string
   readonly isLastSegment: boolean
 }
 
-export type FaultVerdict =
+export type FaultClass =
   /** The unsynced tail is torn, and is removed. */
-  | { readonly kind: 'cut' }
+  | { readonly kind: 'torn-tail' }
   /** Durable data is missing or invalid. */
-  | { readonly kind: 'damage' }
+  | { readonly kind: 'corruption' }
 
-export function judgeFault(stop: StopFacts, fault: FaultFacts): FaultVerdict {
-  if (stop.wasClean) return { kind: 'damage' }
+export function classifyFault(shutdown: ShutdownState, fault: BatchFault): FaultClass {
+  if (shutdown.wasClean) return { kind: 'corruption' }
   // Without a recovery point, only the last segment can have an unsynced tail, because rolling syncs the
   // others.
-  if (stop.recoveryPoint === null) return { kind: fault.isLastSegment ? 'cut' : 'damage' }
-  return { kind: fault.offset >= stop.recoveryPoint ? 'cut' : 'damage' }
+  if (shutdown.recoveryPoint === null) return { kind: fault.isLastSegment ? 'torn-tail' : 'corruption' }
+  return { kind: fault.offset >= shutdown.recoveryPoint ? 'torn-tail' : 'corruption' }
 }

@@ -5,7 +5,7 @@
  * possibly unsynced. Without it, a producer that continues would look new or out of order (KIP-98). A log
  * that still has all of its batches needs no such sync.
  */
-import { attempt, failedSync, isPassing, toDiskError } from './disk-failures.ts'
+import { asSyncFailure, attempt, isPassing, toDiskError } from './disk-failures.ts'
 import { readSnapshot, writeSnapshot } from './log-files.ts'
 import { type LogState, pathIn } from './log-state.ts'
 import type { ProducerEntry } from './producer-entry.ts'
@@ -18,7 +18,7 @@ import { segmentFileName } from './segment-names.ts'
  * later snapshot will not do, because recovery ignores those above the recovery point. On a full disk the
  * snapshot is skipped, since freeing space matters more. Throws `DiskError`.
  */
-export function syncProducers(state: LogState, offset: number): void {
+export function syncLogStartSnapshot(state: LogState, offset: number): void {
   if (state.producers.size === 0) return
   const saved = readSnapshot(state, offset)
   const entries = saved ?? producersAsOf(state, offset)
@@ -38,7 +38,7 @@ function syncSnapshot(state: LogState, offset: number): void {
   const failure = attempt(() => file.syncSync())
   file.close()
   // Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped.
-  if (failure !== null) throw failedSync(failure)
+  if (failure !== null) throw asSyncFailure(failure)
   disk.syncDirectorySync(state.folder)
 }
 
@@ -46,12 +46,12 @@ function syncSnapshot(state: LogState, offset: number): void {
  * Gives an empty future log the producer state that precedes its first batch, and syncs it. Throws
  * `DiskError`.
  */
-export function inheritProducers(copy: LogState, entries: readonly ProducerEntry[]): void {
-  const offset = copy.logEndOffset
-  copy.producers.restore(entries, offset)
+export function inheritProducers(future: LogState, entries: readonly ProducerEntry[]): void {
+  const offset = future.logEndOffset
+  future.producers.restore(entries, offset)
   if (entries.length === 0) return
-  writeSnapshot(copy, offset, encodeProducerSnapshot(entries))
-  syncSnapshot(copy, offset)
+  writeSnapshot(future, offset, encodeProducerSnapshot(entries))
+  syncSnapshot(future, offset)
 }
 
 /**
@@ -59,11 +59,11 @@ export function inheritProducers(copy: LogState, entries: readonly ProducerEntry
  * undone part of a segment deletion and lost that snapshot. If no snapshot is loaded, the `later` ones
  * (newest first) provide the state. Throws `DiskError`.
  */
-export function recallProducers(state: LogState, later: readonly number[]): void {
+export function restoreLogStartSnapshot(state: LogState, later: readonly number[]): void {
   const { baseOffset } = state.segments.first
   if (baseOffset === 0) return
   const saved = readSnapshot(state, baseOffset)
-  const entries = saved ?? recalled(state, baseOffset, later)
+  const entries = saved ?? deriveEntriesAt(state, baseOffset, later)
   if (entries.length === 0) return
   const failure = attempt(() => {
     if (saved === null) writeSnapshot(state, baseOffset, encodeProducerSnapshot(entries))
@@ -74,12 +74,12 @@ export function recallProducers(state: LogState, later: readonly number[]): void
 }
 
 /** Derives the producer state at `offset` from later state, and loads it if no snapshot was loaded. */
-function recalled(state: LogState, offset: number, later: readonly number[]): ProducerEntry[] {
-  const isForgotten = state.snapshotOffset < 0
+function deriveEntriesAt(state: LogState, offset: number, later: readonly number[]): ProducerEntry[] {
+  const hasNoSnapshot = state.snapshotOffset < 0
   let known = [...state.producers.entries()]
-  if (isForgotten) for (const snapshot of later) known = readSnapshot(state, snapshot) ?? known
+  if (hasNoSnapshot) for (const snapshot of later) known = readSnapshot(state, snapshot) ?? known
   const entries = known.flatMap((entry) => entryBefore(entry, offset))
-  if (isForgotten) state.producers.restore(entries, offset)
+  if (hasNoSnapshot) state.producers.restore(entries, offset)
   return entries
 }
 

@@ -26,8 +26,8 @@ export class ReplicaMove {
   readonly #partition: number
   readonly #done: (outcome: MoveOutcome) => void
   /** The future log of this move. A different one belongs to a recreated partition and its own move. */
-  readonly #copy: Log | null
-  #isOver = false
+  readonly #future: Log | null
+  #isEnded = false
 
   /** The future log must exist, possibly from before a restart. `done` is called once. */
   constructor(
@@ -42,7 +42,7 @@ export class ReplicaMove {
     this.#topic = topic
     this.#partition = partition
     this.#done = done
-    this.#copy = manager.futureLog(topic, partition)
+    this.#future = manager.futureLog(topic, partition)
   }
 
   start(): void {
@@ -51,52 +51,53 @@ export class ReplicaMove {
 
   /** Ends the move and deletes the future log. */
   cancel(): void {
-    if (this.#isOver) return
+    if (this.#isEnded) return
     this.#manager.abandonFuture(this.#topic, this.#partition)
     this.#end({ kind: 'given-up', reason: 'cancelled' })
   }
 
   #end(outcome: MoveOutcome): void {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#isEnded) return
+    this.#isEnded = true
     this.#done(outcome)
   }
 
   /** Yields to other work, because a move has low priority. */
-  #later(delayMs = 0): void {
+  #scheduleStep(delayMs = 0): void {
     this.#clock.schedule(delayMs, () => this.#step())
   }
 
   #step(): void {
     // After shutdown, another process may own the directories. The next startup resumes the move.
-    if (this.#isOver || !this.#manager.isRunning) return
+    if (this.#isEnded || !this.#manager.isRunning) return
     const source = this.#manager.log(this.#topic, this.#partition)
-    const copy = this.#manager.futureLog(this.#topic, this.#partition)
-    const isThere = source !== null && copy !== null && copy === this.#copy
-    if (!isThere || source.isOffline || copy.isOffline || source.damage !== null) {
+    const future = this.#manager.futureLog(this.#topic, this.#partition)
+    const hasBothLogs = source !== null && future !== null && future === this.#future
+    if (!hasBothLogs || source.isOffline || future.isOffline || source.damage !== null) {
       this.#end({ kind: 'given-up', reason: 'a log is deleted, offline or corrupt' })
       return
     }
-    if (copy.topicId === null && source.topicId !== null) {
-      this.#nameTopic(source.topicId, source.logStartOffset, copy)
+    if (future.topicId === null && source.topicId !== null) {
+      this.#restoreTopicId(source.topicId, source.logStartOffset, future)
       return
     }
-    const isOfEarlierTopic = copy.topicId !== null && copy.topicId !== source.topicId
+    const isOfEarlierTopic = future.topicId !== null && future.topicId !== source.topicId
     // If the current log was lost, its replacement may have been created in the target directory.
-    if (isOfEarlierTopic || copy.directoryPath === source.directoryPath) {
+    if (isOfEarlierTopic || future.directoryPath === source.directoryPath) {
       this.#manager.abandonFuture(this.#topic, this.#partition)
       this.#end({ kind: 'given-up', reason: 'the future log belongs to an earlier log with the same name' })
       return
     }
     const { logStartOffset: startOffset } = source
-    const commonEnd = Math.min(this.#commonEnd(source, copy), source.logEndOffset)
-    const hasMore = copy.sizeBytes > 0 || copy.logEndOffset !== startOffset
+    const commonEnd = Math.min(this.#commonEnd(source, future), source.logEndOffset)
+    const hasMore = future.sizeBytes > 0 || future.logEndOffset !== startOffset
     // The logs no longer overlap, after retention or a full truncation. Reset the future log and its producer
     // state.
-    if (commonEnd <= startOffset && hasMore) copy.truncateFullyAndStartAt(startOffset, () => this.#later())
-    else if (commonEnd < copy.logEndOffset) copy.truncateTo(commonEnd, () => this.#later())
-    else if (copy.logEndOffset < source.writtenOffset) this.#copyNext(source, copy)
-    else this.#finish(source, copy)
+    if (commonEnd <= startOffset && hasMore)
+      future.truncateFullyAndStartAt(startOffset, () => this.#scheduleStep())
+    else if (commonEnd < future.logEndOffset) future.truncateTo(commonEnd, () => this.#scheduleStep())
+    else if (future.logEndOffset < source.writtenOffset) this.#copyNext(source, future)
+    else this.#finish(source, future)
   }
 
   /**
@@ -104,16 +105,16 @@ export class ReplicaMove {
    * topic. The id must be restored before the promotion, or the next startup might treat the partition as
    * stray.
    */
-  #nameTopic(topicId: string, startOffset: number, copy: Log): void {
-    copy.truncateFullyAndStartAt(startOffset, () => {
-      if (copy.isOffline) this.#later()
-      else if (this.#attempt(copy, () => copy.assignTopicId(topicId))) this.#later()
-      else this.#later(limits.replicaMoveRetryMs)
+  #restoreTopicId(topicId: string, startOffset: number, future: Log): void {
+    future.truncateFullyAndStartAt(startOffset, () => {
+      if (future.isOffline) this.#scheduleStep()
+      else if (this.#tryRun(future, () => future.assignTopicId(topicId))) this.#scheduleStep()
+      else this.#scheduleStep(limits.replicaMoveRetryMs)
     })
   }
 
   /** Returns whether `work` succeeded. A fatal disk error fails the log's directory. */
-  #attempt(log: Log, work: () => void): boolean {
+  #tryRun(log: Log, work: () => void): boolean {
     const failure = attempt(work)
     if (failure !== null && !isPassing(failure)) log.state.environment.directoryFailed(failure)
     return failure === null
@@ -124,81 +125,81 @@ export class ReplicaMove {
    * have been truncated and appended to, even with records of an older epoch. The next step checks the epoch
    * before.
    */
-  #commonEnd(source: Log, copy: Log): number {
-    const epoch = Math.min(source.latestLeaderEpoch, copy.latestLeaderEpoch)
-    if (epoch < 0) return copy.logEndOffset
+  #commonEnd(source: Log, future: Log): number {
+    const epoch = Math.min(source.latestLeaderEpoch, future.latestLeaderEpoch)
+    if (epoch < 0) return future.logEndOffset
     const end = source.endOffsetForLeaderEpoch(epoch)
-    const own = copy.endOffsetForLeaderEpoch(end.leaderEpoch)
-    return Math.min(copy.logEndOffset, own.endOffset, end.endOffset)
+    const own = future.endOffsetForLeaderEpoch(end.leaderEpoch)
+    return Math.min(future.logEndOffset, own.endOffset, end.endOffset)
   }
 
-  #copyNext(source: Log, copy: Log): void {
+  #copyNext(source: Log, future: Log): void {
     const options = {
       sizeBytesMax: limits.readChunkBytes,
       upperBoundOffset: source.writtenOffset,
       atLeastOneBatch: true,
       skipsEmptyBatches: false,
     }
-    source.read(copy.logEndOffset, options, (outcome) => {
-      if (outcome.ok && this.#isOver) return outcome.release()
+    source.read(future.logEndOffset, options, (outcome) => {
+      if (outcome.ok && this.#isEnded) return outcome.release()
       // Retry. After a permanent failure the next step ends the move. A partly truncated log returns no data.
-      if (!outcome.ok || outcome.sizeBytes === 0) return this.#later(limits.replicaMoveRetryMs)
+      if (!outcome.ok || outcome.sizeBytes === 0) return this.#scheduleStep(limits.replicaMoveRetryMs)
       // Copy the bytes: the future log holds them until they are written, and the read buffers must be
       // released now.
       const bytes = Buffer.concat(outcome.buffers)
       outcome.release()
-      const isEmpty = copy.logStartOffset === copy.logEndOffset
+      const isEmpty = future.logStartOffset === future.logEndOffset
       // After DeleteRecords, the source can start inside a batch. The future log must start at that batch's
       // base offset.
-      if (isEmpty && outcome.baseOffset < copy.logEndOffset)
-        copy.truncateFullyAndStartAt(outcome.baseOffset, () => this.#append(source, copy, bytes))
-      else this.#append(source, copy, bytes)
+      if (isEmpty && outcome.baseOffset < future.logEndOffset)
+        future.truncateFullyAndStartAt(outcome.baseOffset, () => this.#append(source, future, bytes))
+      else this.#append(source, future, bytes)
     })
   }
 
   /** Copies the state of producers whose batches were deleted. Returns false after scheduling a retry. */
-  #hasProducers(source: Log, copy: Log): boolean {
-    if (copy.sizeBytes > 0) return true
+  #copyProducerState(source: Log, future: Log): boolean {
+    if (future.sizeBytes > 0) return true
     let known: readonly ProducerEntry[] = []
     const isDone =
-      this.#attempt(source, () => {
-        known = producersAsOf(source.state, copy.logEndOffset)
-      }) && this.#attempt(copy, () => inheritProducers(copy.state, known))
-    if (!isDone) this.#later(limits.replicaMoveRetryMs)
+      this.#tryRun(source, () => {
+        known = producersAsOf(source.state, future.logEndOffset)
+      }) && this.#tryRun(future, () => inheritProducers(future.state, known))
+    if (!isDone) this.#scheduleStep(limits.replicaMoveRetryMs)
     return isDone
   }
 
-  #append(source: Log, copy: Log, bytes: Buffer): void {
+  #append(source: Log, future: Log, bytes: Buffer): void {
     // Either log may have been deleted meanwhile.
-    if (source.isOffline || copy.isOffline) {
-      this.#later()
+    if (source.isOffline || future.isOffline) {
+      this.#scheduleStep()
       return
     }
-    if (!this.#hasProducers(source, copy)) return
+    if (!this.#copyProducerState(source, future)) return
     const nowMs = this.#clock.wallMs()
-    const appended = copy.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
-    if (!appended.ok) this.#later(limits.replicaMoveRetryMs)
+    const appended = future.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
+    if (!appended.ok) this.#scheduleStep(limits.replicaMoveRetryMs)
     // Back off after a failed write, because the disk is probably still full.
-    else copy.whenDurable((durable) => this.#later(durable ? 0 : limits.replicaMoveRetryMs))
+    else future.whenDurable((durable) => this.#scheduleStep(durable ? 0 : limits.replicaMoveRetryMs))
   }
 
   /** Promotes the future log once it has caught up and no append is in flight. */
-  #finish(source: Log, copy: Log): void {
+  #finish(source: Log, future: Log): void {
     // Promoting during a truncation would restore the truncated records.
-    const isSettled = !source.isCutting && source.logEndOffset === copy.logEndOffset
-    if (!isSettled || copy.durableOffset !== copy.logEndOffset) {
-      copy.whenDurable(() => this.#later(1))
+    const isCaughtUp = !source.isTruncating && source.logEndOffset === future.logEndOffset
+    if (!isCaughtUp || future.durableOffset !== future.logEndOffset) {
+      future.whenDurable(() => this.#scheduleStep(1))
       return
     }
-    if (copy.logStartOffset < source.logStartOffset) {
+    if (future.logStartOffset < source.logStartOffset) {
       // Checkpoint the log start offset first, because only the source records which offsets are deleted.
-      copy.setLogStart(source.logStartOffset)
-      copy.state.environment.saveLogStarts(() => this.#later())
+      future.setLogStart(source.logStartOffset)
+      future.state.environment.saveLogStarts(() => this.#scheduleStep())
       return
     }
-    if (!this.#hasProducers(source, copy)) return
+    if (!this.#copyProducerState(source, future)) return
     const log = this.#manager.promoteFuture(this.#topic, this.#partition)
-    if (log === null) this.#later(limits.replicaMoveRetryMs)
+    if (log === null) this.#scheduleStep(limits.replicaMoveRetryMs)
     else this.#end({ kind: 'moved', log })
   }
 }

@@ -17,14 +17,14 @@ export interface RetainedSegment {
   readonly modifiedMs: number
 }
 
-export interface RetentionFacts {
+export interface RetentionInput {
   readonly nowMs: number
   readonly logStartOffset: number
   readonly highWatermark: number
   /** Oldest first; the last one is active. */
   readonly segments: readonly RetainedSegment[]
   /** The log end offset is uncertain. */
-  readonly isDamaged: boolean
+  readonly isCorrupt: boolean
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
 }
 
@@ -37,33 +37,33 @@ export interface RetentionPlan {
   readonly logStartOffset: number
 }
 
-type Reason = (segment: RetainedSegment, index: number) => boolean
+type SegmentPredicate = (segment: RetainedSegment, index: number) => boolean
 
 /**
  * Extends the count from `start` over the segments that satisfy `isDeletable` and lie below the high
  * watermark.
  */
-function countFrom(facts: RetentionFacts, start: number, reason: Reason): number {
-  const { segments, highWatermark, isDamaged } = facts
+function countFrom(input: RetentionInput, start: number, isDeletable: SegmentPredicate): number {
+  const { segments, highWatermark, isCorrupt } = input
   let count = start
   for (let index = start; index < segments.length; index++) {
     const segment = segments[index]
     if (segment === undefined || segment.nextOffset > highWatermark) break
     // Keep an empty active segment. Keep a corrupt log's too: it may hold offsets that a new segment would
     // reuse.
-    if (index === segments.length - 1 && (segment.sizeBytes === 0 || isDamaged)) break
-    if (!reason(segment, index)) break
+    if (index === segments.length - 1 && (segment.sizeBytes === 0 || isCorrupt)) break
+    if (!isDeletable(segment, index)) break
     count = index + 1
   }
   return count
 }
 
-export function planRetention(facts: RetentionFacts): RetentionPlan {
-  const { segments, config, nowMs, logStartOffset } = facts
+export function planRetention(input: RetentionInput): RetentionPlan {
+  const { segments, config, nowMs, logStartOffset } = input
   const lastIndex = segments.length - 1
   // Segments below the log start offset (DeleteRecords) are deleted under any cleanup policy.
   let count = countFrom(
-    facts,
+    input,
     0,
     (segment, index) => index < lastIndex && segment.nextOffset <= logStartOffset,
   )
@@ -71,14 +71,14 @@ export function planRetention(facts: RetentionFacts): RetentionPlan {
     let excess = -config.retentionBytes
     for (const segment of segments) excess += segment.sizeBytes
     for (let index = 0; index < count; index++) excess -= segments[index]?.sizeBytes ?? 0
-    count = countFrom(facts, count, (segment) => {
+    count = countFrom(input, count, (segment) => {
       if (excess < segment.sizeBytes) return false
       excess -= segment.sizeBytes
       return true
     })
   }
   if (config.deletes && config.retentionMs >= 0) {
-    count = countFrom(facts, count, (segment) => {
+    count = countFrom(input, count, (segment) => {
       const ageMs = nowMs - (segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.modifiedMs)
       return ageMs > config.retentionMs
     })

@@ -18,7 +18,7 @@ const DELETED = '.deleted'
  */
 export function deleteSegmentFiles(state: LogState, segments: readonly Segment[], replacedOffset = -1): void {
   const { disk } = state.environment
-  const gone: string[] = []
+  const paths: string[] = []
   for (const segment of segments) {
     // Normally the log file goes first, because recovery would load it without its indexes. In a swap it goes
     // last, because its presence shows that the indexes are the old ones.
@@ -27,13 +27,13 @@ export function deleteSegmentFiles(state: LogState, segments: readonly Segment[]
       if (disk.status(file.path) === null) continue
       // A retried truncation has already renamed some files.
       if (!file.path.endsWith(DELETED)) renameOrRemove(disk, file)
-      gone.push(file.path)
+      paths.push(file.path)
     }
     const snapshot = pathIn(state, segmentFileName(segment.baseOffset, 'snapshot'))
     const isNeeded = segment.baseOffset === state.snapshotOffset || segment.baseOffset === replacedOffset
     if (!isNeeded) disk.remove(snapshot)
   }
-  removeLater(state, segments, gone)
+  removeLater(state, segments, paths)
 }
 
 /**
@@ -48,7 +48,7 @@ function renameOrRemove(disk: Disk, file: PooledFile): void {
     if (!isPassing(toDiskError(error))) throw error
     disk.remove(file.path)
   }
-  file.renamed(deleted)
+  file.onRenamed(deleted)
 }
 
 function removeLater(state: LogState, segments: readonly Segment[], paths: readonly string[]): void {

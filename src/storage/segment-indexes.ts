@@ -10,19 +10,19 @@ import type { TimestampOffset } from './time-index.ts'
  * Whether the batch at the entry's offset has the entry's timestamp. Indexes have no checksum. Throws
  * `DiskError`.
  */
-export function isBorneOut(state: LogState, segment: Segment, entry: TimestampOffset): boolean {
-  let isRight = false
+export function matchesBatch(state: LogState, segment: Segment, entry: TimestampOffset): boolean {
+  let matches = false
   scanHeaders(
     segment,
     state.environment.buffers,
     segment.offsetIndex.floor(entry.offset).position,
-    (facts) => {
-      if (nextOffsetOf(facts) <= entry.offset) return true
-      isRight = facts.baseOffset <= entry.offset && facts.maxTimestampMs === entry.timestampMs
+    (info) => {
+      if (nextOffsetOf(info) <= entry.offset) return true
+      matches = info.baseOffset <= entry.offset && info.maxTimestampMs === entry.timestampMs
       return false
     },
   )
-  return isRight
+  return matches
 }
 
 /**
@@ -30,10 +30,10 @@ export function isBorneOut(state: LogState, segment: Segment, entry: TimestampOf
  * and the batches after the last offset index entry, because both indexes may end at a corrupt batch.
  * Scanning from the last time index entry instead could read the whole segment. Throws `DiskError`.
  */
-export function tellsItsLargestTimestamp(state: LogState, segment: Segment): boolean {
+export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
   const { last } = segment.timeIndex
-  if (last === null || !segment.timeIndex.isSound(Number.POSITIVE_INFINITY)) return false
-  if (!isBorneOut(state, segment, last)) return false
+  if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
+  if (!matchesBatch(state, segment, last)) return false
   let isLargest = true
   const from = segment.offsetIndex.last?.position ?? 0
   const scanned = scanHeaders(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
@@ -47,13 +47,13 @@ export function tellsItsLargestTimestamp(state: LogState, segment: Segment): boo
  * The max timestamp of a non-empty segment. The last entry of a time index from before startup is verified
  * once. If it is wrong, both indexes are rebuilt. Throws `DiskError`.
  */
-export function provenMaxTimestampMs(state: LogState, segment: Segment): number {
-  if (!segment.isTimeIndexProven && segment.writtenBytes > 0) {
+export function verifiedMaxTimestampMs(state: LogState, segment: Segment): number {
+  if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) {
     const { last } = segment.timeIndex
-    const isRight = last !== null && isBorneOut(state, segment, last)
+    const matches = last !== null && matchesBatch(state, segment, last)
     // Postpone a rebuild while appends are queued, because the new index would miss them.
-    if (isRight || state.writtenOffset === state.logEndOffset) segment.isTimeIndexProven = true
-    if (!isRight && segment.isTimeIndexProven) rebuildIndexes(state, segment)
+    if (matches || state.writtenOffset === state.logEndOffset) segment.isTimeIndexVerified = true
+    if (!matches && segment.isTimeIndexVerified) rebuildIndexes(state, segment)
   }
   return segment.maxTimestampMs
 }
@@ -66,12 +66,12 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
   const isSealed = segment !== state.segments.active
   try {
     segment.resetIndexes()
-    const scanned = scanHeaders(segment, state.environment.buffers, 0, (facts) => {
-      segment.noteBatch(facts, facts.position, state.config.indexIntervalBytes)
+    const scanned = scanHeaders(segment, state.environment.buffers, 0, (info) => {
+      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
       return true
     })
     if (scanned.fault !== null)
-      segment.unreadUntilMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
+      segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
     if (isSealed) segment.seal()
     state.environment.events.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return scanned.fault === null

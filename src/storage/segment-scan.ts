@@ -16,13 +16,13 @@ import {
   magicOf,
 } from '../protocol/records/batch.ts'
 import { limits } from '../runtime/limits.ts'
-import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
+import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-facts.ts'
 import type { BufferPool } from './buffer-pool.ts'
 import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import type { PooledFile } from './open-files.ts'
-import type { LogDamage } from './partition-log.ts'
+import type { LogCorruption } from './partition-log.ts'
 
-export interface ScanWish {
+export interface ScanOptions {
   readonly startPosition: number
   /** The size of the segment. */
   readonly endPosition: number
@@ -31,7 +31,7 @@ export interface ScanWish {
   /** The segment's base offset. */
   readonly offsetMin: number
   /** Returns false to stop before this batch. `chunk` holds the batch at `at` only during the call. */
-  readonly visit: (facts: BatchFacts, chunk: Buffer, at: number) => boolean
+  readonly visit: (info: BatchInfo, chunk: Buffer, at: number) => boolean
 }
 
 interface ScannedSegment {
@@ -56,29 +56,29 @@ export interface ScanResult {
  * misdirected page may start with valid batches. A batch does not identify its log, so one that follows a gap
  * may be such a foreign batch. Throws `DiskError`.
  */
-export function trustedUpTo(
+export function validPrefixEnd(
   { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
   buffers: BufferPool,
 ): number {
   let expected = offsetMin
-  const visit = (facts: BatchFacts): boolean => {
-    if (facts.baseOffset !== expected) return false
-    expected = nextOffsetOf(facts)
+  const visit = (info: BatchInfo): boolean => {
+    if (info.baseOffset !== expected) return false
+    expected = nextOffsetOf(info)
     return true
   }
-  const wish = { startPosition: 0, endPosition, verifyFromPosition: 0, offsetMin, visit }
-  return scanSegment(log, buffers, wish).nextOffset
+  const options = { startPosition: 0, endPosition, verifyFromPosition: 0, offsetMin, visit }
+  return scanSegment(log, buffers, options).nextOffset
 }
 
 /** The corruption that ended a scan, or null. Throws `DiskError`. */
-export function damageFoundBy(
+export function corruptionFoundBy(
   scanned: ScanResult,
   segment: ScannedSegment,
   buffers: BufferPool,
-): LogDamage | null {
+): LogCorruption | null {
   if (scanned.fault === null) return null
   return {
-    offset: Math.min(scanned.nextOffset, trustedUpTo(segment, buffers)),
+    offset: Math.min(scanned.nextOffset, validPrefixEnd(segment, buffers)),
     reason: `${scanned.fault} (${segment.log.path})`,
     hidesEnd: false,
   }
@@ -89,54 +89,56 @@ export function scanHeaders(
   { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
   buffers: BufferPool,
   startPosition: number,
-  visit: ScanWish['visit'],
+  visit: ScanOptions['visit'],
 ): ScanResult {
   const verifyFromPosition = Number.POSITIVE_INFINITY
   return scanSegment(log, buffers, { startPosition, endPosition, verifyFromPosition, offsetMin, visit })
 }
 
 /** Scans synchronously; throws `DiskError` when reading fails. */
-export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWish): ScanResult {
-  let position = wish.startPosition
-  let nextOffset = wish.offsetMin
+export function scanSegment(file: PooledFile, buffers: BufferPool, options: ScanOptions): ScanResult {
+  let position = options.startPosition
+  let nextOffset = options.offsetMin
   // The scan state before the previous batch, and that batch's base offset and epoch.
-  let before = { position, nextOffset, base: nextOffset, epoch: -1 }
-  let chunk = buffers.lend(Math.min(limits.readChunkBytes, Math.max(0, wish.endPosition - position)))
+  let previous = { position, nextOffset, base: nextOffset, epoch: -1 }
+  let chunk = buffers.acquire(Math.min(limits.readChunkBytes, Math.max(0, options.endPosition - position)))
   const end = (fault: string | null): ScanResult => ({ endPosition: position, nextOffset, fault })
   try {
-    while (position < wish.endPosition) {
-      const got = file.use().readSync(chunk, 0, Math.min(chunk.length, wish.endPosition - position), position)
+    while (position < options.endPosition) {
+      const bytesRead = file
+        .use()
+        .readSync(chunk, 0, Math.min(chunk.length, options.endPosition - position), position)
       let at = 0
-      while (at + BATCH_HEADER_BYTES <= got) {
+      while (at + BATCH_HEADER_BYTES <= bytesRead) {
         const sizeBytes = batchSizeBytes(chunk, at)
-        const fault = headerFault(chunk, at, position, wish, nextOffset)
-        const lastFault = faultOfLast(before, chunk, at, fault, nextOffset)
-        if (lastFault !== null) {
-          ;({ position, nextOffset } = before)
-          return end(lastFault)
+        const fault = headerFault(chunk, at, position, options, nextOffset)
+        const previousFault = faultOfPrevious(previous, chunk, at, fault, nextOffset)
+        if (previousFault !== null) {
+          ;({ position, nextOffset } = previous)
+          return end(previousFault)
         }
         if (fault !== null) return end(fault)
-        if (at + sizeBytes > got) break
-        if (position >= wish.verifyFromPosition && !isCrcValid(chunk, at)) {
+        if (at + sizeBytes > bytesRead) break
+        if (position >= options.verifyFromPosition && !isCrcValid(chunk, at)) {
           return end(`checksum mismatch at offset ${baseOffset(chunk, at)}`)
         }
-        const facts = { ...readBatchFacts(chunk, at), position }
-        if (!wish.visit(facts, chunk, at)) return end(null)
-        before = { position, nextOffset, base: facts.baseOffset, epoch: facts.leaderEpoch }
-        nextOffset = nextOffsetOf(facts)
+        const info = { ...readBatchInfo(chunk, at), position }
+        if (!options.visit(info, chunk, at)) return end(null)
+        previous = { position, nextOffset, base: info.baseOffset, epoch: info.leaderEpoch }
+        nextOffset = nextOffsetOf(info)
         at += sizeBytes
         position += sizeBytes
       }
       if (at > 0) continue
-      if (got < BATCH_HEADER_BYTES) return end(`${got} bytes are too few for a record batch`)
+      if (bytesRead < BATCH_HEADER_BYTES) return end(`${bytesRead} bytes are too few for a record batch`)
       if (chunk.length >= batchSizeBytes(chunk, 0)) return end('the record batch is incomplete')
-      const larger = buffers.lend(batchSizeBytes(chunk, 0))
-      buffers.takeBack(chunk)
+      const larger = buffers.acquire(batchSizeBytes(chunk, 0))
+      buffers.release(chunk)
       chunk = larger
     }
     return end(null)
   } finally {
-    buffers.takeBack(chunk)
+    buffers.release(chunk)
   }
 }
 
@@ -145,8 +147,8 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, wish: ScanWis
  * The previous batch is corrupt if it left a gap into which this batch fits. It may be corrupt if its epoch
  * is higher.
  */
-function faultOfLast(
-  last: { readonly nextOffset: number; readonly base: number; readonly epoch: number },
+function faultOfPrevious(
+  previous: { readonly nextOffset: number; readonly base: number; readonly epoch: number },
   chunk: Buffer,
   at: number,
   fault: string | null,
@@ -155,12 +157,12 @@ function faultOfLast(
   const base = baseOffset(chunk, at)
   if (fault === null) {
     const epoch = leaderEpoch(chunk, at)
-    return epoch < last.epoch ? `leader epoch ${epoch} after ${last.epoch}` : null
+    return epoch < previous.epoch ? `leader epoch ${epoch} after ${previous.epoch}` : null
   }
   // Zeros left by a power loss are no evidence against the previous batch.
   const isBatch = batchSizeBytes(chunk, at) >= BATCH_HEADER_BYTES && magicOf(chunk, at) === MAGIC
-  const isOutOfOrder = base < nextOffset && base >= last.nextOffset && last.base > last.nextOffset
-  return isBatch && isOutOfOrder ? `the record batch before offset ${base} starts at ${last.base}` : null
+  const isOutOfOrder = base < nextOffset && base >= previous.nextOffset && previous.base > previous.nextOffset
+  return isBatch && isOutOfOrder ? `the record batch before offset ${base} starts at ${previous.base}` : null
 }
 
 /** Checks the length, the magic and the offsets. */
@@ -168,18 +170,18 @@ function headerFault(
   chunk: Buffer,
   at: number,
   position: number,
-  wish: ScanWish,
+  options: ScanOptions,
   offsetMin: number,
 ): string | null {
   const sizeBytes = batchSizeBytes(chunk, at)
   if (sizeBytes < BATCH_HEADER_BYTES) return `record batch size ${sizeBytes} is smaller than its header`
-  if (position + sizeBytes > wish.endPosition) return `a record batch of ${sizeBytes} bytes is incomplete`
+  if (position + sizeBytes > options.endPosition) return `a record batch of ${sizeBytes} bytes is incomplete`
   if (magicOf(chunk, at) !== MAGIC) return `magic ${magicOf(chunk, at)} instead of ${MAGIC}`
   const base = baseOffset(chunk, at)
   if (base < offsetMin || lastOffsetDelta(chunk, at) < 0) {
     return `a record batch starts at offset ${base}, below ${offsetMin}`
   }
-  if (base + lastOffsetDelta(chunk, at) - wish.offsetMin > RELATIVE_OFFSET_MAX)
-    return `a record batch starts at offset ${base}, too far from ${wish.offsetMin}`
+  if (base + lastOffsetDelta(chunk, at) - options.offsetMin > RELATIVE_OFFSET_MAX)
+    return `a record batch starts at offset ${base}, too far from ${options.offsetMin}`
   return null
 }

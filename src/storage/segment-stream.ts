@@ -7,12 +7,12 @@
 import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid, MAGIC, magicOf } from '../protocol/records/batch.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
-import { type BatchFacts, nextOffsetOf, readBatchFacts } from './batch-facts.ts'
+import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-facts.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
-import { trustedUpTo } from './segment-scan.ts'
+import { validPrefixEnd } from './segment-scan.ts'
 
-export class BadBatchError extends Error {
+export class CorruptBatchError extends Error {
   /** The first offset that cannot be trusted. */
   readonly offset: number
   constructor(offset: number, reason: string) {
@@ -23,7 +23,7 @@ export class BadBatchError extends Error {
 }
 
 /** Yields to the event loop when a time slice is used up. */
-export class Slices {
+export class TimeSlicer {
   readonly #clock: Clock
   #startedMs: number
 
@@ -33,7 +33,7 @@ export class Slices {
   }
 
   /** Returns null while the slice lasts, which saves an await. */
-  pause(): Promise<void> | null {
+  maybeYield(): Promise<void> | null {
     if (this.#clock.monotonicMs() - this.#startedMs < limits.maintenanceSliceMs) return null
     return new Promise((resolve) => {
       this.#clock.schedule(0, () => {
@@ -46,9 +46,9 @@ export class Slices {
 
 function readChunk(segment: Segment, chunk: Buffer, length: number, position: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    segment.log.hold().read(chunk, 0, length, position, (error, got) => {
-      segment.log.free()
-      if (error === null) resolve(got)
+    segment.log.pin().read(chunk, 0, length, position, (error, bytesRead) => {
+      segment.log.unpin()
+      if (error === null) resolve(bytesRead)
       else reject(error)
     })
   })
@@ -58,58 +58,66 @@ function readChunk(segment: Segment, chunk: Buffer, length: number, position: nu
  * Calls `visit` for each batch until it returns false. Returns false if the scan stopped early, which it also
  * does if the segment is deleted. Rejects with `CorruptBatchError` or `DiskError`.
  */
-export async function streamSegment(
+export async function scanSegmentAsync(
   { segments, logEndOffset, environment: { buffers } }: LogState,
   segment: Segment,
-  slices: Slices,
-  visit: (facts: BatchFacts, chunk: Buffer, at: number) => boolean | Promise<boolean>,
+  slicer: TimeSlicer,
+  visit: (info: BatchInfo, chunk: Buffer, at: number) => boolean | Promise<boolean>,
 ): Promise<boolean> {
   const endPosition = segment.writtenBytes
-  const endOffset = segments.baseBehind(segment) ?? logEndOffset
+  const endOffset = segments.nextBaseOffset(segment) ?? logEndOffset
   let position = 0
   let nextOffset = segment.baseOffset
-  let chunk = buffers.lend(Math.min(limits.compactionChunkBytes, endPosition))
+  let chunk = buffers.acquire(Math.min(limits.compactionChunkBytes, endPosition))
   // The offset in a corrupt batch cannot be trusted either.
-  const bad = (what: string): BadBatchError =>
-    new BadBatchError(trustedUpTo(segment, buffers), `${what} at ${position} of ${segment.log.path}`)
+  const corrupt = (problem: string): CorruptBatchError =>
+    new CorruptBatchError(
+      validPrefixEnd(segment, buffers),
+      `${problem} at ${position} of ${segment.log.path}`,
+    )
   try {
     while (position < endPosition) {
       // The file may already be removed.
       if (segment.isRetired) return false
-      const got = await readChunk(segment, chunk, Math.min(chunk.length, endPosition - position), position)
+      const bytesRead = await readChunk(
+        segment,
+        chunk,
+        Math.min(chunk.length, endPosition - position),
+        position,
+      )
       let at = 0
-      while (at + BATCH_HEADER_BYTES <= got) {
+      while (at + BATCH_HEADER_BYTES <= bytesRead) {
         const sizeBytes = batchSizeBytes(chunk, at)
         if (
           sizeBytes < BATCH_HEADER_BYTES ||
           magicOf(chunk, at) !== MAGIC ||
           position + sizeBytes > endPosition
         ) {
-          throw bad('invalid record batch header')
+          throw corrupt('invalid record batch header')
         }
-        if (at + sizeBytes > got) break
-        const facts = readBatchFacts(chunk, at)
-        if (!isCrcValid(chunk, at)) throw bad('checksum mismatch')
-        if (facts.baseOffset < nextOffset || nextOffsetOf(facts) > endOffset)
-          throw bad(`batch offset ${facts.baseOffset} outside [${nextOffset}, ${endOffset})`)
-        nextOffset = nextOffsetOf(facts)
-        const answer = visit(facts, chunk, at)
-        if (!(typeof answer === 'boolean' ? answer : await answer)) return false
+        if (at + sizeBytes > bytesRead) break
+        const info = readBatchInfo(chunk, at)
+        if (!isCrcValid(chunk, at)) throw corrupt('checksum mismatch')
+        if (info.baseOffset < nextOffset || nextOffsetOf(info) > endOffset)
+          throw corrupt(`batch offset ${info.baseOffset} outside [${nextOffset}, ${endOffset})`)
+        nextOffset = nextOffsetOf(info)
+        const result = visit(info, chunk, at)
+        if (!(typeof result === 'boolean' ? result : await result)) return false
         at += sizeBytes
         position += sizeBytes
-        const pause = slices.pause()
-        if (pause !== null) await pause
+        const maybeYield = slicer.maybeYield()
+        if (maybeYield !== null) await maybeYield
       }
       if (at > 0) continue
-      if (got < BATCH_HEADER_BYTES || chunk.length >= batchSizeBytes(chunk, 0)) {
-        throw bad('incomplete record batch')
+      if (bytesRead < BATCH_HEADER_BYTES || chunk.length >= batchSizeBytes(chunk, 0)) {
+        throw corrupt('incomplete record batch')
       }
-      const larger = buffers.lend(batchSizeBytes(chunk, 0))
-      buffers.takeBack(chunk)
+      const larger = buffers.acquire(batchSizeBytes(chunk, 0))
+      buffers.release(chunk)
       chunk = larger
     }
     return true
   } finally {
-    buffers.takeBack(chunk)
+    buffers.release(chunk)
   }
 }

@@ -25,8 +25,8 @@ function existingFiles(segment: Segment): PooledFile[] {
 
 function syncFile(file: PooledFile): Promise<void> {
   return new Promise((resolve, reject) => {
-    file.hold().sync((error) => {
-      file.free()
+    file.pin().sync((error) => {
+      file.unpin()
       if (error === null) resolve()
       else reject(error)
     })
@@ -36,17 +36,18 @@ function syncFile(file: PooledFile): Promise<void> {
 function rename(state: LogState, file: PooledFile, from: string, to: string): void {
   const path = file.path.slice(0, file.path.length - from.length) + to
   state.environment.disk.rename(file.path, path)
-  file.renamed(path)
+  file.onRenamed(path)
 }
 
 /**
  * Gives a swapped-in segment its final file names, including files that do not exist yet. Throws `DiskError`.
  */
-function nameAsLive(state: LogState, segment: Segment): void {
+function renameToLive(state: LogState, segment: Segment): void {
   const files = segment.pooledFiles()
   // Update these paths first, because the renames may fail on a full disk. A `.cleaned` file created later
   // would make recovery discard the whole segment.
-  for (const file of files) if (file.path.endsWith(CLEANED)) file.renamed(file.path.slice(0, -CLEANED.length))
+  for (const file of files)
+    if (file.path.endsWith(CLEANED)) file.onRenamed(file.path.slice(0, -CLEANED.length))
   for (const file of files) if (file.path.endsWith(SWAP)) rename(state, file, SWAP, '')
 }
 
@@ -57,7 +58,7 @@ function nameAsLive(state: LogState, segment: Segment): void {
 export function finishSwaps(state: LogState): void {
   const unfinished = state.segments.all.filter(({ log }) => log.path.endsWith(SWAP))
   if (unfinished.length === 0) return
-  for (const segment of unfinished) nameAsLive(state, segment)
+  for (const segment of unfinished) renameToLive(state, segment)
   state.environment.disk.syncDirectorySync(state.folder)
 }
 
@@ -82,9 +83,9 @@ export async function swapSegments(
   state.segments.replace(replaced, cleaned)
   for (const segment of replaced) syncer.forget(segment)
   cleaned.indexesUnsynced = false
-  syncer.noteNames()
+  syncer.markDirChanged()
   deleteSegmentFiles(state, replaced, cleaned.baseOffset)
-  nameAsLive(state, cleaned)
+  renameToLive(state, cleaned)
   return true
 }
 

@@ -6,7 +6,7 @@
  */
 import { BATCH_HEADER_BYTES, maxTimestamp } from '../protocol/records/batch.ts'
 import { joinPath } from '../runtime/disk.ts'
-import type { BatchFacts } from './batch-facts.ts'
+import type { BatchInfo } from './batch-facts.ts'
 import { OffsetIndex, RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import { type OpenFiles, PooledFile } from './open-files.ts'
 import { type SegmentFileRole, segmentFileName } from './segment-names.ts'
@@ -14,7 +14,7 @@ import { TimeIndex } from './time-index.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
 /** The segment's files as found on disk. */
-export interface SegmentFacts {
+export interface SegmentFiles {
   readonly baseOffset: number
   readonly sizeBytes: number
   readonly hasLog: boolean
@@ -49,11 +49,11 @@ export class Segment {
   /** Removed from the log by retention, truncation or compaction. */
   isRetired = false
   /** This process wrote the time index, or verified its last entry against the batches. */
-  isTimeIndexProven: boolean
+  isTimeIndexVerified: boolean
   /**
    * An upper bound for the timestamps after a corrupt batch, or -1 if the indexes cover the whole segment.
    */
-  unreadUntilMs = -1
+  unindexedMaxTimestampMs = -1
   #bytesSinceEntry = 0
   /** Covers the batches that this process indexed, and the time index once that is loaded. */
   #maxTimestampMs = -1
@@ -62,28 +62,28 @@ export class Segment {
   #firstTimestampMs = UNKNOWN
 
   /** `suffix` is appended to the file names of a segment that is not live yet. */
-  constructor(files: OpenFiles, folder: string, facts: SegmentFacts, suffix = '') {
+  constructor(files: OpenFiles, dir: string, found: SegmentFiles, suffix = '') {
     const file = (role: SegmentFileRole): PooledFile =>
-      new PooledFile(files, joinPath(folder, segmentFileName(facts.baseOffset, role) + suffix))
-    this.baseOffset = facts.baseOffset
+      new PooledFile(files, joinPath(dir, segmentFileName(found.baseOffset, role) + suffix))
+    this.baseOffset = found.baseOffset
     this.log = file('log')
-    this.offsetIndex = new OffsetIndex(file('index'), facts.baseOffset, facts.hasIndex)
-    this.timeIndex = new TimeIndex(file('timeindex'), facts.baseOffset, facts.hasTimeIndex)
-    this.transactionIndex = new TransactionIndex(file('txnindex'), facts.hasTransactionIndex)
-    this.sizeBytes = facts.sizeBytes
-    this.writtenBytes = facts.sizeBytes
-    this.syncedBytes = facts.sizeBytes
-    this.coldBytes = facts.sizeBytes
-    this.hasLog = facts.hasLog
-    this.modifiedMs = facts.modifiedMs
-    this.isTimeIndexProven = facts.sizeBytes === 0
-    this.#isTimeIndexRead = facts.sizeBytes === 0
-    if (facts.sizeBytes === 0) this.#firstTimestampMs = -1
+    this.offsetIndex = new OffsetIndex(file('index'), found.baseOffset, found.hasIndex)
+    this.timeIndex = new TimeIndex(file('timeindex'), found.baseOffset, found.hasTimeIndex)
+    this.transactionIndex = new TransactionIndex(file('txnindex'), found.hasTransactionIndex)
+    this.sizeBytes = found.sizeBytes
+    this.writtenBytes = found.sizeBytes
+    this.syncedBytes = found.sizeBytes
+    this.coldBytes = found.sizeBytes
+    this.hasLog = found.hasLog
+    this.modifiedMs = found.modifiedMs
+    this.isTimeIndexVerified = found.sizeBytes === 0
+    this.#isTimeIndexRead = found.sizeBytes === 0
+    if (found.sizeBytes === 0) this.#firstTimestampMs = -1
   }
 
   /** A new segment, whose files do not exist yet. */
-  static fresh(files: OpenFiles, folder: string, baseOffset: number, nowMs: number): Segment {
-    return new Segment(files, folder, {
+  static fresh(files: OpenFiles, dir: string, baseOffset: number, nowMs: number): Segment {
+    return new Segment(files, dir, {
       baseOffset,
       sizeBytes: 0,
       hasLog: false,
@@ -138,7 +138,7 @@ export class Segment {
   }
 
   /** Call for each written batch, in order. If an index cannot be opened, the next batch retries. */
-  noteBatch(batch: BatchFacts, position: number, indexIntervalBytes: number): void {
+  indexBatch(batch: BatchInfo, position: number, indexIntervalBytes: number): void {
     const lastOffset = batch.baseOffset + batch.lastOffsetDelta
     if (batch.maxTimestampMs > this.#maxTimestampMs) {
       this.#maxTimestampMs = batch.maxTimestampMs
@@ -147,13 +147,13 @@ export class Segment {
     if (position === 0) this.#firstTimestampMs = batch.maxTimestampMs
     if (this.#bytesSinceEntry > indexIntervalBytes) {
       this.offsetIndex.append(lastOffset, position)
-      this.#noteMaxTimestamp()
+      this.#indexMaxTimestamp()
       this.#bytesSinceEntry = 0
     }
     this.#bytesSinceEntry += batch.sizeBytes
   }
 
-  #noteMaxTimestamp(): void {
+  #indexMaxTimestamp(): void {
     if (this.maxTimestampMs >= 0)
       this.timeIndex.appendIfLater(this.#maxTimestampMs, this.#offsetOfMaxTimestamp)
   }
@@ -161,7 +161,7 @@ export class Segment {
   /** Adds the final time index entry and flushes both indexes. No batch may follow. */
   seal(): void {
     if (this.writtenBytes === 0) return
-    this.#noteMaxTimestamp()
+    this.#indexMaxTimestamp()
     this.offsetIndex.entries.flush()
     this.timeIndex.entries.flush()
     this.indexesUnsynced = true
@@ -170,11 +170,11 @@ export class Segment {
   /** Like `seal`, for the active segment at a clean shutdown. An empty index gets no file. */
   complete(): void {
     if (this.writtenBytes === 0) return
-    this.#noteMaxTimestamp()
+    this.#indexMaxTimestamp()
     for (const { entries } of [this.offsetIndex, this.timeIndex]) {
       if (entries.count > 0) entries.flush()
       // Startup does not rebuild indexes after a clean shutdown, so they must be synced.
-      if (entries.isChanged || entries.isBehind) this.indexesUnsynced = true
+      if (entries.isDirty || entries.hasBufferedEntries) this.indexesUnsynced = true
     }
   }
 
@@ -182,8 +182,8 @@ export class Segment {
   resetIndexes(): void {
     this.offsetIndex.entries.reset()
     this.timeIndex.entries.reset()
-    this.isTimeIndexProven = true
-    this.unreadUntilMs = -1
+    this.isTimeIndexVerified = true
+    this.unindexedMaxTimestampMs = -1
     this.#bytesSinceEntry = 0
     this.#maxTimestampMs = -1
     this.#offsetOfMaxTimestamp = -1
@@ -192,7 +192,7 @@ export class Segment {
   }
 
   /** Truncates the log file at `position`. Does not change the indexes. */
-  cutTo(position: number): void {
+  truncateFile(position: number): void {
     if (this.hasLog && this.log.use().sizeBytes() > position) this.log.use().truncateSync(position)
     this.sizeBytes = position
     this.writtenBytes = position

@@ -3,7 +3,7 @@
 import type { Segment } from './segment.ts'
 import type { AbortedTransactionEntry } from './transaction-index.ts'
 
-export class Segments {
+export class SegmentList {
   #list: Segment[]
 
   constructor(list: readonly Segment[]) {
@@ -75,7 +75,7 @@ export class Segments {
   }
 
   /** The base offset of the following segment, or null. */
-  baseBehind(segment: Segment): number | null {
+  nextBaseOffset(segment: Segment): number | null {
     return this.#list[this.indexOf(segment.baseOffset) + 1]?.baseOffset ?? null
   }
 

@@ -12,12 +12,12 @@ import type { LogState } from './log-state.ts'
 export const NEW_LOG_FILE = '.new'
 
 /** Throws `DiskError`. */
-export function markAsNew(disk: Disk, folder: string): void {
-  disk.open(joinPath(folder, NEW_LOG_FILE), 'create').close()
+export function markAsNew(disk: Disk, dir: string): void {
+  disk.open(joinPath(dir, NEW_LOG_FILE), 'create').close()
 }
 
 /** Call once the checkpoint files describe this log. Throws `DiskError`. */
-export function unmark(disk: Disk, state: LogState): void {
+export function removeNewMarker(disk: Disk, state: LogState): void {
   if (!state.isNew) return
   disk.remove(joinPath(state.folder, NEW_LOG_FILE))
   disk.syncDirectorySync(state.folder)
@@ -28,35 +28,35 @@ export function unmark(disk: Disk, state: LogState): void {
  * Removes the directory of a log whose creation failed. The marker goes last, or the stale entries would
  * apply to what remains. Throws `DiskError`.
  */
-export function removeUnfinished(disk: Disk, folder: string): void {
-  if (disk.status(folder) === null) return
-  for (const { name } of disk.list(folder)) if (name !== NEW_LOG_FILE) disk.remove(joinPath(folder, name))
-  disk.removeDirectory(folder)
+export function removeUnfinished(disk: Disk, dir: string): void {
+  if (disk.status(dir) === null) return
+  for (const { name } of disk.list(dir)) if (name !== NEW_LOG_FILE) disk.remove(joinPath(dir, name))
+  disk.removeDirectory(dir)
 }
 
 export class StaleLines {
   /** The directory names of the logs removed since the last checkpoint write started. */
-  #gone = new Set<string>()
+  #removed = new Set<string>()
   /** The names that the write in flight is clearing. */
-  #goneBefore = new Set<string>()
+  #beingCleared = new Set<string>()
 
   gone(name: string): void {
-    this.#gone.add(name)
+    this.#removed.add(name)
   }
 
   /** Whether the checkpoint files may have entries of an earlier log with this name. */
   has(name: string): boolean {
-    return this.#gone.has(name) || this.#goneBefore.has(name)
+    return this.#removed.has(name) || this.#beingCleared.has(name)
   }
 
   writingBegins(): void {
-    this.#goneBefore = this.#gone
-    this.#gone = new Set()
+    this.#beingCleared = this.#removed
+    this.#removed = new Set()
   }
 
   /** `isComplete` is false if any file could not be written. */
   writingEnds(isComplete: boolean): void {
-    if (!isComplete) for (const name of this.#goneBefore) this.#gone.add(name)
-    this.#goneBefore = new Set()
+    if (!isComplete) for (const name of this.#beingCleared) this.#removed.add(name)
+    this.#beingCleared = new Set()
   }
 }

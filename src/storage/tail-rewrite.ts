@@ -22,25 +22,25 @@ export const SYNC_FAILED_FILE = '.sync-failed'
  */
 export function rewriteTail(state: LogState, fromOffset: number): void {
   for (const segment of state.segments.from(fromOffset - 1)) {
-    const isProvenInPart = fromOffset > segment.baseOffset
-    rewriteSegment(state, segment, isProvenInPart ? segment.offsetIndex.floor(fromOffset).position : 0)
+    const isPartlySynced = fromOffset > segment.baseOffset
+    rewriteSegment(state, segment, isPartlySynced ? segment.offsetIndex.floor(fromOffset).position : 0)
     segment.log.use().truncateSync(segment.writtenBytes)
   }
 }
 
 function rewriteSegment(state: LogState, segment: Segment, fromPosition: number): void {
   const { buffers } = state.environment
-  const chunk = buffers.lend(limits.readChunkBytes)
+  const chunk = buffers.acquire(limits.readChunkBytes)
   try {
     const file = segment.log.use()
     for (let position = fromPosition; position < segment.writtenBytes; ) {
       const wanted = Math.min(chunk.length, segment.writtenBytes - position)
-      const got = file.readSync(chunk, 0, wanted, position)
-      if (got === 0) return
-      file.writeSync([chunk.subarray(0, got)], position)
-      position += got
+      const bytesRead = file.readSync(chunk, 0, wanted, position)
+      if (bytesRead === 0) return
+      file.writeSync([chunk.subarray(0, bytesRead)], position)
+      position += bytesRead
     }
   } finally {
-    buffers.takeBack(chunk)
+    buffers.release(chunk)
   }
 }

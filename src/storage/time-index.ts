@@ -83,7 +83,7 @@ export class TimeIndex {
   }
 
   /** Whether the entries increase and all lie below `endOffset`. */
-  isSound(endOffset: number): boolean {
+  isValid(endOffset: number): boolean {
     const bytes = this.entries.readAll()
     if (bytes.length % ENTRY_BYTES !== 0) return false
     let timestamp = Number.NEGATIVE_INFINITY

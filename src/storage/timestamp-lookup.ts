@@ -13,12 +13,12 @@ import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
 import type { TimestampedOffset } from './read-outcome.ts'
 import type { Segment } from './segment.ts'
-import { isBorneOut, provenMaxTimestampMs, rebuildIndexes } from './segment-indexes.ts'
+import { matchesBatch, rebuildIndexes, verifiedMaxTimestampMs } from './segment-indexes.ts'
 import type { TimestampOffset } from './time-index.ts'
 
 type SearchedLog = Pick<PartitionLog, 'logStartOffset' | 'payloads' | 'read'> & { readonly state: LogState }
 
-type Found = (found: TimestampedOffset | null, error: string | null) => void
+type LookupCallback = (found: TimestampedOffset | null, error: string | null) => void
 
 /** Reads from `fromOffset` until a record satisfies `isWanted`. */
 function search(
@@ -26,7 +26,7 @@ function search(
   fromOffset: number,
   minTimestampMs: number,
   isWanted: (record: ScannedRecord) => boolean,
-  done: Found,
+  done: LookupCallback,
 ): void {
   const options = {
     sizeBytesMax: limits.readChunkBytes,
@@ -58,7 +58,7 @@ function firstIn(
   log: SearchedLog,
   batches: Iterator<Buffer>,
   isWanted: (record: ScannedRecord) => boolean,
-  done: Found,
+  done: LookupCallback,
 ): void {
   for (let next = batches.next(); next.done !== true; next = batches.next()) {
     const batch = next.value
@@ -86,18 +86,19 @@ function firstIn(
  * A verified index entry before which all records are older than `timestampMs`. Null means scan the whole
  * segment.
  */
-function placeNear(state: LogState, segment: Segment, timestampMs: number): TimestampOffset | null {
-  const near = segment.timeIndex.lastBefore(timestampMs)
-  if (near === null || near.offset >= state.writtenOffset || isBorneOut(state, segment, near)) return near
+function startEntry(state: LogState, segment: Segment, timestampMs: number): TimestampOffset | null {
+  const entry = segment.timeIndex.lastBefore(timestampMs)
+  if (entry === null || entry.offset >= state.writtenOffset || matchesBatch(state, segment, entry))
+    return entry
   if (segment === state.segments.active) return null
   rebuildIndexes(state, segment)
   return segment.timeIndex.lastBefore(timestampMs)
 }
 
 /** Runs an index lookup and turns a disk error into its message. */
-function beginning<T>(find: () => T | null): { readonly place: T | null } | { readonly failure: string } {
+function tryLookup<T>(find: () => T | null): { readonly start: T | null } | { readonly failure: string } {
   try {
-    return { place: find() }
+    return { start: find() }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     return { failure: error.message }
@@ -105,39 +106,39 @@ function beginning<T>(find: () => T | null): { readonly place: T | null } | { re
 }
 
 /** Finds the first record, in offset order, with a timestamp at or after `timestampMs`. */
-export function findTimestamp(log: SearchedLog, timestampMs: number, done: Found): void {
+export function findTimestamp(log: SearchedLog, timestampMs: number, done: LookupCallback): void {
   const { state, logStartOffset } = log
-  const begun = beginning(() => {
+  const lookup = tryLookup(() => {
     const segment = state.segments.all.find(
-      (candidate) => candidate.writtenBytes > 0 && provenMaxTimestampMs(state, candidate) >= timestampMs,
+      (candidate) => candidate.writtenBytes > 0 && verifiedMaxTimestampMs(state, candidate) >= timestampMs,
     )
     if (segment === undefined) return null
-    const near = placeNear(state, segment, timestampMs)
-    return Math.max(logStartOffset, near?.offset ?? segment.baseOffset)
+    const entry = startEntry(state, segment, timestampMs)
+    return Math.max(logStartOffset, entry?.offset ?? segment.baseOffset)
   })
   const isWanted = (record: ScannedRecord): boolean =>
     record.timestampMs >= timestampMs && record.offset >= logStartOffset
-  if ('failure' in begun) done(null, begun.failure)
-  else if (begun.place === null) done(null, null)
-  else search(log, begun.place, timestampMs, isWanted, done)
+  if ('failure' in lookup) done(null, lookup.failure)
+  else if (lookup.start === null) done(null, null)
+  else search(log, lookup.start, timestampMs, isWanted, done)
 }
 
 /** Finds the first record with the log's max timestamp. */
-export function findMaxTimestamp(log: SearchedLog, done: Found): void {
-  const begun = beginning(() => {
+export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
+  const lookup = tryLookup(() => {
     let largest: TimestampOffset | null = null
     for (const segment of log.state.segments.all) {
       if (segment.writtenBytes === 0) continue
-      const timestampMs = provenMaxTimestampMs(log.state, segment)
+      const timestampMs = verifiedMaxTimestampMs(log.state, segment)
       if (timestampMs > (largest?.timestampMs ?? -1))
         largest = { timestampMs, offset: segment.offsetOfMaxTimestamp }
     }
     return largest
   })
-  if ('failure' in begun) done(null, begun.failure)
-  else if (begun.place === null || begun.place.offset < log.logStartOffset) done(null, null)
+  if ('failure' in lookup) done(null, lookup.failure)
+  else if (lookup.start === null || lookup.start.offset < log.logStartOffset) done(null, null)
   else {
-    const { timestampMs, offset } = begun.place
+    const { timestampMs, offset } = lookup.start
     search(log, offset, timestampMs, (record) => record.timestampMs === timestampMs, done)
   }
 }

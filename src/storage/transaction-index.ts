@@ -54,10 +54,10 @@ export class TransactionIndex {
   collect(fromOffset: number, upperOffset: number, found: AbortedTransactionEntry[]): boolean {
     if (this.entries.isMissing) return false
     // Skip the transactions that ended before the range.
-    const passed = this.entries.findLast(
+    const skipped = this.entries.findLast(
       (bytes, start) => Number(bytes.readBigInt64BE(start + 18)) < fromOffset,
     )
-    for (let index = passed + 1; index < this.entries.count; index++) {
+    for (let index = skipped + 1; index < this.entries.count; index++) {
       const entry = this.at(index)
       if (entry.firstOffset < upperOffset) found.push(entry)
       if (entry.lastStableOffset >= upperOffset) return true

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { refreshCrc } from '../../src/protocol/records/batch.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
-import { type BatchFate, filterBatch } from '../../src/storage/compaction-filter.ts'
+import { type BatchRetention, filterBatch } from '../../src/storage/compaction-filter.ts'
 import { PayloadStreams } from '../../src/storage/payload-streams.ts'
 import { testBatch } from './support/batches.ts'
 
@@ -43,9 +43,9 @@ function original(): Buffer {
 }
 
 const streams = new PayloadStreams(createNodeClock(), undefined)
-const filter = (batch: Buffer, batchFate: BatchFate) => filterBatch(batch, batchFate, streams)
+const filter = (batch: Buffer, batchFate: BatchRetention) => filterBatch(batch, batchFate, streams)
 
-function fate(change: Partial<BatchFate>): BatchFate {
+function fate(change: Partial<BatchRetention>): BatchRetention {
   return {
     discardsRecords: false,
     keepsEmpty: false,
@@ -59,9 +59,9 @@ function fate(change: Partial<BatchFate>): BatchFate {
 
 describe('what compaction leaves of a batch', () => {
   it('is byte for byte what Kafka leaves: gaps, a lost last record, nothing but the header', async () => {
-    const keeping = (...offsets: number[]): BatchFate =>
+    const keeping = (...offsets: number[]): BatchRetention =>
       fate({ keepsEmpty: true, keepsRecord: ({ offset }) => offsets.includes(offset), deleteHorizonMs: 0 })
-    const results: ReadonlyArray<readonly [string, BatchFate]> = [
+    const results: ReadonlyArray<readonly [string, BatchRetention]> = [
       ['compacted-gaps', keeping(501, 503)],
       ['compacted-last-removed', keeping(500, 501)],
       ['compacted-all-removed-but-retained', keeping()],

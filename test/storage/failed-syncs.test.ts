@@ -151,7 +151,7 @@ it('a failed sync of a cut leaves its mark while the epochs are being saved', as
     world.clock.schedule(operation === 'syncDirectory' ? 50 : 1, callback)
   log.truncateTo(1, () => {})
   world.clock.advance(20)
-  expect([log.logEndOffset, log.isCutting]).toEqual([1, true])
+  expect([log.logEndOffset, log.isTruncating]).toEqual([1, true])
   expect(world.disk.status(`/data/${SYNC_FAILED_FILE}`)).not.toBeNull()
 })
 

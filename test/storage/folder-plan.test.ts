@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { completeSwaps, planFolder } from '../../src/storage/folder-plan.ts'
-import { checkFrom, judgeFault } from '../../src/storage/recovery.ts'
+import { completeSwaps, planLeftoverFiles } from '../../src/storage/folder-plan.ts'
+import { classifyFault, recoveryStartOffset } from '../../src/storage/recovery.ts'
 import { parseSegmentFileName, segmentFileName } from '../../src/storage/segment-names.ts'
 
 function files(...names: string[]) {
@@ -39,7 +39,7 @@ describe('what a restart does with the files of a folder', () => {
       'leader-epoch-checkpoint.tmp',
     )
     expect(completeSwaps(listing)).toEqual([])
-    expect(planFolder(listing, []).steps).toEqual([
+    expect(planLeftoverFiles(listing, []).steps).toEqual([
       { kind: 'remove', name: at(0, 'log', '.cleaned') },
       { kind: 'remove', name: at(0, 'index', '.cleaned') },
       { kind: 'remove', name: at(5, 'log', '.deleted') },
@@ -50,7 +50,7 @@ describe('what a restart does with the files of a folder', () => {
   it('drops a swap whose log file was not renamed yet', () => {
     const listing = files(at(0, 'log'), at(0, 'index', '.swap'), at(0, 'log', '.cleaned'))
     expect(completeSwaps(listing)).toEqual([])
-    expect(planFolder(listing, []).steps).toEqual([
+    expect(planLeftoverFiles(listing, []).steps).toEqual([
       { kind: 'remove', name: at(0, 'index', '.swap') },
       { kind: 'remove', name: at(0, 'log', '.cleaned') },
     ])
@@ -67,7 +67,7 @@ describe('what a restart does with the files of a folder', () => {
       at(0, 'log', '.swap'),
     )
     expect(completeSwaps(listing)).toEqual([0])
-    expect(planFolder(listing, [{ baseOffset: 0, nextOffset: 20 }]).steps).toEqual([
+    expect(planLeftoverFiles(listing, [{ baseOffset: 0, nextOffset: 20 }]).steps).toEqual([
       { kind: 'remove', name: at(0, 'index') },
       { kind: 'remove', name: at(0, 'log') },
       { kind: 'remove', name: at(10, 'log') },
@@ -78,13 +78,13 @@ describe('what a restart does with the files of a folder', () => {
 
   it('keeps the new indexes of a swap that a crash stopped before its log file was renamed', () => {
     const listing = files(at(0, 'index'), at(0, 'log', '.swap'), at(20, 'log'))
-    expect(planFolder(listing, [{ baseOffset: 0, nextOffset: 20 }]).steps).toEqual([
+    expect(planLeftoverFiles(listing, [{ baseOffset: 0, nextOffset: 20 }]).steps).toEqual([
       { kind: 'rename', from: at(0, 'log', '.swap'), to: at(0, 'log') },
     ])
   })
 
   it('removes indexes without a log', () => {
-    expect(planFolder(files(at(0, 'log'), at(7, 'timeindex')), []).steps).toEqual([
+    expect(planLeftoverFiles(files(at(0, 'log'), at(7, 'timeindex')), []).steps).toEqual([
       { kind: 'remove', name: at(7, 'timeindex') },
     ])
   })
@@ -94,18 +94,18 @@ describe('what a bad batch means', () => {
   it('trap 2: only what no sync covered may be cut', () => {
     const unclean = { wasClean: false, recoveryPoint: 100 }
     const fault = (offset: number, isLastSegment = true) => ({ offset, reason: '', isLastSegment })
-    expect(judgeFault(unclean, fault(100)).kind).toBe('cut')
-    expect(judgeFault(unclean, fault(99)).kind).toBe('damage')
-    expect(judgeFault({ wasClean: true, recoveryPoint: 100 }, fault(100)).kind).toBe('damage')
-    expect(checkFrom(unclean, 0)).toBe(100)
-    expect(checkFrom(unclean, 150)).toBe(150)
-    expect(checkFrom({ wasClean: true, recoveryPoint: null }, 0)).toBeNull()
+    expect(classifyFault(unclean, fault(100)).kind).toBe('torn-tail')
+    expect(classifyFault(unclean, fault(99)).kind).toBe('corruption')
+    expect(classifyFault({ wasClean: true, recoveryPoint: 100 }, fault(100)).kind).toBe('corruption')
+    expect(recoveryStartOffset(unclean, 0)).toBe(100)
+    expect(recoveryStartOffset(unclean, 150)).toBe(150)
+    expect(recoveryStartOffset({ wasClean: true, recoveryPoint: null }, 0)).toBeNull()
   })
 
   it('trap 5: without a recovery point all is checked, and only the last segment may be cut', () => {
     const unknown = { wasClean: false, recoveryPoint: null }
-    expect(checkFrom(unknown, 40)).toBe(40)
-    expect(judgeFault(unknown, { offset: 50, reason: '', isLastSegment: true }).kind).toBe('cut')
-    expect(judgeFault(unknown, { offset: 50, reason: '', isLastSegment: false }).kind).toBe('damage')
+    expect(recoveryStartOffset(unknown, 40)).toBe(40)
+    expect(classifyFault(unknown, { offset: 50, reason: '', isLastSegment: true }).kind).toBe('torn-tail')
+    expect(classifyFault(unknown, { offset: 50, reason: '', isLastSegment: false }).kind).toBe('corruption')
   })
 })

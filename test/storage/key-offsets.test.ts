@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { KeyOffsets } from '../../src/storage/key-offsets.ts'
+import { OffsetMap } from '../../src/storage/key-offsets.ts'
 import { dice } from './support/managed-world.ts'
 
 describe('the latest offset of each key', () => {
   it('agrees with a plain map, keys of every length included', () => {
     const roll = dice(3)
-    const keys = new KeyOffsets(5_000)
+    const keys = new OffsetMap(5_000)
     const model = new Map<string, number>()
     for (let offset = 0; offset < 20_000; offset++) {
       const key = Buffer.alloc(roll(40), roll(60))
@@ -18,7 +18,7 @@ describe('the latest offset of each key', () => {
   })
 
   it('says when it is full, and still updates what it has', () => {
-    const keys = new KeyOffsets(1_000_000, 24 * 64)
+    const keys = new OffsetMap(1_000_000, 24 * 64)
     let stored = 0
     while (keys.put(Buffer.from(`key ${stored}`), stored)) stored++
     expect(stored).toBe(48)
@@ -27,7 +27,7 @@ describe('the latest offset of each key', () => {
   })
 
   it('hashes as MurmurHash3 x86 128 does: no two of many similar keys meet', () => {
-    const keys = new KeyOffsets(200_000)
+    const keys = new OffsetMap(200_000)
     for (let i = 0; i < 200_000; i++) keys.put(Buffer.from(String(i)), i)
     expect(keys.count).toBe(200_000)
     for (let i = 0; i < 200_000; i += 997) expect(keys.get(Buffer.from(String(i)))).toBe(i)

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { LeaderEpochs } from '../../src/storage/leader-epochs.ts'
+import { LeaderEpochCache } from '../../src/storage/leader-epochs.ts'
 
-function epochs(...entries: Array<[epoch: number, startOffset: number]>): LeaderEpochs {
-  return new LeaderEpochs(entries.map(([epoch, startOffset]) => ({ epoch, startOffset })))
+function epochs(...entries: Array<[epoch: number, startOffset: number]>): LeaderEpochCache {
+  return new LeaderEpochCache(entries.map(([epoch, startOffset]) => ({ epoch, startOffset })))
 }
 
-function pairs(list: LeaderEpochs): number[][] {
+function pairs(list: LeaderEpochCache): number[][] {
   return list.entries.map((entry) => [entry.epoch, entry.startOffset])
 }
 

@@ -39,7 +39,7 @@ describe('a partition log', () => {
     expect(world.offsets(log, 3)).toEqual([3])
     expect(world.offsets(log, 4)).toEqual([])
     expect(world.read(log, 5)).toMatchObject({ ok: false, errorCode: 1 })
-    expect(world.environment.buffers.lentCount).toBe(0)
+    expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
   it('reads whole batches up to the bound and the size, the first always whole', () => {
@@ -64,7 +64,7 @@ describe('a partition log', () => {
     world.settle()
     expect(world.offsets(log, 0, { sizeBytesMax: 1_000 })).toEqual([0])
     expect(world.offsets(log, 0, { sizeBytesMax: 5_000_000 })).toEqual([0, 1])
-    expect(world.environment.buffers.lentCount).toBe(0)
+    expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
   it('is the same after a clean stop, after a kill, and after a power cut', () => {

@@ -111,7 +111,7 @@ it('a move rests while its original is cut only in part', async () => {
     operation === 'open' && path.startsWith('/a/t-0/') ? 'EMFILE' : null
   world.log().truncateFullyAndStartAt(9, () => {})
   world.clock.advance(20)
-  expect([world.log().isCutting, world.log().logEndOffset]).toEqual([true, 3])
+  expect([world.log().isTruncating, world.log().logEndOffset]).toEqual([true, 3])
   let steps = 0
   const clock = Object.assign(new TestClock(), {
     schedule: (delayMs: number, callback: () => void) => {

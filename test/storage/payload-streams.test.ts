@@ -4,7 +4,7 @@ import { buildBatch } from '../../src/protocol/records/builder.ts'
 import { readBatchRecords } from '../../src/protocol/records/record-set.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeCodecPool } from '../../src/runtime/node/codec-pool.ts'
-import { type BatchFate, filterBatch } from '../../src/storage/compaction-filter.ts'
+import { type BatchRetention, filterBatch } from '../../src/storage/compaction-filter.ts'
 import { PayloadStreams } from '../../src/storage/payload-streams.ts'
 import { hideBuiltInZstd } from '../protocol/records/hide-zstd.ts'
 
@@ -15,7 +15,7 @@ const records = Array.from({ length: 2_000 }, (_, n) => ({
   headers: [{ key: 'h', value: Buffer.from(String(n)) }],
 }))
 
-const fate: BatchFate = {
+const fate: BatchRetention = {
   discardsRecords: false,
   keepsEmpty: false,
   isEmptyMarker: false,

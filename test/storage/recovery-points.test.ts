@@ -38,7 +38,7 @@ class History {
     log.setListener({
       written() {},
       durable: (offset) => {
-        this.#durableOffset = log.isCutting ? this.#durableOffset : offset
+        this.#durableOffset = log.isTruncating ? this.#durableOffset : offset
       },
       failed() {},
       logStartOffsetMoved() {},
@@ -52,7 +52,7 @@ class History {
   /** A transaction that was aborted; each has a segment. */
   append(): void {
     const log = this.#world.log()
-    if (log.isCutting) return
+    if (log.isTruncating) return
     const baseTimestamp = ++this.#appended * 1_000
     const baseSequence = this.#appended - 1
     log.roll(0)
@@ -76,7 +76,7 @@ class History {
 
   cut(): void {
     const log = this.#world.log()
-    if (log.isCutting) return
+    if (log.isTruncating) return
     this.#durableOffset = Math.min(this.#durableOffset, 2)
     log.truncateTo(2, () => {})
   }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Log } from '../../src/storage/log.ts'
-import { planRetention, type RetainedSegment, type RetentionFacts } from '../../src/storage/retention.ts'
+import { planRetention, type RetainedSegment, type RetentionInput } from '../../src/storage/retention.ts'
 import { sizedBatch } from './support/batches.ts'
 import { ManagedWorld } from './support/managed-world.ts'
 import { TestWorld } from './support/world.ts'
@@ -18,13 +18,13 @@ function segments(...sizes: number[]): RetainedSegment[] {
   }))
 }
 
-function plan(facts: Partial<RetentionFacts>) {
+function plan(facts: Partial<RetentionInput>) {
   return planRetention({
     nowMs: 10_000,
     logStartOffset: 0,
     highWatermark: 1_000,
     segments: segments(100, 100, 100, 100),
-    isDamaged: false,
+    isCorrupt: false,
     config: { deletes: true, retentionMs: -1, retentionBytes: -1 },
     ...facts,
   })

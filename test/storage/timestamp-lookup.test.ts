@@ -50,7 +50,7 @@ describe('lookups by time', () => {
     log.setHighWatermark(6)
     log.deleteRecordsBefore(1)
     expect(find(world, log, 0)).toMatchObject({ offset: 1 })
-    expect(world.environment.buffers.lentCount).toBe(0)
+    expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
   it('go on in a log with a record of the latest time that there is, also after a crash', () => {

@@ -128,7 +128,7 @@ describe('a cut below the recovery point', () => {
     world.disk.fault = (operation, path) =>
       operation === 'truncate' && path.endsWith('.log') ? 'EMFILE' : null
     world.log().truncateTo(1, () => {})
-    while (world.log().state.cuts === 0) world.clock.advance(1)
+    while (world.log().state.truncationCount === 0) world.clock.advance(1)
     world.disk.fault = () => null
     let hasStopped = false
     void world.manager.stop(5).then(() => {
@@ -231,7 +231,11 @@ it('a cut that takes a batch and nothing else is over after one sync', async () 
   }
   log.truncateTo(5, () => {})
   world.clock.advance(5)
-  expect([log.logEndOffset, log.isCutting, synced]).toEqual([5, false, [log.state.segments.active.log.path]])
+  expect([log.logEndOffset, log.isTruncating, synced]).toEqual([
+    5,
+    false,
+    [log.state.segments.active.log.path],
+  ])
 })
 
 it.each([
