@@ -125,7 +125,8 @@ export class Segment {
 
   /** Creates the log file, which a new segment otherwise gets at its first write. Throws `DiskError`. */
   createFile(): void {
-    this.createFile()
+    this.log.useOrCreate()
+    this.hasLog = true
   }
 
   /** Whether `lastOffset` fits into the int32 relative offsets of the indexes. */

@@ -97,7 +97,7 @@ describe('read buffers', () => {
     const one = buffers.acquire(5_000)
     expect(one.length).toBe(16_384)
     buffers.release(one)
-    expect(() => buffers.release(one)).toThrow(/not lent/)
+    expect(() => buffers.release(one)).toThrow(/not in use/)
     const again = buffers.acquire(10_000)
     expect(again).toBe(one)
     expect(buffers.acquire(10_000)).not.toBe(one)
