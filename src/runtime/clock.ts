@@ -1,25 +1,28 @@
 /**
- * The port through which the house learns the time and asks to be called later.
+ * The interface to time and timers.
  *
- * Production fills it with the machine's clocks, the simulator with virtual time. Nobody outside
- * `runtime/node` may read a clock or set a timer in any other way, so that one seed gives one history.
+ * Production uses the system clocks and the simulator virtual time. Code outside `runtime/node` must not read
+ * a clock or set a timer in any other way, so that a seed always replays the same history.
  */
 
-/** A pending call; `cancel` is idempotent and harmless after the call ran. */
+/** `cancel` is idempotent, and does nothing after the timer has fired. */
 export interface Timer {
   cancel(): void
 }
 
 export interface Clock {
-  /** Milliseconds since the Unix epoch. May jump in both directions; only for what is shown or stored. */
+  /** Milliseconds since the Unix epoch. It may jump in either direction, so use it only for timestamps. */
   wallMs(): number
-  /** Milliseconds since an arbitrary start, fractional, never going back; for every time-out. */
+  /** Fractional milliseconds since an arbitrary start. It never decreases, so use it for all timeouts. */
   monotonicMs(): number
-  /** Calls back once `delayMs` (≥ 0) have passed on `monotonicMs`, never before. A timer alone does not keep a process alive. */
+  /**
+   * Runs the callback after `delayMs` (≥ 0) of monotonic time, never earlier. A timer does not keep the
+   * process alive.
+   */
   schedule(delayMs: number, callback: () => void): Timer
   /**
-   * Calls back once the events of this turn have all been delivered and before the next wait for I/O.
-   * Calls made from inside such a callback still run in the same round, in order.
+   * Runs the callback after this event loop turn's I/O events and before the next wait for I/O. Callbacks
+   * that it registers run in the same turn, in order.
    */
   endOfTurn(callback: () => void): void
 }

@@ -1,10 +1,12 @@
 /**
- * The port to files and directories: everything that storage may ask of a disk, and nothing else.
+ * The interface to files and directories.
  *
- * Positions are always explicit, so no call depends on an earlier one. Synchronous calls are for small,
- * warm work (they block the event loop for microseconds), callbacks for everything that may wait. Every
- * failure is a `DiskError` with the system's code: thrown by synchronous calls, passed by the others.
- * A short write is a failure (`ENOSPC` if the system names no cause), never a smaller success (trap 1).
+ * Positions are explicit, so no call depends on an earlier one. Synchronous calls are for small operations on
+ * cached data, and callbacks for anything that may block. Every failure is a `DiskError`, thrown or passed to
+ * the callback.
+ *
+ * A short write is always an error (`ENOSPC` if the system gives no cause), because the caller would
+ * otherwise acknowledge missing data.
  */
 
 export type DiskErrorCode =
@@ -38,12 +40,11 @@ export class DiskError extends Error {
 
 export type OpenMode = 'read' | 'read-write' | 'create' | 'create-exclusive'
 
-/** One open file. Reads past the end are short; writes beyond the end extend the file. */
+/** An open file. A read past the end is short, and a write past the end extends the file. */
 export interface DiskFile {
   readonly path: string
-  /** Size as the file system tells it now. */
   sizeBytes(): number
-  /** Reads up to `length` bytes at `position`; returns how many were there (0 at the end). */
+  /** Returns the number of bytes read, which is 0 at the end of the file. */
   readSync(target: Buffer, targetStart: number, length: number, position: number): number
   read(
     target: Buffer,
@@ -52,14 +53,17 @@ export interface DiskFile {
     position: number,
     done: (error: DiskError | null, bytesRead: number) => void,
   ): void
-  /** Writes all buffers one behind the other at `position`, wholly, or throws. */
+  /** Writes all buffers consecutively at `position`, or throws. */
   writeSync(buffers: readonly Buffer[], position: number): void
   write(buffers: readonly Buffer[], position: number, done: (error: DiskError | null) => void): void
   truncateSync(sizeBytes: number): void
-  /** fdatasync: what was written before the call is on the disk when `done` comes without an error. After an error nothing may be assumed, ever (trap 7). */
+  /**
+   * fdatasync. On success, everything written before the call is durable. After an error a retry proves
+   * nothing, because the kernel may have marked the unwritten pages clean.
+   */
   sync(done: (error: DiskError | null) => void): void
   syncSync(): void
-  /** Idempotent; must not be called with an asynchronous call still under way on this file. */
+  /** Idempotent. Must not be called while an asynchronous operation on this file is in flight. */
   close(): void
 }
 
@@ -74,7 +78,7 @@ export interface FileStatus {
   readonly modifiedMs: number
 }
 
-/** An exclusive claim on a directory, held until `release` or the end of the process. */
+/** An exclusive lock on a directory, held until `release` or process exit. */
 export interface DirectoryLock {
   release(): void
 }
@@ -83,25 +87,26 @@ export interface Disk {
   open(path: string, mode: OpenMode): DiskFile
   /** Entries in no particular order. */
   list(path: string): DirectoryEntry[]
-  /** null when nothing of that name exists. */
+  /** Returns null if the path does not exist. */
   status(path: string): FileStatus | null
   /** Creates the directory and its missing parents. */
   makeDirectory(path: string): void
   rename(from: string, to: string): void
-  /** Removes a file; a missing one is no error. */
+  /** A missing file is not an error. */
   remove(path: string): void
-  /** Removes a directory with all it holds; a missing one is no error. */
+  /** Recursive. A missing directory is not an error. */
   removeDirectory(path: string): void
-  /** Makes created, renamed and removed names of this directory survive a power cut (trap 4). */
+  /**
+   * Makes creations, renames and removals in the directory durable. Syncing a file does not cover its name.
+   */
   syncDirectory(path: string, done: (error: DiskError | null) => void): void
   syncDirectorySync(path: string): void
-  /** Claims a directory; null when another live process holds it. */
+  /** Returns null if another live process holds the lock. */
   lock(path: string): DirectoryLock | null
-  /** Bytes that the file system of `path` holds, and has left for us; null where the system does not tell. */
+  /** The size and usable space of the file system at `path`; null if unknown. */
   space(path: string): { readonly totalBytes: number; readonly usableBytes: number } | null
 }
 
-/** Joins with `/`; storage never needs more of a path library than this. */
 export function joinPath(...parts: string[]): string {
   return parts.join('/')
 }

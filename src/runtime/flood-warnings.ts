@@ -1,8 +1,7 @@
 /**
- * Warns the operator of what may come in floods, refused requests or a disk without room, without letting them fill the
- * disk.
+ * Rate-limits a warning that may repeat quickly, such as a rejected request or a full disk.
  *
- * A few lines a second at most; how many others there were stands in the first line of a later second.
+ * The next logged line reports how many were suppressed.
  */
 import type { Clock } from './clock.ts'
 import { limits } from './limits.ts'
@@ -14,9 +13,9 @@ export class FloodWarnings {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #log: Log
   readonly #event: string
-  #secondBeganMs = Number.NEGATIVE_INFINITY
-  #linesInSecond = 0
-  #untold = 0
+  #windowStartMs = Number.NEGATIVE_INFINITY
+  #linesInWindow = 0
+  #suppressed = 0
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, log: Log, event: string) {
     this.#clock = clock
@@ -26,16 +25,19 @@ export class FloodWarnings {
 
   tell(fields: LogFields): void {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - this.#secondBeganMs >= SECOND_MS) {
-      this.#secondBeganMs = nowMs
-      this.#linesInSecond = 0
+    if (nowMs - this.#windowStartMs >= SECOND_MS) {
+      this.#windowStartMs = nowMs
+      this.#linesInWindow = 0
     }
-    if (this.#linesInSecond >= limits.floodWarningsPerSecondMax) {
-      this.#untold++
+    if (this.#linesInWindow >= limits.floodWarningsPerSecondMax) {
+      this.#suppressed++
       return
     }
-    this.#linesInSecond++
-    this.#log.warn(this.#event, this.#untold === 0 ? fields : { ...fields, untoldBefore: this.#untold })
-    this.#untold = 0
+    this.#linesInWindow++
+    this.#log.warn(
+      this.#event,
+      this.#suppressed === 0 ? fields : { ...fields, untoldBefore: this.#suppressed },
+    )
+    this.#suppressed = 0
   }
 }

@@ -1,9 +1,8 @@
 /**
- * Every bound of the house, with its unit: queues, caches, frames, counts, sessions.
+ * The limits on memory, time and file descriptors. Each name gives its unit.
  *
- * A number that limits memory, time or file descriptors stands here and nowhere else (the pure rooms,
- * which may not import this one, keep their own `limits.ts`). Those that an operator may want to move
- * are defaults of a Kafka setting, named in the comment.
+ * Modules that may not import `runtime` keep their own `limits.ts`. If a limit is the default of a Kafka
+ * config, its comment names that config.
  */
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -13,169 +12,184 @@ export const limits = {
   configFileBytesMax: 4 * 1024 * 1024,
   /** Nodes that `sluice start --nodes` runs on one machine. */
   localNodesMax: 9,
-  /** One request frame; `socket.request.max.bytes`. */
+  /** Size of one request (`socket.request.max.bytes`). */
   frameSizeBytesMax: 100 * MiB,
-  /** Requests of one connection that are being worked on at once; reading pauses above. */
+  /** Requests in flight per connection. Above this the broker stops reading from it. */
   inFlightRequestsPerConnectionMax: 1_000,
-  /** Unsent response bytes of one connection above which its reading pauses. */
+  /** Unsent response bytes per connection. Above this the broker stops reading from it. */
   unsentBytesPerConnectionPause: 4 * MiB,
-  /** A connection whose peer takes no byte for this long while we have some to send is closed. */
+  /** A connection is closed if the client reads nothing of a pending response for this long. */
   sendStallMs: 60_000,
-  /** Open client connections in all, unless `max.connections` is set. */
+  /** Client connections, unless `max.connections` is set. */
   connectionsMax: 10_000,
-  /** Share of the file descriptors that connections may have; the rest is for segment files (Node tells nobody of a connection that it could not accept). */
+  /**
+   * Share of the file descriptors for connections. Node.js does not report an accept that fails for lack of
+   * descriptors.
+   */
   descriptorsForConnectionsShare: 0.5,
-  /** Share that open segment files may have; syncs of directories and small files need some, too. */
+  /** Share for open segment files. Directory syncs and small files use the remainder. */
   descriptorsForSegmentsShare: 0.4,
-  /** Share that removed files may have while their space is being freed. */
+  /** Share for deleted files whose space is being freed. */
   descriptorsForRemovedFilesShare: 0.05,
-  /** Segment files that may be open at once, where the system allows as many. */
+  /** Open segment files, if the descriptor limit allows that many. */
   openSegmentFilesMax: 4_096,
-  /** How often connections are looked over for idle and stalled peers. */
+  /** Interval between checks for idle and stalled connections. */
   connectionSweepMs: 5_000,
-  /** A connection that has sent no whole request after this long is closed. */
+  /** A new connection is closed if it sends no complete request within this time. */
   firstRequestMs: 30_000,
-  /** Bytes of requests and responses in memory over all connections; reading pauses above. */
+  /** Memory for requests and responses across all connections. Above this the broker stops reading. */
   requestMemoryBytesMax: 64 * MiB,
-  /** One user gets this part of the free request memory, so that no few of them use it up. */
+  /** One connection may reserve this fraction of the free request memory, so that a few cannot exhaust it. */
   memoryShareDivisor: 16,
-  /** What a user gets however little is free. */
+  /** The smallest reservation, however little memory is free. */
   memoryShareBytesMin: 64 * KiB,
-  /** As `sendStallMs`, while the request memory is used up. */
+  /** Replaces `sendStallMs` while the request memory is exhausted. */
   sendStallMsExhausted: 5_000,
-  /** Other connections' turn comes after this long and this many requests of one. */
+  /** A connection yields to the others after this time and at least this many requests. */
   requestSliceMs: 2,
   requestsPerSliceMin: 16,
-  /** Warnings of one kind that go to the log in one second where they may come in floods; the others are counted. */
+  /** Lines per second of one rate-limited warning. */
   floodWarningsPerSecondMax: 5,
-  /** Window of a socket read. */
+  /** Buffer size of one socket read. */
   readWindowBytes: 256 * KiB,
-  /** First receive slab of a connection. */
+  /** Initial size of a connection's receive slab. */
   receiveSlabBytes: 64 * KiB,
-  /** Largest slab that a connection keeps for its next frame; bigger ones serve one frame. */
+  /** Largest slab that a connection reuses. A larger one serves a single request. */
   receiveSlabBytesMax: 4 * MiB,
-  /** Requests larger than that while they arrive, over all connections; the next one is not read before there is room. */
+  /** Total size of the larger requests that are still arriving. The next one waits until memory is free. */
   arrivingRequestsBytesMax: 512 * MiB,
-  /** How long such a request may take to arrive while others wait for room. */
+  /** Time allowed for such a request to arrive while others are waiting. */
   arrivalMsContended: 30_000,
-  /** Requests of one connection read but not yet begun, because an earlier one must be answered first. */
+  /** Requests per connection that are queued behind one that must complete first. */
   waitingRequestsPerConnectionMax: 100,
   /** Free slabs kept for reuse. */
   slabPoolBytesMax: 16 * MiB,
-  /** Requests parked until time or data arrives (fetches, produces, joins). */
+  /** Delayed requests (Fetch, Produce, JoinGroup). */
   parkedRequestsMax: 100_000,
-  /** Fetch sessions kept; `max.incremental.fetch.session.cache.slots`. */
+  /** Cached fetch sessions (`max.incremental.fetch.session.cache.slots`). */
   fetchSessionsMax: 1_000,
-  /** One fetch answer; `fetch.max.bytes`. */
+  /** Size of one Fetch response (`fetch.max.bytes`). */
   fetchResponseBytesMax: 55 * MiB,
-  /** A write to a log up to this size is done in the event loop's own thread. */
+  /** Log writes up to this size run on the event loop. */
   syncWriteBytesMax: 64 * KiB,
-  /** Largest chunk of a read from a log. */
+  /** Largest single read from a log. */
   readChunkBytes: 1024 * KiB,
   /** Free read buffers kept for reuse. */
   readPoolBytesMax: 32 * MiB,
-  /** The newest appends that stay in memory for those who read along, and the memory that they may keep. */
+  /** Count and memory of the latest appends that are cached for tailing readers. */
   recentAppendsMax: 128,
   recentAppendsBytesMax: 8 * MiB,
-  /** Those that lie in more than so many times their own size are copied. */
+  /** A cached append is copied if it would pin a buffer this many times its size. */
   recentAppendMemoryFactorMax: 8,
-  /** Bytes at the end of a log that are believed to be in the page cache: they are read in the event loop's own thread. */
+  /** Reads this close to the log end are assumed to hit the page cache, and run on the event loop. */
   warmTailBytes: 32 * MiB,
-  /** Bytes of one write to a log; what waits beyond goes with the next. */
+  /** Size of one log write. Further appends go into the next. */
   writeBytesMax: 8 * MiB,
-  /** Bytes of one log that wait for a slow disk; appends beyond are refused. */
+  /** Bytes per log that wait for a slow disk. Further appends are rejected. */
   pendingAppendBytesPerLogMax: 128 * MiB,
-  /** Chunk that compaction reads and writes. */
+  /** Size of the cleaner's reads and writes. */
   compactionChunkBytes: 256 * KiB,
-  /** Memory for the keys of one compaction; what does not fit waits for the next. */
+  /** Memory for the cleaner's offset map. Keys that do not fit wait for the next pass. */
   compactionMapBytesMax: 64 * MiB,
-  /** Compaction and retention let other work run after this long. */
+  /** Compaction and retention yield to the event loop after this time. */
   maintenanceSliceMs: 5,
-  /** Records and bytes of one batch of a metadata snapshot. */
+  /** Records and bytes per batch of a metadata snapshot. */
   snapshotBatchRecordsMax: 1_024,
   snapshotBatchBytesMax: 256 * KiB,
-  /** Opening logs lets other work run after this long. */
+  /** Log loading yields to the event loop after this time. */
   loadSliceMs: 50,
-  /** Logs that are opened, checkpointed or closed at once. */
+  /** Logs that are opened, checkpointed or closed concurrently. */
   logsWorkedOnAtOnceMax: 32,
-  /** Batches of idempotent producers that a cut of the log can take back without reading the rest of it. */
+  /** Producer state changes that a truncation can undo without replaying the log. */
   producerChangesPerLogMax: 500,
-  /** Bytes appended to a log after which the next checkpoint also writes a producer snapshot: what a restart replays. */
+  /**
+   * After this many appended bytes the next checkpoint writes a producer snapshot. It bounds the replay at
+   * startup.
+   */
   bytesBetweenProducerSnapshotsMax: 64 * MiB,
-  /** A move between directories that found no room tries again after this long. */
+  /** Back-off of a move between log directories after a full disk. */
   replicaMoveRetryMs: 1_000,
-  /** The folder of a deleted partition that found no room for its new name is renamed again after this long. */
+  /** Back-off for renaming a deleted partition's directory after a full disk. */
   folderRetryMs: 1_000,
-  /** A coordinator whose log could not be read just now reads it again after this long. */
+  /** Back-off of a coordinator that failed to read its log. */
   groupLoadRetryMs: 1_000,
-  /** What a group's timer brings, and what could not be written, is tried again after this long. */
+  /** Back-off for a group timer whose records could not be written. */
   groupTimerRetryMs: 1_000,
-  /** A checkpoint that a cut waits for, and that found no room, is written again after this long. */
+  /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
-  /** A sync that found no file descriptor is tried again after this long. */
+  /** Back-off of a sync that failed for lack of file descriptors. */
   syncRetryMs: 100,
-  /** Syncs of one log directory under way at once: fewer than the threads that do them. */
+  /** Concurrent syncs per log directory. It is below the size of the thread pool. */
   syncsPerDirectoryMax: 8,
-  /** Entries of the metadata log in one message to another node; a larger batch goes alone. */
+  /** Metadata log entries per append request. A larger batch is sent alone. */
   quorumEntriesBytesMax: MiB,
-  /** From this size on they go to one node after the other: on a narrow way they take as long as a leader may be silent. */
+  /**
+   * Entries of this size go to one peer at a time. On a slow link, parallel sends could outlast the election
+   * timeout.
+   */
   quorumLargeEntriesBytes: 128 * KiB,
-  /** A node that has answered nothing for this long, some heartbeats, does not hold up what others get. */
+  /** A peer that has not responded for this long no longer delays large entries for the others. */
   quorumSilentMs: 500,
-  /** One piece of a metadata snapshot on its way to another node. */
+  /** Size of one snapshot chunk. */
   quorumSnapshotPieceBytesMax: 512 * KiB,
-  /** One message between nodes. */
+  /** Size of one message between nodes. */
   peerMessageBytesMax: 32 * MiB,
-  /** The records of one decision of the controller: a message to another node holds them, and what goes with them. */
+  /** Records of one controller decision. They must fit into one message together with its header. */
   metadataBatchBytesMax: 31 * MiB,
-  /** Unsent bytes of one stream to another node above which the stream is given up. */
+  /** A peer stream with more unsent bytes is closed. */
   peerUnsentBytesMax: 64 * MiB,
-  /** Streams from nodes that have not said who they are; the next is refused. */
+  /** Inbound streams that have not completed the handshake. Further ones are refused. */
   peerStreamsUnnamedMax: 64,
-  /** How long a node may take to say who it is. */
+  /** Timeout of the handshake. */
   peerHelloMs: 5_000,
-  /** Silence on a connection to another node after which it is asked whether it lives, and how long it may take to answer. */
+  /** Idle time before a keepalive ping to a peer, and the timeout of that ping. */
   peerKeepaliveMs: 3_000,
   peerKeepaliveTimeoutMs: 3_000,
-  /** How long a call waits for its connection. */
+  /** Connect timeout of a call to a peer. */
   peerConnectMs: 2_000,
-  /** How long a node whose stream has closed is probed. */
+  /** Timeout for probing a peer whose stream has closed. */
   peerProbeMs: 200,
-  /** How long a connection must last to prove that somebody listens, and the wait before another is tried. */
-  presenceProofMs: 30,
-  presenceRetryMs: 2,
-  /** Connections kept for calls to other nodes. */
+  /**
+   * How long a probe's connection must stay open to prove a live process, and the back-off before another
+   * attempt.
+   */
+  probeObserveMs: 30,
+  probeRetryMs: 2,
+  /** Cached connections for calls to peers. */
   peerCallConnectionsMax: 64,
-  /** Wait before a node that cannot be reached is dialled again: the first, and the longest, which one that has just gone is given. */
+  /** Initial and maximum reconnect back-off. A peer that has just disconnected gets the maximum. */
   peerRedialMsMin: 20,
   peerRedialMsMax: 250,
-  /** What could not be written to the metadata log for want of room is tried again after this long. */
+  /** Back-off of a metadata log write after a full disk. */
   quorumDiskRetryMs: 500,
-  /** Bytes of entries from the leader that wait for room; a node with more has failed. */
+  /** Replicated entries that wait for disk space. Above this the node fails. */
   quorumWaitingEntriesBytesMax: 64 * MiB,
-  /** The answer to a command that changed nothing waits this long for brokers that do not serve yet what it speaks of. */
-  unchangedServedMs: 1_000,
-  /** New partitions whose files are made in one turn of the event loop. */
+  /** How long a command that changed nothing waits for other brokers to apply earlier changes. */
+  noopCommandApplyWaitMs: 1_000,
+  /** Partitions created per event loop turn. */
   newPartitionsAtOnce: 50,
-  /** Commands decided and not yet committed; later ones wait undecided. */
+  /** Commands appended but not yet committed. Further ones are queued. */
   quorumCommandsDecidedMax: 1_000,
-  /** Commands that wait to be decided; more are refused. */
+  /** Queued commands. Further ones are rejected. */
   quorumCommandsWaitingMax: 100_000,
-  /** Commands for the controller that this node has sent, or serves, and that are not answered; more are refused. */
+  /** Forwarded commands in flight, sent or received. Further ones are rejected. */
   controllerCallsMax: 10_000,
-  /** Wait before a controller that was none is asked again when nobody else is known. */
+  /** Back-off after NOT_CONTROLLER if no other controller is known. */
   controllerRetryMs: 50,
-  /** How long a deposed controller waits to hear whether the next one has committed a change; who asked waits longer. */
+  /**
+   * How long a deposed controller waits to learn whether its successor committed a change. It is below the
+   * caller's timeout.
+   */
   commandInDoubtMs: 250,
-  /** How long a command still waits for a controller that falls silent when another one is known. */
+  /** How long a command in flight waits for the old controller once a new one is known. */
   deposedControllerMs: 500,
-  /** How long a stop waits for another leader. */
+  /** How long a graceful shutdown waits for a new quorum leader. */
   leadershipTransferMs: 1_000,
-  /** A snapshot stays for this long after a piece of it was sent to a node. */
+  /** A snapshot is retained for this long after a chunk of it was sent. */
   snapshotSendingMs: 60_000,
   /** Bytes that one request or batch may decompress in a single step on the event loop. More is streamed. */
   inlinePayloadBytes: 512 * KiB,
-  /** Decompressed bytes that a stream processes between two looks at its time slice. */
+  /** Decompressed bytes that a stream processes between two checks of its time slice. */
   payloadChunkBytes: 128 * KiB,
   /** Batches that a broker streams at once. Each needs a thread and its codec's window. */
   payloadStreamsMax: 4,
@@ -187,46 +201,53 @@ export const limits = {
   recordErrorsMax: 1_000,
   /** Decompressed size of a batch that is decoded whole: by the client, the CLI and the readers of internal logs. */
   decompressedBatchBytesMax: 64 * MiB,
-  /** A consumer that wants much at once has what came looked through again after this long. */
+  /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
   fetchLookAgainMs: 10,
-  /** How often leaders look for followers that lag or may come into the in-sync set. */
+  /** Interval at which leaders check whether to shrink or expand an ISR. */
   isrTickMs: 500,
-  /** A leader whose log is damaged asks again for another one after this long. */
+  /** Back-off of a leader with a corrupt log between attempts to resign. */
   leadershipGivenUpAgainMs: 5_000,
-  /** A follower waits this long for its own sync before it fetches on with what is not persisted yet. */
+  /** How long a follower waits for its own sync before it fetches ahead of it. */
   followerHoldMsMax: 8,
-  /** An answer of this size says that more is waiting: the follower fetches on at once. */
+  /**
+   * A response of this size implies a backlog, so the follower fetches again without waiting for its sync.
+   */
   followerPipelineBytesMin: 256 * KiB,
-  /** A follower hears of a high watermark without new records after this long at most: where consumers may read from it, and where none does. */
-  highWatermarkNewsMsServing: 5,
-  highWatermarkNewsMs: 100,
-  /** Waits between attempts of a follower to reach its leader. */
+  /**
+   * Longest delay before a follower learns a new high watermark: when consumers may fetch from followers, and
+   * otherwise.
+   */
+  highWatermarkDelayMsFollowerFetching: 5,
+  highWatermarkDelayMs: 100,
+  /** Initial and maximum back-off of a follower that cannot reach its leader. */
   leaderRetryMsMin: 50,
   leaderRetryMsMax: 1_000,
-  /** How long a follower waits for a connection to its leader. */
+  /** A follower's connect timeout. */
   leaderConnectMs: 1_500,
-  /** How long nothing may come of a leader that owes a follower an answer; doubled with each failure that follows. */
+  /** A follower's timeout for data from its leader. It doubles after each failure. */
   leaderPatienceMsMin: 1_500,
-  /** Partitions of which a client knows who led them last. */
+  /** Partitions for which a client remembers the last leader epoch. */
   leaderEpochsKeptMax: 100_000,
-  /** How long an answer waits that would send a client to a leader whose connection has just broken. */
+  /** Longest delay of a response that names a leader to which this broker's connection has just broken. */
   leaderDoubtMs: 500,
-  /** The same where only a connection that came from it is gone. */
+  /** The same if only a connection from that leader has closed. */
   leaderDoubtBriefMs: 50,
-  /** A leader whose followers have not asked it twice within this may have been deposed without knowing. */
+  /** A leader whose followers have not fetched twice within this time may have been deposed. */
   followerContactMs: 1_500,
-  /** What is sent to a follower may take as long as over a link that others need too. */
+  /** The lowest bandwidth assumed for a response to a follower. */
   followerBytesPerMsMin: 50 * KiB,
   /** Default and minimum of `replica.silence.timeout.ms`. It is well above ordinary GC and scheduler pauses. */
   followerSilenceMsMin: 500,
   /** Time after that timeout in which the leader reads the fetches that have already arrived. */
   followerSilenceGraceMs: 50,
-  /** How long a broker that stops holds back records that others shall take. */
+  /** How long a broker in controlled shutdown delays Produce requests while leadership moves. */
   recordsHeldMs: 100,
-  /** How long a broker that stops still answers when others lead what it led. */
+  /** How long it keeps serving requests after leadership has moved. */
   farewellMs: 100,
-  /** One Ctrl-C reaches a process from the terminal, from npm and from who started it, all within this. */
+  /**
+   * One Ctrl-C may arrive from the terminal, npm and a parent process. Signals within this time count as one.
+   */
   signalEchoMs: 500,
-  /** Lines of what happened to a test cluster; the oldest go. */
+  /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

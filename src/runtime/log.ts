@@ -1,6 +1,6 @@
 /**
- * Structured events about the broker itself: one line for each thing that matters to the person who
- * runs it. Never called on a hot path, never with record contents or secrets.
+ * The interface to the broker's operational log. Never call it on a hot path, or with record contents or
+ * secrets.
  */
 export type LogFields = Readonly<Record<string, string | number | boolean | bigint | null | undefined>>
 
@@ -13,7 +13,6 @@ export interface Log {
   child(fields: LogFields): Log
 }
 
-/** Swallows everything; for tests and for callers that want silence. */
 export const silentLog: Log = {
   debug() {},
   info() {},

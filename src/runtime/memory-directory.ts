@@ -1,18 +1,20 @@
 /**
- * The names in one directory of the memory disk: as they are now, as they are on the disk, and the changes between.
+ * A directory of the memory disk: its current entries, its durable entries and the journal of changes between
+ * them.
  *
- * Which unsynced changes a crash keeps is not decided here; one that shares a name with a lost one is lost with it.
+ * A `Survival` decides which unsynced changes a crash keeps. A change that shares a name with a lost one is
+ * lost too.
  */
 import type { Survival } from './crash-survival.ts'
 import { MemoryFile, nextChange } from './memory-file.ts'
 
 export type MemoryNode = MemoryFile | MemoryDirectory
 
-/** One change; a rename is a single step of the directory it happens in. */
+/** One atomic change. A rename within a directory is a single step. */
 export type NameStep = ReadonlyArray<readonly [name: string, node: MemoryNode | null]>
 
 export class MemoryDirectory {
-  /** By which a survival knows it, in copies of the disk too. */
+  /** Identifies the directory to a `Survival`, also in copies of the disk. */
   readonly id: number
   readonly names = new Map<string, MemoryNode>()
   readonly #durable = new Map<string, MemoryNode>()
@@ -24,7 +26,7 @@ export class MemoryDirectory {
     this.id = id
   }
 
-  /** `copied` holds the copies of nodes that have one already. */
+  /** `copied` maps the nodes that have already been copied to their copies. */
   copy(copied: Map<MemoryNode, MemoryNode>): MemoryDirectory {
     const other = new MemoryDirectory(this.id)
     copied.set(this, other)
@@ -44,19 +46,19 @@ export class MemoryDirectory {
     return other
   }
 
-  /** What no sync covered, oldest first. */
+  /** Oldest first. */
   get unsynced(): readonly NameStep[] {
     return this.#journal
   }
 
-  /** Everything that has a name here, or may have one after a crash. */
+  /** Every node that has an entry here, or may have one after a crash. */
   nodes(): Set<MemoryNode> {
     const all = new Set([...this.#durable.values(), ...this.names.values()])
     for (const step of this.#journal) for (const [, node] of step) if (node !== null) all.add(node)
     return all
   }
 
-  /** Of its names now, and of the files that they stand for: as long as it is the same, all of them are. */
+  /** A counter that changes whenever an entry or one of the files changes. */
   get lastChange(): number {
     let last = this.#lastChange
     for (const node of this.names.values())
@@ -70,12 +72,12 @@ export class MemoryDirectory {
     this.#journal.push(step)
   }
 
-  /** The point that a sync which starts now will cover. */
+  /** The journal position that a sync starting now will cover. */
   syncTarget(): number {
     return this.#settled + this.#journal.length
   }
 
-  /** Makes the changes up to the point `target` survive a power cut. */
+  /** Makes the changes up to `target` durable. */
   sync(target: number): void {
     const covered = this.#journal.splice(0, Math.max(0, target - this.#settled))
     if (covered.length > 0) this.#lastChange = nextChange()
@@ -83,7 +85,6 @@ export class MemoryDirectory {
     for (const step of covered) apply(this.#durable, step)
   }
 
-  /** Whether something has that name after every power cut. */
   isSynced(name: string): boolean {
     return this.#durable.has(name)
   }

@@ -1,12 +1,11 @@
 /**
- * A disk in memory behind the disk port: for embedded clusters, for tests, and for the simulator.
+ * An in-memory `Disk` for embedded clusters, tests and the simulator.
  *
- * It is deterministic: asynchronous calls complete through the given scheduler, faults come from the given hook, and a
- * crash asks what of the unsynced bytes and directory entries survives (`crash-survival.ts`). It knows the difference
- * between written and synced for contents and for names (trap 4), and can be copied as it stands.
+ * It is deterministic: the caller supplies the scheduler for completions, the faults and the crash policy. It
+ * distinguishes written from synced state, both for file contents and for directory entries.
  */
 
-import { type Dice, drawnSurvival, type Survival } from './crash-survival.ts'
+import { type RandomBelow, randomSurvival, type Survival } from './crash-survival.ts'
 import {
   type DirectoryEntry,
   type DirectoryLock,
@@ -33,27 +32,27 @@ export type DiskOperation =
   | 'list'
 
 export interface MemoryDiskOptions {
-  /** Runs an asynchronous call's completion later; the simulator adds latency here. */
+  /** Schedules the completion of an asynchronous operation. The simulator adds latency here. */
   readonly later: (callback: () => void, operation: DiskOperation) => void
-  /** False (embedded clusters that never crash) saves the journal of unsynced writes. */
+  /** False saves the journal of unsynced writes, for embedded clusters that never crash. */
   readonly tracksDurability: boolean
   readonly wallMs: () => number
 }
 
-/** How a call goes wrong: it fails, a write after some bytes, a read answers what the disk held before, a sync does nothing. */
+/** An injected fault: an error, a short write, a read of stale data, or a sync that does nothing. */
 export type DiskFault =
   | DiskErrorCode
   | { readonly kind: 'short-write'; readonly code: DiskErrorCode; readonly writtenBytes: number }
   | { readonly kind: 'stale-read' }
   | { readonly kind: 'lying-sync' }
 
-/** Changes of one file, or of one directory's names, that no sync covered. */
+/** A file or directory with unsynced changes. */
 export interface Unsynced {
   readonly kind: 'names' | 'content'
   readonly node: MemoryNode
 }
 
-function isOf(fault: DiskFault | null, kind: 'stale-read' | 'lying-sync'): boolean {
+function isFault(fault: DiskFault | null, kind: 'stale-read' | 'lying-sync'): boolean {
   return typeof fault === 'object' && fault?.kind === kind
 }
 
@@ -65,33 +64,36 @@ export class MemoryDisk implements Disk {
   readonly #options: MemoryDiskOptions
   #root = new MemoryDirectory(0)
   #nodes = 1
-  /** By the id of the file. */
+  /** By file id. */
   readonly #modifiedMs = new Map<number, number>()
   readonly #locks = new Set<string>()
   #boots = 0
-  /** Bytes that all files together may hold; a write beyond is cut short with ENOSPC (trap 1). */
+  /** Total size of all files. A write beyond it is cut short and fails with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY
-  /** Asked before every operation; null lets it be. */
+  /** Called before every operation. Null injects no fault. */
   fault: (operation: DiskOperation, path: string) => DiskFault | null = () => null
-  /** Operations that were let be, by kind. */
+  /** Operations that did not fail with an injected error, by kind. */
   readonly counts = new Map<DiskOperation, number>()
 
   constructor(options: MemoryDiskOptions) {
     this.#options = options
   }
 
-  /** The power fails: open files are dead, calls under way never answer, unsynced state is in the dice's hands. */
-  crash(dice: Dice): void {
-    this.crashLeaving(drawnSurvival(dice))
+  /**
+   * Simulates a power failure. Open files become invalid, pending operations never complete, and unsynced
+   * state survives at random.
+   */
+  crash(random: RandomBelow): void {
+    this.crashLeaving(randomSurvival(random))
   }
 
-  /** As `crash`, leaving what is told. */
+  /** Like `crash`, with an explicit survival policy. */
   crashLeaving(survival: Survival): void {
     this.killed()
     this.#root.crash(survival)
   }
 
-  /** Another disk, of another machine, that holds what this one holds now, written and synced; nobody has it open. */
+  /** An independent disk with the same written and synced state, and no open files or locks. */
   copy(options: MemoryDiskOptions): MemoryDisk {
     const other = new MemoryDisk(options)
     other.#root = this.#root.copy(new Map())
@@ -100,7 +102,7 @@ export class MemoryDisk implements Disk {
     return other
   }
 
-  /** All that a power cut would ask a survival about. */
+  /** Everything that a power failure could lose. */
   unsynced(): Unsynced[] {
     const found: Unsynced[] = []
     const seen = new Set<MemoryNode>()
@@ -115,13 +117,16 @@ export class MemoryDisk implements Disk {
     return found
   }
 
-  /** The process ends and the machine runs on: open files are dead, calls under way never answer, all that was written stays. */
+  /**
+   * Simulates a process kill. Open files become invalid and pending operations never complete, but written
+   * data stays.
+   */
   killed(): void {
     this.#boots += 1
     this.#locks.clear()
   }
 
-  /** Turns one bit of a file, now and on the disk. */
+  /** Flips a bit in both the cached and the durable content. */
   flipBit(path: string, position: number, bit: number): void {
     const byte = Buffer.alloc(1)
     this.#file(path).read(byte, 0, 1, position)
@@ -129,7 +134,7 @@ export class MemoryDisk implements Disk {
     this.corrupt(path, position, byte)
   }
 
-  /** Other bytes stand there, now and on the disk: a write that went astray, a sector that rotted. */
+  /** Overwrites both the cached and the durable content, like a misdirected write or a corrupt sector. */
   corrupt(path: string, position: number, bytes: Buffer): void {
     this.#file(path).corrupt(position, bytes)
   }
@@ -167,7 +172,7 @@ export class MemoryDisk implements Disk {
     }
     const readSync = (target: Buffer, targetStart: number, length: number, position: number): number => {
       const [used, fault] = use('read')
-      if (isOf(fault, 'stale-read')) return used.readStale(target, targetStart, length, position)
+      if (isFault(fault, 'stale-read')) return used.readStale(target, targetStart, length, position)
       return used.read(target, targetStart, length, position)
     }
     return {
@@ -213,7 +218,7 @@ export class MemoryDisk implements Disk {
       if (error instanceof DiskError && error.code !== 'EBADF') file.forgetUnsynced()
       throw error
     }
-    if (!isOf(fault, 'lying-sync')) file.sync(target)
+    if (!isFault(fault, 'lying-sync')) file.sync(target)
   }
 
   #write(
@@ -247,12 +252,12 @@ export class MemoryDisk implements Disk {
     path: string,
     work: () => T,
     done: (error: DiskError | null, value: T) => void,
-    otherwise: T,
+    fallback: T,
   ): void {
     const boot = this.#boots
     this.#options.later(() => {
       if (boot !== this.#boots) return
-      let value = otherwise
+      let value = fallback
       let failure: DiskError | null = null
       try {
         value = work()
@@ -263,7 +268,7 @@ export class MemoryDisk implements Disk {
     }, operation)
   }
 
-  /** Throws what makes the operation fail; answers how it goes wrong otherwise. */
+  /** Throws an injected error, or returns any other injected fault. */
   #check(operation: DiskOperation, path: string): DiskFault | null {
     const fault = this.fault(operation, path)
     if (typeof fault === 'string') throw new DiskError(fault, path, `${fault} on ${operation} of ${path}`)
@@ -314,13 +319,13 @@ export class MemoryDisk implements Disk {
     return { kind: 'file', sizeBytes: node.sizeBytes, modifiedMs: this.#modifiedMs.get(node.id) ?? 0 }
   }
 
-  /** The number of the last change in a directory, names and contents; null when there is none. See `MemoryDirectory`. */
+  /** See `MemoryDirectory.lastChange`. Returns null if the directory does not exist. */
   lastChangeIn(path: string): number | null {
     const node = this.#find(path)
     return node instanceof MemoryDirectory ? node.lastChange : null
   }
 
-  /** Whether a sync has covered that something has that name in its directory, be it what has it now or what had it before. */
+  /** Whether a durable entry has this name. It may refer to an earlier file. */
   isNameSynced(path: string): boolean {
     const parts = split(path)
     const name = parts.pop() ?? ''
@@ -328,22 +333,22 @@ export class MemoryDisk implements Disk {
     return directory instanceof MemoryDirectory && directory.isSynced(name)
   }
 
-  /** One call for each level that is missing. */
+  /** Counts as one operation per missing level. */
   makeDirectory(path: string): void {
     let directory = this.#root
-    let asked = false
+    let isChecked = false
     for (const part of split(path)) {
       let next = directory.names.get(part)
       if (next === undefined) {
         this.#check('makeDirectory', path)
-        asked = true
+        isChecked = true
         next = new MemoryDirectory(this.#nodes++)
         directory.change([[part, next]])
       }
-      if (!(next instanceof MemoryDirectory)) throw new DiskError('EEXIST', path, `a file stands at ${path}`)
+      if (!(next instanceof MemoryDirectory)) throw new DiskError('EEXIST', path, `not a directory: ${path}`)
       directory = next
     }
-    if (!asked) this.#check('makeDirectory', path)
+    if (!isChecked) this.#check('makeDirectory', path)
   }
 
   rename(from: string, to: string): void {
@@ -351,9 +356,9 @@ export class MemoryDisk implements Disk {
     const [source, sourceName] = this.#parent(from)
     const [target, targetName] = this.#parent(to)
     const node = source.names.get(sourceName)
-    if (node === undefined) throw new DiskError('ENOENT', from, `no such name: ${from}`)
-    const inTheWay = target.names.get(targetName)
-    if (inTheWay instanceof MemoryDirectory && inTheWay.names.size > 0)
+    if (node === undefined) throw new DiskError('ENOENT', from, `no such file or directory: ${from}`)
+    const existing = target.names.get(targetName)
+    if (existing instanceof MemoryDirectory && existing.names.size > 0)
       throw new DiskError('EOTHER', to, `directory not empty: ${to}`)
     if (source === target) {
       source.change([
@@ -372,7 +377,7 @@ export class MemoryDisk implements Disk {
     if (directory.names.has(name)) directory.change([[name, null]])
   }
 
-  /** One call for each name inside, and one for the directory's own. */
+  /** Counts as one operation per entry, and one for the directory. */
   removeDirectory(path: string): void {
     const node = this.#find(path)
     if (node instanceof MemoryDirectory)
@@ -394,7 +399,7 @@ export class MemoryDisk implements Disk {
   #syncNames(path: string, target: number): void {
     const fault = this.#check('syncDirectory', path)
     const directory = this.#directory(path)
-    if (!isOf(fault, 'lying-sync')) directory.sync(target)
+    if (!isFault(fault, 'lying-sync')) directory.sync(target)
   }
 
   lock(path: string): DirectoryLock | null {
@@ -417,7 +422,7 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  /** Bytes of all files that have a name. */
+  /** Total size of the files that have not been removed. */
   usedBytes(): number {
     const count = (directory: MemoryDirectory): number => {
       let total = 0

@@ -1,14 +1,14 @@
 /**
- * The content of one file of the memory disk: what readers see now, and what a power cut would leave.
+ * A file of the memory disk: its cached content, its durable content and the journal of changes between them.
  *
- * Unsynced changes stand in a journal; which of them a crash keeps is not decided here. After a failed sync the journal
- * is forgotten without being kept: the kernel has marked those pages clean (trap 7).
+ * A `Survival` decides which unsynced changes a crash keeps. A failed sync discards the journal, as the
+ * kernel marks those pages clean.
  */
 import { type ContentStep, SECTOR_BYTES, type Survival } from './crash-survival.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Bytes that grow; a copy shares them until one of the two is changed. */
+/** A growable buffer with copy-on-write. */
 class GrowingBytes {
   #bytes = NO_BYTES
   #isShared = true
@@ -22,11 +22,11 @@ class GrowingBytes {
     return copied
   }
 
-  /** Makes the bytes its own, and room for so many. */
+  /** Unshares the buffer and grows it to `sizeBytes`. */
   #reserve(sizeBytes: number): void {
-    const room = this.#bytes.length
-    if (sizeBytes <= room && !this.#isShared) return
-    const own = Buffer.alloc(sizeBytes <= room ? room : Math.max(sizeBytes, room * 2, 256))
+    const capacity = this.#bytes.length
+    if (sizeBytes <= capacity && !this.#isShared) return
+    const own = Buffer.alloc(sizeBytes <= capacity ? capacity : Math.max(sizeBytes, capacity * 2, 256))
     this.#bytes.copy(own, 0, 0, this.sizeBytes)
     this.#bytes = own
     this.#isShared = false
@@ -47,7 +47,7 @@ class GrowingBytes {
     this.sizeBytes = sizeBytes
   }
 
-  /** As they stand now; for reading, and until the next change. */
+  /** A read-only view, valid until the next change. */
   slice(start: number, end: number): Buffer {
     return this.#bytes.subarray(start, end)
   }
@@ -66,20 +66,20 @@ class GrowingBytes {
 
 let changes = 0
 
-/** Larger than every one before, on whatever disk. */
+/** A counter that increases across all disks. */
 export function nextChange(): number {
   return ++changes
 }
 
 export class MemoryFile {
-  /** By which a survival knows it, in copies of the disk too. */
+  /** Identifies the file to a `Survival`, also in copies of the disk. */
   readonly id: number
-  /** Of what it holds, or of what is synced of it. */
+  /** Updated when the cached or the durable content changes. */
   lastChange = nextChange()
-  #now = new GrowingBytes()
+  #cached = new GrowingBytes()
   #durable = new GrowingBytes()
   #journal: ContentStep[] = []
-  /** Steps that have left the journal, so that a sync can name the point it covers. */
+  /** Steps that have left the journal. It makes journal positions stable. */
   #settled = 0
   readonly #tracksDurability: boolean
 
@@ -90,7 +90,7 @@ export class MemoryFile {
 
   copy(): MemoryFile {
     const copied = new MemoryFile(this.id, this.#tracksDurability)
-    copied.#now = this.#now.copy()
+    copied.#cached = this.#cached.copy()
     copied.#durable = this.#durable.copy()
     copied.#journal = [...this.#journal]
     copied.#settled = this.#settled
@@ -98,26 +98,26 @@ export class MemoryFile {
   }
 
   get sizeBytes(): number {
-    return this.#now.sizeBytes
+    return this.#cached.sizeBytes
   }
 
-  /** What no sync covered, oldest first. */
+  /** Oldest first. */
   get unsynced(): readonly ContentStep[] {
     return this.#journal
   }
 
   read(target: Buffer, targetStart: number, length: number, position: number): number {
-    return this.#now.read(target, targetStart, length, position)
+    return this.#cached.read(target, targetStart, length, position)
   }
 
-  /** As `read`, of what is on the disk, though newer bytes may stand in the cache. */
+  /** Reads the durable content and ignores newer cached bytes. */
   readStale(target: Buffer, targetStart: number, length: number, position: number): number {
     return this.#durable.read(target, targetStart, length, position)
   }
 
   write(source: Buffer, position: number): void {
     this.lastChange = nextChange()
-    this.#now.write(source, position)
+    this.#cached.write(source, position)
     if (this.#tracksDurability) {
       this.#journal.push({ kind: 'write', position, bytes: Buffer.from(source) })
     }
@@ -125,16 +125,16 @@ export class MemoryFile {
 
   truncate(sizeBytes: number): void {
     this.lastChange = nextChange()
-    this.#now.truncate(sizeBytes)
+    this.#cached.truncate(sizeBytes)
     if (this.#tracksDurability) this.#journal.push({ kind: 'truncate', sizeBytes })
   }
 
-  /** The point that a sync which starts now will cover. */
+  /** The journal position that a sync starting now will cover. */
   syncTarget(): number {
     return this.#settled + this.#journal.length
   }
 
-  /** Makes everything up to the point `target` durable. */
+  /** Makes the changes up to `target` durable. */
   sync(target: number): void {
     this.lastChange = nextChange()
     const covered = this.#journal.splice(0, Math.max(0, target - this.#settled))
@@ -142,33 +142,33 @@ export class MemoryFile {
     for (const step of covered) this.#durable.apply(step)
   }
 
-  /** A failed sync: the pages count as clean, so no later sync will ever write them. */
+  /** After a failed sync the pages count as clean, so no later sync writes them. */
   forgetUnsynced(): void {
     this.#settled += this.#journal.length
     this.#journal = []
   }
 
-  /** Puts other bytes there behind everybody's back: now and on the disk, no further than the file goes. */
+  /** Overwrites the cached and the durable content without extending the file. */
   corrupt(position: number, bytes: Buffer): void {
     this.lastChange = nextChange()
-    for (const content of [this.#now, this.#durable]) {
+    for (const content of [this.#cached, this.#durable]) {
       const length = Math.min(bytes.length, content.sizeBytes - position)
       if (length > 0) content.write(bytes.subarray(0, length), position)
     }
   }
 
-  /** The power fails: what comes back is the durable content and what survives of the unsynced steps. */
+  /** Simulates a power failure, which leaves the durable content and the surviving unsynced steps. */
   crash(survival: Survival): void {
     this.lastChange = nextChange()
     const steps = this.#journal
     this.forgetUnsynced()
     if (steps.length > 0) this.#keep(steps, survival)
-    this.#now = this.#durable.copy()
+    this.#cached = this.#durable.copy()
   }
 
   #keep(steps: readonly ContentStep[], survival: Survival): void {
     const { keptSteps, tornBytes, losesSector } = survival.content(this.id, steps)
-    // A sector comes to the disk as it stood in the cache, with what earlier steps had put there.
+    // A sector is written as it was in the cache, including what earlier steps put there.
     const cache = this.#durable.copy()
     for (let index = 0; index < keptSteps; index++) {
       const step = steps[index]

@@ -1,8 +1,8 @@
 /**
- * Counters, gauges and histograms of the broker, and their text form for Prometheus.
+ * Counters, gauges and histograms, and their Prometheus text format.
  *
- * Changing a metric is one addition and allocates nothing, so hot paths may count. Gauges are read when
- * somebody asks. Names follow the Kafka exporter's customs (`kafka_server_…`), so existing dashboards fit.
+ * An update allocates nothing, so hot paths may use it. Gauges are read at scrape time. Names follow the
+ * Kafka JMX exporter (`kafka_server_…`).
  */
 
 export interface Counter {
@@ -27,7 +27,7 @@ interface Family {
   readonly series: Map<string, Series>
 }
 
-/** Upper bounds in milliseconds, fit for a broker that answers between 0.05 ms and 30 s. */
+/** Upper bounds of the histogram buckets. */
 const LATENCY_BOUNDS_MS = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000, 30_000,
 ] as const
@@ -85,7 +85,7 @@ class HistogramSeries implements Histogram, Series {
 export class MetricsRegistry {
   readonly #families = new Map<string, Family>()
 
-  /** The counter of this name and these labels; the same one at every call. */
+  /** Returns the same counter for the same name and labels. */
   counter(name: string, help: string, labels: Labels = {}): Counter {
     return this.#series(name, help, 'counter', labels, () => new CounterSeries(labels))
   }
@@ -95,13 +95,12 @@ export class MetricsRegistry {
     return this.#series(name, help, 'histogram', labels, () => new HistogramSeries(labels))
   }
 
-  /** A value that is read when the metrics are asked for. */
+  /** `read` is called at scrape time. */
   gauge(name: string, help: string, read: () => number, labels: Labels = {}): void {
     const series: Series = { labels, lines: (family) => [`${family}${labelText(labels)} ${read()}`] }
     this.#family(name, help, 'gauge').series.set(labelText(labels), series)
   }
 
-  /** Forgets all series of this name with these labels, for things that are gone. */
   remove(name: string, labels: Labels): void {
     this.#families.get(name)?.series.delete(labelText(labels))
   }

@@ -1,51 +1,52 @@
 /**
- * The port to the network: listening, dialling, and one ordered byte stream per connection.
+ * The interface to TCP.
  *
- * The receiver hands out the memory that bytes are read into, so that a record batch is never copied on
- * its way to disk. A connection never buffers more than its owner lets it: `unsentBytes` and `pause` are
- * for back-pressure.
+ * The receiver supplies the read buffers, so a record batch reaches the disk without a copy. The owner of a
+ * connection applies backpressure with `unsentBytes` and `pause`.
  */
 
 export interface Receiver {
-  /** Where the next bytes go; called before each read, never empty. */
+  /** Called before each read. The buffer must not be empty. */
   nextBuffer(): Buffer
-  /** `bytesRead` bytes have been put at the front of the buffer handed out last. */
+  /** `bytesRead` bytes were read into the start of the last buffer. */
   received(bytesRead: number): void
-  /** The unsent bytes fell to zero after a write that had to wait. */
+  /** `unsentBytes` dropped to zero after a write had to wait. */
   drained(): void
-  /** Called exactly once, whoever closed; `error` tells why when it was not orderly. */
+  /** Called exactly once, whichever side closed. `error` is null after a clean close. */
   closed(error: Error | null): void
 }
 
 export interface Connection {
   readonly remoteAddress: string
   readonly remotePort: number
-  /** The address of this machine that the peer dialled. */
+  /** The local address that the peer connected to. */
   readonly localAddress: string
   readonly localPort: number
-  /** Begins reading; must be called once. */
+  /** Starts reading. Must be called exactly once. */
   start(receiver: Receiver): void
   /**
-   * Sends all buffers in order, in one system call where the system allows. The memory must not change until `sent`, which
-   * is called also for what never leaves: after `closed`.
+   * Sends the buffers in order, in one system call if possible. They must not change until `sent` is called.
+   * For data that was never sent, that happens after `closed`.
    */
   write(buffers: readonly Buffer[], sent?: () => void): void
-  /** Bytes accepted by `write` that the system has not taken yet. */
+  /** Bytes passed to `write` that the kernel has not accepted yet. */
   readonly unsentBytes: number
   pause(): void
   resume(): void
-  /** Sends what is unsent, then closes. */
+  /** Flushes unsent bytes, then closes. */
   end(): void
-  /** Closes at once; unsent bytes are lost. What the system has taken may still arrive, long after. */
+  /**
+   * Closes at once and drops unsent bytes. Bytes that the kernel has accepted may still arrive much later.
+   */
   destroy(): void
-  /** Closes at once, and has the system discard what the peer does not have yet (ABORT of RFC 9293). */
+  /** Resets the connection, so the kernel discards undelivered bytes too (ABORT in RFC 9293). */
   abort(): void
 }
 
 export interface Listener {
   readonly host: string
   readonly port: number
-  /** Stops accepting; open connections live on. */
+  /** Stops accepting. Open connections stay open. */
   close(): Promise<void>
 }
 
@@ -57,10 +58,10 @@ export interface HttpAnswer {
 
 export interface Network {
   listen(host: string, port: number, accept: (connection: Connection) => void): Promise<Listener>
-  /** Rejects with an error that has a system `code` when nobody answers in time. */
+  /** Rejects with an error that has a system `code`, also on timeout. */
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>
-  /** Answers GET requests over plain HTTP, for probes and metrics. */
-  serveHttp(host: string, port: number, answer: (path: string) => HttpAnswer): Promise<Listener>
+  /** Serves GET requests over plain HTTP, for health probes and metrics. */
+  serveHttp(host: string, port: number, handle: (path: string) => HttpAnswer): Promise<Listener>
   /** The IP addresses of this machine's interfaces. */
   localAddresses(): string[]
 }

@@ -1,64 +1,65 @@
 /**
- * The port between the nodes of one cluster: frames on ordered streams in both directions, and single calls.
+ * The interface to the quorum transport: ordered bidirectional streams of opaque frames, and single calls.
  *
- * It knows nothing of what the frames say. A stream that cannot keep up is its owner's to close: `unsentBytes` tells
- * how much waits. A stream that died stays dead; whoever wants another opens one. Production fills the port with gRPC,
- * tests and the simulator with memory.
+ * The owner of a stream must close it if `unsentBytes` grows too large. A closed stream never reconnects.
+ * Production uses gRPC, and tests and the simulator use memory.
  */
 import type { Presence } from './presence.ts'
 
-/** Where a node listens for its peers. */
 export interface PeerAddress {
   readonly host: string
   readonly port: number
 }
 
-/** PEM texts; each side must show a certificate that one of the authorities signed. */
+/** PEM material for mutual TLS. Each side must present a certificate signed by one of the authorities. */
 export interface PeerTls {
   readonly certificate: Buffer
   readonly privateKey: Buffer
-  /** Of a key that is encrypted. */
+  /** Null unless the key is encrypted. */
   readonly passphrase: string | null
   readonly authorities: Buffer
-  /** Whether the certificate of who is dialled must name the host that was dialled. */
+  /** Whether the server's certificate must match the host name that the client connected to. */
   readonly verifiesHostName: boolean
 }
 
 /** One end of a stream. */
 export interface PeerStream {
-  /** Sends a frame behind those sent before; on a closed stream it is lost. The memory must not change afterwards. */
+  /**
+   * Frames are delivered in order, or dropped if the stream is closed. The caller must not modify the frame
+   * afterwards.
+   */
   send(frame: Buffer): void
-  /** Bytes sent that the transport has not taken yet. */
+  /** Bytes passed to `send` that the transport has not accepted yet. */
   readonly unsentBytes: number
-  /** Closes at once; `closed` follows, with null. Idempotent. */
+  /** Idempotent. The receiver gets `closed(null)`. */
   close(): void
 }
 
-/** Who a stream speaks to; its methods must not throw. */
+/** The callbacks of a stream. They must not throw. */
 export interface PeerReceiver {
-  /** Frames in the order in which they were sent; the memory is the receiver's. */
+  /** The receiver owns the frame's memory. */
   received(frame: Buffer): void
-  /** Exactly once, whoever closed; nothing is received afterwards. `error` tells why when it was not orderly. */
+  /** Called exactly once and last, whichever side closed. `error` is null after a clean close. */
   closed(error: Error | null): void
 }
 
 export interface PeerHandlers {
-  /** Another node has opened a stream; what is sent on it before this returns is kept for the receiver. */
+  /** A peer has opened a stream. Frames that arrive before this returns are kept for the receiver. */
   accept(stream: PeerStream): PeerReceiver
-  /** Another node calls; a rejection is told as an error without details. */
+  /** Handles a peer's call. A rejection reaches the caller as an error without details. */
   answer(request: Buffer): Promise<Buffer>
 }
 
 export interface PeerServer {
-  /** The port that was asked for, or the one that was picked for 0. */
+  /** The bound port, which the system picks if 0 was requested. */
   readonly port: number
-  /** Stops listening and closes every stream that was accepted. */
+  /** Stops listening and closes all accepted streams. */
   close(): Promise<void>
 }
 
-/** A call that was not answered. */
+/** A call that got no response. */
 export class PeerCallError extends Error {
-  /** False: the other node cannot have seen the request. */
+  /** False if the peer cannot have received the request. */
   readonly mayHaveArrived: boolean
 
   constructor(message: string, mayHaveArrived: boolean) {
@@ -69,27 +70,27 @@ export class PeerCallError extends Error {
 }
 
 export interface PeerNetwork {
-  /** Rejects when the address cannot be listened on, with an error for people. */
+  /** Rejects with a message for the operator if the address cannot be bound. */
   serve(host: string, port: number, handlers: PeerHandlers, tls: PeerTls | null): Promise<PeerServer>
-  /** Begins to connect; `closed` comes when nobody answers. Frames sent meanwhile wait. */
+  /** Frames are buffered while connecting. A failed connect is reported through `closed`. */
   openStream(address: PeerAddress, tls: PeerTls | null, receiver: PeerReceiver): PeerStream
-  /** One request, one answer, within `deadlineMs` milliseconds; rejects with `PeerCallError`. */
+  /** Rejects with `PeerCallError` if no response arrives within `deadlineMs`. */
   call(address: PeerAddress, tls: PeerTls | null, request: Buffer, deadlineMs: number): Promise<Buffer>
   /** Checks for `limitMs` whether a process accepts connections at the address. A frozen process still does. */
   probe(address: PeerAddress, limitMs: number): Promise<Presence>
-  /** Lets go of what is kept between calls. */
+  /** Closes the cached connections. */
   close(): void
 }
 
-const alone = (): never => {
+const throwNoPeers = (): never => {
   throw new Error('this node has no peers')
 }
 
-/** For a node that is alone. */
+/** For a single-node cluster. */
 export const noPeers: PeerNetwork = {
-  serve: alone,
-  openStream: alone,
-  call: alone,
-  probe: alone,
+  serve: throwNoPeers,
+  openStream: throwNoPeers,
+  call: throwNoPeers,
+  probe: throwNoPeers,
   close() {},
 }

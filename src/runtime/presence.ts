@@ -1,56 +1,56 @@
 /**
- * Whether anybody listens at an address: how a node that is only silent is told from one whose process is gone.
+ * Probes an address to distinguish a dead process from an unresponsive one.
  *
- * A process that dies closes its sockets one after the other. For a moment its peers have lost it while its listener
- * still takes connections, only to reset them. So a connection that was taken proves somebody there when it brings something
- * or lasts a while; one that is closed at once is tried again.
+ * A dying process closes its sockets one by one, so its listener may briefly accept connections and then
+ * reset them. An accepted connection therefore counts only if it delivers data or stays open for a while.
+ * Otherwise the probe retries.
  */
 import type { Clock } from './clock.ts'
 import { limits } from './limits.ts'
 import type { Connection, Network } from './network.ts'
+import { systemErrorCode } from './system-error.ts'
 
-/** `refused`: the machine answers, and nobody listens there. `unreachable`: nothing came in time, which proves nothing. */
+/**
+ * `refused`: the host is up and the process is gone. `unreachable`: a timeout or another error, which proves
+ * nothing.
+ */
 export type Presence = 'listening' | 'refused' | 'unreachable'
 
-/** Looks for `limitMs` at most, and a moment longer when a connection was taken last. Never rejects. */
-export async function presenceAt(
+/** Takes at most `limitMs`, plus the time to observe the last connection. Never rejects. */
+export async function probeAddress(
   { clock, network }: { readonly clock: Clock; readonly network: Pick<Network, 'connect'> },
   host: string,
   port: number,
   limitMs: number,
 ): Promise<Presence> {
-  const untilMs = clock.monotonicMs() + limitMs
+  const deadlineMs = clock.monotonicMs() + limitMs
   for (;;) {
     let connection: Connection
     try {
-      connection = await network.connect(host, port, Math.max(1, untilMs - clock.monotonicMs()))
+      connection = await network.connect(host, port, Math.max(1, deadlineMs - clock.monotonicMs()))
     } catch (error) {
-      return isRefusal(error) ? 'refused' : 'unreachable'
+      return systemErrorCode(error) === 'ECONNREFUSED' ? 'refused' : 'unreachable'
     }
-    // Whoever goes on closing what it takes is there all the same.
-    if ((await lasts(connection, clock)) || clock.monotonicMs() >= untilMs) return 'listening'
-    await new Promise<void>((resolve) => clock.schedule(limits.presenceRetryMs, resolve))
+    // A process that keeps accepting and closing connections is alive.
+    if ((await staysOpen(connection, clock)) || clock.monotonicMs() >= deadlineMs) return 'listening'
+    await new Promise<void>((resolve) => clock.schedule(limits.probeRetryMs, resolve))
   }
 }
 
-function lasts(connection: Connection, clock: Clock): Promise<boolean> {
+function staysOpen(connection: Connection, clock: Clock): Promise<boolean> {
   return new Promise((resolve) => {
-    const found = (isThere: boolean): void => {
+    const finish = (isAlive: boolean): void => {
       timer.cancel()
       connection.destroy()
-      resolve(isThere)
+      resolve(isAlive)
     }
-    const timer = clock.schedule(limits.presenceProofMs, () => found(true))
+    const timer = clock.schedule(limits.probeObserveMs, () => finish(true))
     const memory = Buffer.alloc(1_024)
     connection.start({
       nextBuffer: () => memory,
-      received: () => found(true),
+      received: () => finish(true),
       drained() {},
-      closed: () => found(false),
+      closed: () => finish(false),
     })
   })
-}
-
-function isRefusal(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED'
 }

@@ -1,10 +1,9 @@
 /**
- * Who waits for something right now, where waiters come and go with every request.
+ * An unordered collection with reusable slots, for waiters that come and go with every request.
  *
- * A `Set` allocates a new table every few deletions and links the old one to it, for iterators that may be under way.
- * Once one such table is old for the collector, every later one is kept until the next full collection: a thousand
- * waits a second cost 2 MB/s of old memory and a pause every four seconds. Seats are used again instead. It keeps no
- * order among its members.
+ * A `Set` allocates a new table every few deletions and links the old table to it for live iterators. Once
+ * one table is in the old generation, all its successors survive until the next full GC. At 1,000 waits per
+ * second that cost 2 MB/s of old-generation memory and a pause every four seconds.
  */
 export class Seats<T extends object> implements Iterable<T> {
   readonly #members: (T | null)[] = []
@@ -14,25 +13,25 @@ export class Seats<T extends object> implements Iterable<T> {
     return this.#members.length - this.#free.length
   }
 
-  /** The seat that `member` has until it leaves it; one member may have several. */
+  /** Returns the slot to pass to `delete`. A member may occupy several slots. */
   take(member: T): number {
-    const seat = this.#free.pop()
-    if (seat === undefined) return this.#members.push(member) - 1
-    this.#members[seat] = member
-    return seat
+    const slot = this.#free.pop()
+    if (slot === undefined) return this.#members.push(member) - 1
+    this.#members[slot] = member
+    return slot
   }
 
-  leave(seat: number): void {
-    if ((this.#members[seat] ?? null) === null) throw new Error(`nobody has seat ${seat}`)
-    this.#members[seat] = null
-    this.#free.push(seat)
+  leave(slot: number): void {
+    if ((this.#members[slot] ?? null) === null) throw new Error(`slot ${slot} is empty`)
+    this.#members[slot] = null
+    this.#free.push(slot)
   }
 
-  /** Everybody who is seated now; who leaves before its turn is left out. */
+  /** Skips members that are deleted during the iteration. */
   *[Symbol.iterator](): Generator<T, void, void> {
-    const seats = this.#members.length
-    for (let seat = 0; seat < seats; seat++) {
-      const member = this.#members[seat] ?? null
+    const slotCount = this.#members.length
+    for (let slot = 0; slot < slotCount; slot++) {
+      const member = this.#members[slot] ?? null
       if (member !== null) yield member
     }
   }

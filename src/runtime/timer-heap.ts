@@ -1,19 +1,18 @@
 /**
- * Pending calls, the earliest first, those of one moment in the order in which they were made.
+ * A min-heap of timers, ordered by due time and then by creation. It reads no clock.
  *
- * Nearly every timer of a broker is cancelled: a fetch is answered, a produce acknowledged. So adding and cancelling
- * must be cheap and must leave nothing behind; one timer of the machine, or virtual time, then serves the whole heap.
- * It reads no clock.
+ * Almost every timer of a broker is cancelled, because its request completes first. Adding and cancelling
+ * must therefore be cheap and retain no memory. One system timer, or virtual time, drives the whole heap.
  */
 import type { Timer } from './clock.ts'
 
-const OUT = -1
+const NOT_IN_HEAP = -1
 
-class PendingCall implements Timer {
+class HeapTimer implements Timer {
   readonly dueMs: number
   readonly order: number
-  /** Its place in the heap; `OUT` when it ran or was cancelled. */
-  place = OUT
+  /** Index in the heap; `NOT_IN_HEAP` after it ran or was cancelled. */
+  index = NOT_IN_HEAP
   #heap: TimerHeap | null
   #callback: (() => void) | null
 
@@ -30,7 +29,7 @@ class PendingCall implements Timer {
     this.#callback = null
   }
 
-  /** Out of the heap already; once. */
+  /** Call after removing it from the heap. */
   run(): void {
     const callback = this.#callback
     this.#heap = null
@@ -39,93 +38,93 @@ class PendingCall implements Timer {
   }
 }
 
-function isBefore(one: PendingCall, other: PendingCall): boolean {
+function isBefore(one: HeapTimer, other: HeapTimer): boolean {
   return one.dueMs === other.dueMs ? one.order < other.order : one.dueMs < other.dueMs
 }
 
 export class TimerHeap {
-  readonly #calls: PendingCall[] = []
-  readonly #emptied: () => void
+  readonly #timers: HeapTimer[] = []
+  readonly #onEmpty: () => void
   #nextOrder = 0
 
-  /** `emptied` is told when a cancellation took the last call away. */
-  constructor(emptied: () => void = () => {}) {
-    this.#emptied = emptied
+  /** `onEmpty` is called when the last timer is cancelled. */
+  constructor(onEmpty: () => void = () => {}) {
+    this.#onEmpty = onEmpty
   }
 
   get size(): number {
-    return this.#calls.length
+    return this.#timers.length
   }
 
-  /** When the earliest call is due; infinity when none is pending. */
+  /** Infinity if the heap is empty. */
   get earliestMs(): number {
-    return this.#calls[0]?.dueMs ?? Number.POSITIVE_INFINITY
+    return this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY
   }
 
   add(dueMs: number, callback: () => void): Timer {
-    const call = new PendingCall(this, dueMs, this.#nextOrder++, callback)
-    this.#calls.push(call)
-    this.#rise(call, this.#calls.length - 1)
-    return call
+    const timer = new HeapTimer(this, dueMs, this.#nextOrder++, callback)
+    this.#timers.push(timer)
+    this.#siftUp(timer, this.#timers.length - 1)
+    return timer
   }
 
-  /** Runs the earliest call if it is due by `nowMs`; false when none is. */
+  /** Runs the earliest timer if it is due, and returns whether it was. */
   runOne(nowMs: number): boolean {
-    const call = this.#calls[0]
-    if (call === undefined || call.dueMs > nowMs) return false
-    this.#takeOut(call)
-    call.run()
+    const timer = this.#timers[0]
+    if (timer === undefined || timer.dueMs > nowMs) return false
+    this.#unlink(timer)
+    timer.run()
     return true
   }
 
-  remove(call: PendingCall): void {
-    if (call.place === OUT) return
-    this.#takeOut(call)
-    if (this.#calls.length === 0) this.#emptied()
+  remove(timer: HeapTimer): void {
+    if (timer.index === NOT_IN_HEAP) return
+    this.#unlink(timer)
+    if (this.#timers.length === 0) this.#onEmpty()
   }
 
-  #takeOut(call: PendingCall): void {
-    const { place } = call
-    call.place = OUT
-    const last = this.#calls.pop()
-    if (last === undefined || last === call) return
-    this.#rise(last, place)
-    this.#sink(last, last.place)
+  #unlink(timer: HeapTimer): void {
+    const { index } = timer
+    timer.index = NOT_IN_HEAP
+    const last = this.#timers.pop()
+    if (last === undefined || last === timer) return
+    this.#siftUp(last, index)
+    this.#siftDown(last, last.index)
   }
 
-  #rise(call: PendingCall, from: number): void {
-    let place = from
-    while (place > 0) {
-      const above = (place - 1) >> 1
-      const parent = this.#calls[above] as PendingCall
-      if (isBefore(parent, call)) break
-      this.#put(parent, place)
-      place = above
+  #siftUp(timer: HeapTimer, from: number): void {
+    let index = from
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1
+      const parent = this.#timers[parentIndex] as HeapTimer
+      if (isBefore(parent, timer)) break
+      this.#put(parent, index)
+      index = parentIndex
     }
-    this.#put(call, place)
+    this.#put(timer, index)
   }
 
-  #sink(call: PendingCall, from: number): void {
-    let place = from
+  #siftDown(timer: HeapTimer, from: number): void {
+    let index = from
     for (;;) {
-      let below = 2 * place + 1
-      const left = this.#calls[below]
+      let childIndex = 2 * index + 1
+      const left = this.#timers[childIndex]
       if (left === undefined) break
-      const right = this.#calls[below + 1]
+      const right = this.#timers[childIndex + 1]
       let child = left
       if (right !== undefined && isBefore(right, left)) {
         child = right
-        below++
+        childIndex++
       }
-      if (isBefore(call, child)) break
-      this.#put(child, place)
-      place = below
+      if (isBefore(timer, child)) break
+      this.#put(child, index)
+      index = childIndex
     }
-    this.#put(call, place)
+    this.#put(timer, index)
   }
 
-  #put(call: PendingCall, place: number): void {
-    this.#calls[place] = call
-    call.place = place
+  #put(timer: HeapTimer, index: number): void {
+    this.#timers[index] = timer
+    timer.index = index
   }
 }

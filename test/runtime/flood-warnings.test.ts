@@ -4,7 +4,7 @@ import { limits } from '../../src/runtime/limits.ts'
 import { type LogFields, silentLog } from '../../src/runtime/log.ts'
 import { TestClock } from '../storage/support/world.ts'
 
-it('tells a few warnings a second, and how many there were besides', () => {
+it('logs a few warnings per second and reports how many it suppressed', () => {
   const clock = new TestClock()
   const told: LogFields[] = []
   const warn = (_: string, fields: LogFields = {}): number => told.push(fields)

@@ -18,8 +18,8 @@ function createDisk(): { disk: MemoryDisk; run: () => void } {
 
 const losesAll = (): number => 0
 
-describe('the disk in memory', () => {
-  it('a crash loses what was not synced, bytes and names', () => {
+describe('MemoryDisk', () => {
+  it('a crash loses unsynced data and directory entries', () => {
     const { disk, run } = createDisk()
     disk.makeDirectory('/d')
     disk.syncDirectorySync('/')
@@ -54,7 +54,7 @@ describe('the disk in memory', () => {
     expect(disk.status('/f')?.sizeBytes).toBe(6)
   })
 
-  it('trap 1: a full disk cuts a write short and fails it', () => {
+  it('a full disk cuts a write short and fails it', () => {
     const { disk } = createDisk()
     disk.capacityBytes = 5
     const file = disk.open('/f', 'create-exclusive')
@@ -67,7 +67,7 @@ describe('the disk in memory', () => {
     expect(disk.space('/')).toEqual({ totalBytes: 5, usableBytes: 0 })
   })
 
-  it('trap 7: bytes whose sync failed are never made durable by a later one', () => {
+  it('bytes whose sync failed are never made durable by a later sync', () => {
     const { disk } = createDisk()
     const file = disk.open('/f', 'create-exclusive')
     disk.syncDirectorySync('/')
@@ -80,7 +80,7 @@ describe('the disk in memory', () => {
     expect(disk.status('/f')?.sizeBytes).toBe(0)
   })
 
-  it('trap 4: a rename without a directory sync comes back under its old name', () => {
+  it('a crash undoes a rename that had no directory sync', () => {
     const { disk } = createDisk()
     disk.open('/a', 'create-exclusive').close()
     disk.syncDirectorySync('/')
@@ -89,7 +89,7 @@ describe('the disk in memory', () => {
     expect(disk.list('/').map((entry) => entry.name)).toEqual(['a'])
   })
 
-  it('a crash keeps any sectors of what was written, and zeros or older bytes in place of those it loses', () => {
+  it('a crash keeps any subset of the written sectors, with zeros or older bytes in the rest', () => {
     const { disk } = createDisk()
     const file = disk.open('/f', 'create-exclusive')
     disk.syncDirectorySync('/')
@@ -107,7 +107,7 @@ describe('the disk in memory', () => {
     )
   })
 
-  it('a crash may keep a later name without an earlier one, but none that builds on a lost one', () => {
+  it('a crash may keep a later directory change without an earlier one, unless it depends on it', () => {
     const { disk } = createDisk()
     disk.open('/a', 'create-exclusive').close()
     disk.open('/b', 'create-exclusive').close()
@@ -124,7 +124,7 @@ describe('the disk in memory', () => {
     expect(asked).toEqual([0, 1])
   })
 
-  it('a copy goes its own way, and a crash of it leaves the other alone', () => {
+  it('a copy is independent, also when it crashes', () => {
     const { disk } = createDisk()
     const file = disk.open('/f', 'create-exclusive')
     file.writeSync([Buffer.from('abc')], 0)
@@ -139,7 +139,7 @@ describe('the disk in memory', () => {
     expect(disk.status('/f')?.sizeBytes).toBe(6)
   })
 
-  it('a write that stops half way fails, and a stale read answers what the disk held before', () => {
+  it('a short write fails, and a stale read returns the older content', () => {
     const { disk } = createDisk()
     const file = disk.open('/f', 'create-exclusive')
     file.writeSync([Buffer.from('abc')], 0)
@@ -157,7 +157,7 @@ describe('the disk in memory', () => {
     expect(bytes.toString()).toBe('abc')
   })
 
-  it('a directory is removed name by name, so that a crash may leave half of it', () => {
+  it('a directory is removed entry by entry, so a crash may leave part of it', () => {
     const { disk } = createDisk()
     disk.makeDirectory('/d')
     for (const name of ['/d/a', '/d/b']) disk.open(name, 'create-exclusive').close()

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { MetricWindow } from '../../src/runtime/metric-window.ts'
 
-describe('a metric window', () => {
-  it('knows nothing before something was recorded', () => {
+describe('MetricWindow', () => {
+  it('has no values before the first sample', () => {
     const window = new MetricWindow(0)
     expect([window.average(10), window.max(10), window.ratePerSecond(10)]).toEqual([
       Number.NaN,
@@ -11,13 +11,13 @@ describe('a metric window', () => {
     ])
   })
 
-  it('tells average, maximum and rate of what was recorded', () => {
+  it('reports average, maximum and rate', () => {
     const window = new MetricWindow(0)
     for (const value of [10, 20, 60]) window.record(value, 1_000)
     expect([window.average(2_000), window.max(2_000), window.ratePerSecond(2_000)]).toEqual([30, 60, 3])
   })
 
-  it('keeps the window before the running one, and no more', () => {
+  it('keeps only the current and the previous window', () => {
     const window = new MetricWindow(0)
     window.record(90, 29_999)
     window.record(30, 45_000)
@@ -31,7 +31,7 @@ describe('a metric window', () => {
     ])
   })
 
-  it('forgets all at once after a long silence', () => {
+  it('drops both windows after a long idle time', () => {
     const window = new MetricWindow(0)
     window.record(5, 10)
     expect(window.max(1_000_000)).toBeNaN()

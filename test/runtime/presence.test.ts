@@ -1,10 +1,10 @@
-/** Who is silent and who is gone: a listener that dies, one that lives, one that nobody can reach. */
+/** Probing a live, a dying and an unreachable listener. */
 import { describe, expect, it } from 'vitest'
 import type { Connection, Receiver } from '../../src/runtime/network.ts'
-import { presenceAt } from '../../src/runtime/presence.ts'
+import { probeAddress } from '../../src/runtime/presence.ts'
 import { TestClock } from '../storage/support/world.ts'
 
-/** What comes of one dial. */
+/** The outcome of one connection attempt. */
 type Outcome = 'refused' | 'unreachable' | 'taken' | 'taken and reset' | 'taken and greeted'
 
 function connection(outcome: Outcome, clock: TestClock): Connection {
@@ -27,8 +27,8 @@ function connection(outcome: Outcome, clock: TestClock): Connection {
   }
 }
 
-/** Dials whose outcomes are these, the last one again and again; answers what was found and when. */
-async function look(outcomes: readonly Outcome[]) {
+/** Probes with these outcomes, repeating the last. Returns the result and the time taken. */
+async function probe(outcomes: readonly Outcome[]) {
   const clock = new TestClock()
   const began = clock.nowMs
   let dials = 0
@@ -39,7 +39,7 @@ async function look(outcomes: readonly Outcome[]) {
     return connection(outcome, clock)
   }
   let found: string | null = null
-  const looking = presenceAt({ clock, network: { connect } }, 'node', 1, 200).then((presence) => {
+  const looking = probeAddress({ clock, network: { connect } }, 'node', 1, 200).then((presence) => {
     found = presence
   })
   while (found === null) {
@@ -50,25 +50,25 @@ async function look(outcomes: readonly Outcome[]) {
   return { found, dials, tookMs: clock.nowMs - began }
 }
 
-describe('presence at an address', () => {
-  it('is a connection that lasts, or brings something', async () => {
-    expect(await look(['taken'])).toEqual({ found: 'listening', dials: 1, tookMs: 30 })
-    expect(await look(['taken and greeted'])).toEqual({ found: 'listening', dials: 1, tookMs: 1 })
+describe('probeAddress', () => {
+  it('finds a listener if the connection stays open or delivers data', async () => {
+    expect(await probe(['taken'])).toEqual({ found: 'listening', dials: 1, tookMs: 30 })
+    expect(await probe(['taken and greeted'])).toEqual({ found: 'listening', dials: 1, tookMs: 1 })
   })
 
-  it('is denied by a refusal, and left open when nothing comes', async () => {
-    expect(await look(['refused'])).toEqual({ found: 'refused', dials: 1, tookMs: 0 })
-    expect(await look(['unreachable'])).toEqual({ found: 'unreachable', dials: 1, tookMs: 0 })
+  it('distinguishes a refused connection from a timeout', async () => {
+    expect(await probe(['refused'])).toEqual({ found: 'refused', dials: 1, tookMs: 0 })
+    expect(await probe(['unreachable'])).toEqual({ found: 'unreachable', dials: 1, tookMs: 0 })
   })
 
-  it('is not proved by the last connections that a dying process takes', async () => {
-    expect(await look(['taken and reset', 'taken and reset', 'refused'])).toMatchObject({
+  it('is not fooled by the last connections that a dying process accepts', async () => {
+    expect(await probe(['taken and reset', 'taken and reset', 'refused'])).toMatchObject({
       found: 'refused',
       dials: 3,
     })
   })
 
-  it('is granted to who goes on closing what it takes', async () => {
-    expect((await look(['taken and reset'])).found).toBe('listening')
+  it('finds a listener that keeps accepting and closing', async () => {
+    expect((await probe(['taken and reset'])).found).toBe('listening')
   })
 })

@@ -5,7 +5,7 @@ import { RecurringSet } from '../../src/runtime/recurring-set.ts'
 const members = Array.from({ length: 50 }, (_, index) => ({ index }))
 type Member = (typeof members)[number]
 
-it('holds the same, in the same order, as a set', () => {
+it('has the same members and order as a Set', () => {
   const step = fc.record({
     kind: fc.constantFrom('add', 'add', 'add', 'delete', 'delete', 'forget', 'clear'),
     index: fc.nat(members.length - 1),
@@ -36,7 +36,7 @@ it('holds the same, in the same order, as a set', () => {
   )
 })
 
-it('keeps its order over very many comings and goings of few', () => {
+it('keeps its order over many additions and deletions', () => {
   const set = new RecurringSet<Member>()
   for (const member of members.slice(0, 3)) set.add(member)
   for (let round = 0; round < 10_000; round++) {

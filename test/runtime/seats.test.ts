@@ -4,7 +4,7 @@ import { Seats } from '../../src/runtime/seats.ts'
 const [ann, bob, cid] = [{ name: 'ann' }, { name: 'bob' }, { name: 'cid' }]
 const names = (seats: Seats<{ name: string }>): string[] => Array.from(seats, ({ name }) => name)
 
-it('gives a seat that was left to the next who comes', () => {
+it('reuses a freed slot', () => {
   const seats = new Seats<{ name: string }>()
   const first = seats.take(ann)
   const second = seats.take(bob)
@@ -17,7 +17,7 @@ it('gives a seat that was left to the next who comes', () => {
   expect(seats.count).toBe(1)
 })
 
-it('has one member in several seats, each left by itself', () => {
+it('lets a member occupy several slots', () => {
   const seats = new Seats<{ name: string }>()
   const once = seats.take(ann)
   seats.take(ann)
@@ -25,15 +25,15 @@ it('has one member in several seats, each left by itself', () => {
   expect(names(seats)).toEqual(['ann'])
 })
 
-it('refuses to have a seat left twice, for by then it may be another one’s', () => {
+it('rejects deleting a slot twice, because it may have been reused', () => {
   const seats = new Seats<{ name: string }>()
   const seat = seats.take(ann)
   seats.leave(seat)
-  expect(() => seats.leave(seat)).toThrow('nobody has seat 0')
-  expect(() => seats.leave(7)).toThrow('nobody has seat 7')
+  expect(() => seats.leave(seat)).toThrow('slot 0 is empty')
+  expect(() => seats.leave(7)).toThrow('slot 7 is empty')
 })
 
-it('leaves out who leaves before its turn, and who comes after the round began', () => {
+it('skips members deleted or appended during an iteration', () => {
   const seats = new Seats<{ name: string }>()
   seats.take(ann)
   const second = seats.take(bob)
@@ -45,6 +45,6 @@ it('leaves out who leaves before its turn, and who comes after the round began',
     seats.take(cid)
     seats.take(cid)
   }
-  // The first of the two that came took the seat that was left, whose turn was still to come.
+  // The first new member took the freed slot, which the iteration had not reached yet.
   expect(seen).toEqual(['ann', 'cid'])
 })

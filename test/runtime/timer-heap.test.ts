@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { TimerHeap } from '../../src/runtime/timer-heap.ts'
 
-it('runs what is due in order of time, and of one moment in order of asking, but nothing cancelled', () => {
+it('runs due timers by time and then by creation, and skips cancelled ones', () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ kind: fc.constant('add'), value: fc.nat(20) }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('cancel'), value: fc.nat(200) }) },
@@ -39,7 +39,7 @@ it('runs what is due in order of time, and of one moment in order of asking, but
   )
 })
 
-it('lets a call cancel others and add more while it runs', () => {
+it('lets a callback cancel and add timers', () => {
   const heap = new TimerHeap()
   const ran: string[] = []
   heap.add(1, () => {
@@ -54,7 +54,7 @@ it('lets a call cancel others and add more while it runs', () => {
   expect(ran).toEqual(['first', 'added'])
 })
 
-it('tells when the last call was cancelled, not when it ran', () => {
+it('calls onEmpty when the last timer is cancelled, not when it runs', () => {
   let emptied = 0
   const heap = new TimerHeap(() => emptied++)
   heap.add(1, () => {})

@@ -1,14 +1,16 @@
-/** AlterPartition (56): a leader's in-sync set, decided by the controller; no client may ask for it. */
+/**
+ * AlterPartition (56): a partition leader proposes a new ISR to the controller. It is not exposed to clients.
+ */
 import { decideAlterPartition } from '../../coordination/metadata/decide/alter-partition.ts'
 import { alterPartition } from '../../protocol/messages/alter-partition.ts'
 import { decided } from './command.ts'
-import { toldLosses } from './told-losses.ts'
+import { readLostReplicas } from './told-losses.ts'
 
 export const alterPartitionCommand = decided(alterPartition, {
   decide: (image, request, { node }) =>
     decideAlterPartition(image, request, {
       ...node,
-      lostBy: ({ _unknownTaggedFields: fields }) => toldLosses(fields),
+      lostBy: ({ _unknownTaggedFields: fields }) => readLostReplicas(fields),
     }),
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
   timeoutMs: () => 5_000,

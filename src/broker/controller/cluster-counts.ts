@@ -1,20 +1,18 @@
 /**
- * How many brokers and partitions of each kind an image has: counted once for an image, when somebody asks.
- *
- * Images never change, so nothing needs to be kept up to date on the way.
+ * Broker and partition counts for metrics. Images are immutable, so each is counted at most once, on demand.
  */
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image.ts'
 
 export interface Counts {
   readonly activeBrokers: number
   readonly fencedBrokers: number
-  readonly leavingBrokers: number
+  readonly shuttingDownBrokers: number
   readonly partitions: number
   /** Without a leader. */
   readonly offline: number
-  /** Not led by their first replica, those without a leader included. */
+  /** Not led by their preferred replica, including those without a leader. */
   readonly imbalanced: number
-  /** Led by the node that counts, while their replicas are being moved. */
+  /** Led by this node and being reassigned. */
   readonly reassigningHere: number
 }
 
@@ -37,15 +35,16 @@ export class ClusterCounts {
   #count(image: MetadataImage): Counts {
     const brokers = [...image.brokers.values()]
     const partitions = [...image.topics.values()].flatMap((topic) => [...topic.partitions.values()])
-    const having = (has: (partition: PartitionImage) => boolean): number => partitions.filter(has).length
+    const countPartitions = (predicate: (partition: PartitionImage) => boolean): number =>
+      partitions.filter(predicate).length
     return {
       activeBrokers: brokers.filter(({ fenced }) => !fenced).length,
       fencedBrokers: brokers.filter(({ fenced }) => fenced).length,
-      leavingBrokers: brokers.filter(({ inControlledShutdown }) => inControlledShutdown).length,
+      shuttingDownBrokers: brokers.filter(({ inControlledShutdown }) => inControlledShutdown).length,
       partitions: partitions.length,
-      offline: having(({ leader }) => leader < 0),
-      imbalanced: having(({ leader, replicas }) => leader !== replicas[0]),
-      reassigningHere: having(
+      offline: countPartitions(({ leader }) => leader < 0),
+      imbalanced: countPartitions(({ leader, replicas }) => leader !== replicas[0]),
+      reassigningHere: countPartitions(
         ({ leader, addingReplicas, removingReplicas }) =>
           leader === this.#nodeId && addingReplicas.length + removingReplicas.length > 0,
       ),

@@ -1,8 +1,8 @@
 /**
- * What the active controller carries out: one API, wherever the request came from.
+ * A controller command: one API that the active controller executes.
  *
- * A command is a pure decision and a few facts about how it is answered; it sees neither connections nor versions. The
- * broker that took the request forwards it to the active controller where that is another node (KIP-590).
+ * Most commands are a pure decision over the metadata image and never see the client's connection. The broker
+ * that receives the request forwards it if another node is the active controller (KIP-590).
  */
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
@@ -14,83 +14,84 @@ import type { Random } from '../../runtime/random.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
 
-/** What commands may know of the controller that carries them out. */
 export interface ControllerFacts {
   readonly quorum: ClusterQuorum
   readonly node: NodeFacts
-  /** The broker that took the request from its client. */
+  /** The broker that received the request from the client. */
   readonly takenBy: number
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined
-  /** Whether this broker has been heard of within its session time-out, by another process than that one. */
+  /** Whether the broker has an unexpired session, in which case no other process may register with its id. */
   hasLiveSession(brokerId: number): boolean
-  /** Whether something answers at that address, as seen from here. */
+  /** Whether the address accepts connections from the controller. */
   canReach(host: string, port: number): Promise<boolean>
-  /** A broker in this life has been heard of. */
+  /** Renews the session of this incarnation of the broker. */
   heardOf(brokerId: number, brokerEpoch: bigint): void
 }
 
 export interface ControllerCommand<Q extends Fields = Fields, R extends Fields = Fields> {
   readonly api: Api<Q, R>
-  /** Milliseconds that the request allows, its answer included. */
+  /** The time allowed for the request, including the response. */
   readonly timeoutMs: (request: StructValue<Q>) => number
-  /** Answers on the active controller, in that version; rejects as `MetadataQuorum.submit` does. */
+  /** Runs on the active controller. Rejects like `MetadataQuorum.submit`. */
   readonly carryOut: (
     request: StructValue<Q>,
-    facts: ControllerFacts,
+    context: ControllerFacts,
     apiVersion: number,
   ) => Promise<StructInput<R>>
-  /** The answer that tells of a failure as a whole. */
+  /** Builds the response for a request that failed as a whole. */
   readonly refuse: (request: StructValue<Q>, code: number, message: string) => StructInput<R>
 }
 
-/** How long a command may take that does not say so itself. */
+/** The timeout of a request that has none of its own. */
 export const COMMAND_TIMEOUT_MS = 30_000
-/** What the way to the controller and back may take where a client does not want to wait for others to serve the change. */
-const WAY_MS = 1_000
-/** Of the time that a client gives, the part for others to serve the change: an answer that is late tells of no success. */
-const SERVING_SHARE = 0.75
+/** Minimum time for the round trip to the controller, for clients that set a timeout of 0. */
+const ROUND_TRIP_MS = 1_000
+/**
+ * Share of the client's timeout spent waiting for other brokers. The rest lets the response arrive in time.
+ */
+const APPLY_WAIT_SHARE = 0.75
 
-interface DecidedFacts<Q extends Fields, R extends Fields> {
+interface DecisionCommandSpec<Q extends Fields, R extends Fields> {
   readonly decide: (
     image: MetadataImage,
     request: StructValue<Q>,
-    facts: ControllerFacts,
+    context: ControllerFacts,
     nextOffset: number,
     apiVersion: number,
   ) => MetadataDecision<StructInput<R>>
   readonly refuse: ControllerCommand<Q, R>['refuse']
   readonly timeoutMs?: (request: StructValue<Q>) => number
   /**
-   * Answered only when every live broker serves the change, bounded by the request's time-out: what a client made through
-   * one node it finds on the next (observed 6).
+   * Delays the response until every live broker has applied the change, within the request's timeout. A
+   * client then finds its change on any broker.
    */
   readonly servedByAll: boolean
 }
 
-/** A command that is one decision. */
+/** Builds a command from a single metadata decision. */
 export function decided<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
-  { decide, refuse, servedByAll, timeoutMs = () => COMMAND_TIMEOUT_MS }: DecidedFacts<Q, R>,
+  { decide, refuse, servedByAll, timeoutMs = () => COMMAND_TIMEOUT_MS }: DecisionCommandSpec<Q, R>,
 ): ControllerCommand<Q, R> {
   return {
     api,
     refuse,
-    timeoutMs: servedByAll ? (request) => Math.max(timeoutMs(request), WAY_MS) : timeoutMs,
-    async carryOut(request, facts, apiVersion) {
-      const { quorum } = facts
-      let changes = false
+    timeoutMs: servedByAll ? (request) => Math.max(timeoutMs(request), ROUND_TRIP_MS) : timeoutMs,
+    async carryOut(request, context, apiVersion) {
+      const { quorum } = context
+      let hasChanges = false
       const reply = await quorum.submit((image, nextOffset) => {
-        const decision = decide(image, request, facts, nextOffset, apiVersion)
-        changes = decision.records.length > 0
+        const decision = decide(image, request, context, nextOffset, apiVersion)
+        hasChanges = decision.records.length > 0
         return decision
       })
       if (servedByAll) {
-        // That a topic exists already may be told by what a command just before has made; but who changed nothing does not
-        // wait for a broker that is silent.
-        const askedMs = timeoutMs(request) * SERVING_SHARE
-        const waitMs = changes ? askedMs : Math.min(askedMs, limits.unchangedServedMs)
+        // A response such as TOPIC_ALREADY_EXISTS may reveal a change committed just before, so it waits too.
+        // But a request that changed nothing waits only briefly for an unresponsive broker.
+        const budgetMs = timeoutMs(request) * APPLY_WAIT_SHARE
+        const waitMs = hasChanges ? budgetMs : Math.min(budgetMs, limits.noopCommandApplyWaitMs)
         await quorum.whenServed(quorum.appliedOffset, () => liveBrokers(quorum.image), waitMs)
       }
       return reply
@@ -98,15 +99,14 @@ export function decided<Q extends Fields, R extends Fields>(
   }
 }
 
-/** Brokers that clients are sent to. */
 function* liveBrokers(image: MetadataImage): Generator<number> {
   for (const broker of image.brokers.values()) if (!broker.fenced) yield broker.id
 }
 
-/** A command with its types forgotten, as the registry holds it. */
+/** Erases the request and response types for the registry. */
 export function untyped<Q extends Fields, R extends Fields>(
   command: ControllerCommand<Q, R>,
 ): ControllerCommand {
-  // Requests are decoded, and answers encoded, by this very command's API.
+  // Safe, because the command's own API decodes its requests and encodes its responses.
   return command as unknown as ControllerCommand
 }

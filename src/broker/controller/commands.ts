@@ -1,4 +1,4 @@
-/** Everything that the active controller carries out for other nodes: what is not listed here is not forwarded. */
+/** The commands that the active controller executes for other nodes. Only these can be forwarded. */
 import { alterConfigsCommand } from '../handlers/alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from '../handlers/alter-partition-reassignments.ts'
 import { createPartitionsCommand } from '../handlers/create-partitions.ts'

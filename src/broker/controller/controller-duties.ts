@@ -1,9 +1,9 @@
 /**
- * What the active controller does without being asked: it fences brokers that have fallen silent, and gives preferred
- * leaders back what they should lead.
+ * The background work of the active controller: fencing brokers, electing preferred leaders and growing
+ * internal topics.
  *
- * It lives from the moment at which this node leads the quorum to the moment at which it does not. Whom to fence is
- * `broker-sessions.ts`'s to say; a closed connection is only a reason to look whether somebody still listens.
+ * It runs only while this node leads the quorum. `broker-sessions.ts` decides which brokers to fence. A
+ * closed connection only triggers a probe of the broker's listener.
  */
 import {
   type BrokerLife,
@@ -17,24 +17,26 @@ import { decideGrowInternalTopics } from '../../coordination/metadata/decide/gro
 import type { PartitionChange } from '../../coordination/metadata/delta.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { presenceAt } from '../../runtime/presence.ts'
+import { probeAddress } from '../../runtime/presence.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { ownControllerLeaseMs } from './controller-lease.ts'
-import { settleFeatures } from './settle-features.ts'
+import { finalizeFeatures } from './settle-features.ts'
 
-/** How long a probe waits for a connection; who is slower is left to the session time-out. */
-const PROBE_MS = 500
+/** If a probe times out, the session timeout decides. */
+const PROBE_TIMEOUT_MS = 500
 /** How long a refused connection to the previous controller's broker counts as proof that it is dead. */
 const PROBE_VALID_MS = 1_000
-/** At least so often the sessions are looked at: of a freeze that ends a session most is then seen as lateness. */
-const LOOK_MS = 500
-/** A look at the sessions that comes so late says that this process stood still, and heard nobody. */
-const STOOD_STILL_MS = 100
-/** How long it then listens before it takes anybody for silent, beside the time between two heartbeats. */
-const LISTENS_AGAIN_MS = 750
+/**
+ * Longest time between session checks. A pause long enough to expire a session then shows up as a late check.
+ */
+const CHECK_INTERVAL_MS = 500
+/** A check this late means that the process was paused and could not read heartbeats. */
+const PAUSE_THRESHOLD_MS = 100
+/** After a pause, no session expires for one heartbeat interval plus this time. */
+const PAUSE_GRACE_MS = 750
 
-export interface DutySettings {
+export interface ControllerDutiesConfig {
   /** `broker.session.timeout.ms` */
   readonly sessionTimeoutMs: () => number
   /** `broker.heartbeat.interval.ms` */
@@ -43,14 +45,13 @@ export interface DutySettings {
   readonly rebalances: () => boolean
   /** `leader.imbalance.check.interval.seconds`, in milliseconds */
   readonly rebalanceIntervalMs: () => number
-  /** Name of the listener over which brokers reach each other. */
   readonly interBrokerListener: string
 }
 
 type DutyWorld = Pick<World, 'clock' | 'network' | 'log'>
 
-/** Whether an internal topic's partition has got the replicas that a move was bringing. */
-function internalHasArrived({ topicName, before, after }: PartitionChange): boolean {
+/** Whether a reassignment that added replicas to an internal topic has completed. */
+function isInternalReassignmentDone({ topicName, before, after }: PartitionChange): boolean {
   if (before === undefined || after === undefined || after.addingReplicas.length > 0) return false
   return isInternalTopic(topicName) && before.addingReplicas.some((id) => after.replicas.includes(id))
 }
@@ -59,39 +60,40 @@ export class ControllerDuties {
   readonly #quorum: ClusterQuorum
   readonly #node: NodeFacts
   readonly #world: DutyWorld
-  readonly #settings: DutySettings
-  /** Who led the quorum before this node did; -1 nobody else. */
-  #leaderBefore = -1
-  /** A leader whose broker was gone when its connection closed. */
-  #goneLeader: { readonly life: BrokerLife; readonly foundMs: number } | null = null
+  readonly #settings: ControllerDutiesConfig
+  /** The quorum leader before this node; -1 if there was no other. */
+  #previousLeader = -1
+  /** The previous controller's broker, if a probe found it dead. */
+  #deadLeader: { readonly life: BrokerLife; readonly foundMs: number } | null = null
   #sessions: BrokerSessions | null = null
   #sessionTimer: Timer | null = null
-  /** When the sessions are looked at next. */
-  #lookDueMs = Number.POSITIVE_INFINITY
-  /** Until then nobody is taken for silent. */
-  #listensUntilMs = Number.NEGATIVE_INFINITY
+  #checkDueMs = Number.POSITIVE_INFINITY
+  /** No session expires before this time. */
+  #graceUntilMs = Number.NEGATIVE_INFINITY
   #rebalanceTimer: Timer | null = null
 
-  constructor(quorum: ClusterQuorum, node: NodeFacts, world: DutyWorld, settings: DutySettings) {
+  constructor(quorum: ClusterQuorum, node: NodeFacts, world: DutyWorld, settings: ControllerDutiesConfig) {
     this.#quorum = quorum
     this.#node = node
     this.#world = world
     this.#settings = settings
     quorum.onLeaderKnown((leaderId) => {
-      if (leaderId >= 0 && leaderId !== node.nodeId) this.#leaderBefore = leaderId
+      if (leaderId >= 0 && leaderId !== node.nodeId) this.#previousLeader = leaderId
     })
     quorum.listen(async (_image, delta) => {
       for (const { id, before, after } of delta.brokersChanged) {
         if (before?.fenced === false && after?.fenced !== false) this.#receive({ type: 'left', brokerId: id })
-        // Its heartbeat may have come before it was fenced, or its process gone since: without a session nobody would notice.
+        // An unfenced broker needs a session even if its last heartbeat predates the fencing. Otherwise its
+        // death would go unnoticed.
         if (before?.fenced !== false && after?.fenced === false)
-          this.#assume({ brokerId: id, brokerEpoch: after.epoch })
+          this.#startSession({ brokerId: id, brokerEpoch: after.epoch })
       }
-      const hasRoom = delta.brokersChanged.some(({ after }) => after?.fenced === false)
-      // One that was on its way to a broker could not grow to those that came meanwhile.
-      if (hasRoom || delta.partitionsChanged.some(internalHasArrived)) void this.#growInternalTopics()
+      const hasNewBroker = delta.brokersChanged.some(({ after }) => after?.fenced === false)
+      // A partition that was being reassigned could not grow onto the brokers that joined meanwhile.
+      if (hasNewBroker || delta.partitionsChanged.some(isInternalReassignmentDone))
+        void this.#growInternalTopics()
     })
-    quorum.onLeadership({ lead: () => this.#lead(), resign: () => this.#resign() })
+    quorum.onLeadership({ lead: () => this.#onElected(), resign: () => this.#onResigned() })
   }
 
   hasLiveSession(brokerId: number): boolean {
@@ -102,26 +104,25 @@ export class ControllerDuties {
     this.#receive({ type: 'heard', life, nowMs: this.#world.clock.monotonicMs() })
   }
 
-  /** The connection to a node has closed. */
   connectionLost(nodeId: number): void {
-    // Whoever leads next shall know at once whether the broker of the one before is gone too.
-    if (this.#sessions === null && nodeId === this.#leaderBefore) void this.#lookForLeader(nodeId)
+    // Probe during the election, so that the new controller can fence the old one's broker at once.
+    if (this.#sessions === null && nodeId === this.#previousLeader) void this.#probePreviousLeader(nodeId)
     this.#receive({ type: 'hinted', brokerId: nodeId })
   }
 
-  async #lookForLeader(brokerId: number): Promise<void> {
+  async #probePreviousLeader(brokerId: number): Promise<void> {
     const broker = this.#quorum.image.brokers.get(brokerId)
     if (broker === undefined || broker.fenced) return
     const life = { brokerId, brokerEpoch: broker.epoch }
-    if (!(await this.#isGone(life))) return
-    this.#goneLeader = { life, foundMs: this.#world.clock.monotonicMs() }
-    // It may lead by now.
+    if (!(await this.#isDead(life))) return
+    this.#deadLeader = { life, foundMs: this.#world.clock.monotonicMs() }
+    // This node may have become the controller during the probe.
     this.#receive({ type: 'nobody-there', life })
   }
 
-  /** Everybody who is not fenced has the whole time-out to be heard of, and is looked for at once. */
-  #lead(): void {
-    void settleFeatures(this.#quorum, this.#node, this.#world.log)
+  /** Starts a session for every unfenced broker and probes each of them. */
+  #onElected(): void {
+    void finalizeFeatures(this.#quorum, this.#node, this.#world.log)
     this.#sessions = new BrokerSessions(this.#settings.sessionTimeoutMs())
     const active = [...this.#quorum.image.brokers.values()].filter(({ fenced }) => !fenced)
     const nowMs = this.#world.clock.monotonicMs()
@@ -132,92 +133,96 @@ export class ControllerDuties {
       nowMs + ownControllerLeaseMs(sessionMs) - sessionMs,
     )
     for (const { id, epoch } of active) {
-      const heardMs = id === this.#leaderBefore ? previousHeardMs : nowMs
+      const heardMs = id === this.#previousLeader ? previousHeardMs : nowMs
       this.#receive({ type: 'assumed', life: { brokerId: id, brokerEpoch: epoch }, nowMs: heardMs })
     }
-    // What was found long ago may have been a mistake: it did not end that leadership.
-    if (this.#goneLeader !== null && nowMs - this.#goneLeader.foundMs < PROBE_VALID_MS)
-      this.#receive({ type: 'nobody-there', life: this.#goneLeader.life })
+    // An older result may have been wrong, since it did not end that controller's term.
+    if (this.#deadLeader !== null && nowMs - this.#deadLeader.foundMs < PROBE_VALID_MS)
+      this.#receive({ type: 'nobody-there', life: this.#deadLeader.life })
     for (const { id } of active) if (id !== this.#node.nodeId) this.connectionLost(id)
-    this.#armRebalance()
+    this.#scheduleRebalance()
     void this.#growInternalTopics()
   }
 
-  #resign(): void {
-    this.#leaderBefore = -1
+  #onResigned(): void {
+    this.#previousLeader = -1
     this.#sessions = null
     this.#sessionTimer?.cancel()
-    this.#lookDueMs = Number.POSITIVE_INFINITY
+    this.#checkDueMs = Number.POSITIVE_INFINITY
     this.#rebalanceTimer?.cancel()
   }
 
-  #assume(life: BrokerLife): void {
+  #startSession(life: BrokerLife): void {
     this.#receive({ type: 'assumed', life, nowMs: this.#world.clock.monotonicMs() })
   }
 
   #receive(event: SessionEvent): void {
     for (const effect of this.#sessions?.receive(event) ?? []) {
       if (effect.type === 'probe') void this.#probe(effect.life)
-      else void this.#fence(effect.life)
+      else if (event.type !== 'tick') void this.#fence(effect.life, 'its listener refuses connections')
+      else void this.#fence(effect.life, `no heartbeat for ${this.#settings.sessionTimeoutMs()} ms`)
     }
-    this.#armSessions()
+    this.#scheduleSessionCheck()
   }
 
-  #armSessions(): void {
+  #scheduleSessionCheck(): void {
     const { clock } = this.#world
     const nowMs = clock.monotonicMs()
-    // A look that is overdue comes at once. It must see that it is late, whoever was heard of before it.
-    if (this.#lookDueMs < nowMs) return
+    // Do not reschedule an overdue check. Its lateness is how a pause is detected.
+    if (this.#checkDueMs < nowMs) return
     this.#sessionTimer?.cancel()
-    this.#lookDueMs = Number.POSITIVE_INFINITY
+    this.#checkDueMs = Number.POSITIVE_INFINITY
     const endMs = this.#sessions?.nextEndMs ?? null
     if (endMs === null) return
-    // One millisecond past the end: a session lasts its whole time-out.
-    this.#lookDueMs = Math.max(Math.min(endMs, nowMs + LOOK_MS), this.#listensUntilMs, nowMs) + 1
-    this.#sessionTimer = clock.schedule(this.#lookDueMs - nowMs, () => this.#lookAtSessions())
+    // A session expires only after its full timeout, hence the extra millisecond.
+    this.#checkDueMs = Math.max(Math.min(endMs, nowMs + CHECK_INTERVAL_MS), this.#graceUntilMs, nowMs) + 1
+    this.#sessionTimer = clock.schedule(this.#checkDueMs - nowMs, () => this.#checkSessions())
   }
 
-  /** Where this process was frozen, heartbeats wait in its sockets, and timers may run before these are read. */
-  #lookAtSessions(): void {
+  /** After a pause, this timer may run before the heartbeats that wait in the sockets are read. */
+  #checkSessions(): void {
     const nowMs = this.#world.clock.monotonicMs()
-    const dueMs = this.#lookDueMs
-    this.#lookDueMs = Number.POSITIVE_INFINITY
-    // On a machine that is always late, who is dead must go all the same.
-    const hasListened = dueMs === this.#listensUntilMs + 1
-    if (hasListened || nowMs - dueMs < STOOD_STILL_MS) this.#receive({ type: 'tick', nowMs })
+    const dueMs = this.#checkDueMs
+    this.#checkDueMs = Number.POSITIVE_INFINITY
+    // The check that ends a grace period always runs, so an overloaded controller still fences dead brokers.
+    const endsGracePeriod = dueMs === this.#graceUntilMs + 1
+    if (endsGracePeriod || nowMs - dueMs < PAUSE_THRESHOLD_MS) this.#receive({ type: 'tick', nowMs })
     else {
-      this.#listensUntilMs = nowMs + this.#settings.heartbeatIntervalMs() + LISTENS_AGAIN_MS
-      this.#armSessions()
+      this.#graceUntilMs = nowMs + this.#settings.heartbeatIntervalMs() + PAUSE_GRACE_MS
+      this.#scheduleSessionCheck()
     }
   }
 
   async #probe(life: BrokerLife): Promise<void> {
-    if (await this.#isGone(life)) this.#receive({ type: 'nobody-there', life })
+    if (await this.#isDead(life)) this.#receive({ type: 'nobody-there', life })
   }
 
-  /** Dials the broker: who refuses the connection does not run; any other outcome proves nothing. */
-  async #isGone(life: BrokerLife): Promise<boolean> {
+  /** Only a refused connection proves that the process is dead. */
+  async #isDead(life: BrokerLife): Promise<boolean> {
     const endPoints = this.#quorum.image.brokers.get(life.brokerId)?.endPoints ?? []
-    // An address for clients from outside may lead nowhere from here, though the broker lives. A node that is only a controller
-    // need not know which one is between brokers: then all must refuse.
-    const inside = endPoints.find(({ name }) => name === this.#settings.interBrokerListener)
-    const looks = (inside === undefined ? endPoints : [inside]).map(({ host, port }) =>
-      presenceAt(this.#world, host, port, PROBE_MS),
+    // An external listener may be unreachable from here while the broker is alive. A dedicated controller may
+    // not know the inter-broker listener, and then every listener must refuse.
+    const interBroker = endPoints.find(({ name }) => name === this.#settings.interBrokerListener)
+    const probes = (interBroker === undefined ? endPoints : [interBroker]).map(({ host, port }) =>
+      probeAddress(this.#world, host, port, PROBE_TIMEOUT_MS),
     )
-    const found = await Promise.all(looks)
+    const found = await Promise.all(probes)
     return found.length > 0 && found.every((presence) => presence === 'refused')
   }
 
-  async #fence(life: BrokerLife): Promise<void> {
+  async #fence(life: BrokerLife, reason: string): Promise<void> {
     const broker = this.#quorum.image.brokers.get(life.brokerId)
     if (broker === undefined || broker.fenced || broker.epoch !== life.brokerEpoch) return
-    this.#world.log.warn('a broker is fenced: nothing was heard of it', { broker: life.brokerId })
     try {
       await this.#quorum.submit((image) => decideFenceBroker(image, life, this.#node))
+      this.#world.log.warn(`Fenced broker ${life.brokerId}: ${reason}`, { broker: life.brokerId })
     } catch (error) {
-      // Another controller is active now, or there is no room: the session is watched again until it is fenced.
-      this.#world.log.warn('a broker could not be fenced', { broker: life.brokerId, reason: String(error) })
-      this.#assume(life)
+      // Leadership moved or the disk is full. Restart the session, so that fencing is retried.
+      this.#world.log.warn(`Failed to fence broker ${life.brokerId}`, {
+        broker: life.brokerId,
+        reason: String(error),
+      })
+      this.#startSession(life)
     }
   }
 
@@ -225,13 +230,16 @@ export class ControllerDuties {
     if (!this.#quorum.isActive) return
     try {
       const { partitions } = await this.#quorum.submit((image) => decideGrowInternalTopics(image, this.#node))
-      if (partitions > 0) this.#world.log.info('internal topics get more replicas', { partitions })
+      if (partitions > 0)
+        this.#world.log.info(`Adding replicas to ${partitions} partitions of internal topics`, { partitions })
     } catch (error) {
-      this.#world.log.warn('internal topics do not get more replicas yet', { reason: String(error) })
+      this.#world.log.warn('Failed to add replicas to internal topics; retrying when a broker next joins', {
+        reason: String(error),
+      })
     }
   }
 
-  #armRebalance(): void {
+  #scheduleRebalance(): void {
     this.#rebalanceTimer?.cancel()
     this.#rebalanceTimer = this.#world.clock.schedule(
       this.#settings.rebalanceIntervalMs(),
@@ -241,13 +249,15 @@ export class ControllerDuties {
 
   async #rebalance(): Promise<void> {
     if (!this.#quorum.isActive) return
-    this.#armRebalance()
+    this.#scheduleRebalance()
     if (!this.#settings.rebalances()) return
     const request = { electionType: 0, topicPartitions: null, timeoutMs: 0 }
     await this.#quorum
       .submit((image) => decideElectLeaders(image, request, this.#node))
       .catch((error: unknown) =>
-        this.#world.log.warn('leaders are not rebalanced', { reason: String(error) }),
+        this.#world.log.warn('Preferred leader election failed; retrying at the next interval', {
+          reason: String(error),
+        }),
       )
   }
 }

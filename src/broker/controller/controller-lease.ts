@@ -1,12 +1,15 @@
 /**
- * Whether the controller can have put another broker in this one's place without this one knowing.
+ * A lease during which the controller cannot have fenced this broker and moved its partitions without its
+ * knowledge.
  *
- * A broker that was frozen or cut off goes on with what it knew. An answered heartbeat proves two things as of when it was sent:
- * the controller had heard of this broker, which it will not fence before a session time-out has passed (KIP-631), and all that
- * it had decided ends where the answer says, so an image that reaches there lacks nothing. What a controller on this very node
- * says proves neither, for it may have a successor too: there the other voters have to answer. It decides nothing else.
+ * A paused or partitioned broker keeps acting on old metadata. A heartbeat response proves that the
+ * controller will not fence the broker for a session timeout after the heartbeat was sent (KIP-631). It also
+ * gives the end offset of the metadata log, and the lease is renewed once the broker has applied that much.
+ *
+ * A response from a controller on the same node proves nothing, because that controller may be deposed too.
+ * That broker's lease depends on responses from the other voters.
  */
-interface Proof {
+interface Renewal {
   readonly sentMs: number
   readonly endOffset: number
 }
@@ -24,14 +27,11 @@ export function ownControllerLeaseMs(sessionMs: number): number {
 export class ControllerLease {
   readonly #appliedOffset: () => number
   readonly #isController: (nowMs: number, sessionMs: number) => boolean
-  #sinceMs = Number.NEGATIVE_INFINITY
-  /** It counts once the image has everything before its offset. */
-  #next: Proof | null = null
+  #renewedMs = Number.NEGATIVE_INFINITY
+  /** Takes effect once the metadata is applied up to its end offset. */
+  #pending: Renewal | null = null
 
-  /**
-   * `appliedOffset`: one past the last metadata record that the image has. `isController`: this node is the controller, and not
-   * only by what it believes.
-   */
+  /** `isController` must be confirmed by a majority of voters, and not only by this node's own state. */
   constructor(
     appliedOffset: () => number,
     isController: (nowMs: number, sessionMs: number) => boolean = () => false,
@@ -40,22 +40,22 @@ export class ControllerLease {
     this.#isController = isController
   }
 
-  /** A heartbeat that was sent then found this broker unfenced, and metadata up to `endOffset`. */
+  /** The heartbeat sent at `sentMs` found this broker unfenced and the metadata log at `endOffset`. */
   renew(sentMs: number, endOffset: number): void {
-    this.#look()
-    // The older one is proven first: a later one may ever lie ahead.
-    this.#next ??= { sentMs, endOffset }
+    this.#applyPending()
+    // Keep the older renewal. Under constant metadata changes the broker might never catch up with the
+    // newest.
+    this.#pending ??= { sentMs, endOffset }
   }
 
-  /** Where brokers are fenced that were silent for `sessionMs`. */
   holds(nowMs: number, sessionMs: number): boolean {
-    this.#look()
-    return nowMs - this.#sinceMs < sessionMs || this.#isController(nowMs, sessionMs)
+    this.#applyPending()
+    return nowMs - this.#renewedMs < sessionMs || this.#isController(nowMs, sessionMs)
   }
 
-  #look(): void {
-    if (this.#next === null || this.#appliedOffset() < this.#next.endOffset) return
-    this.#sinceMs = this.#next.sentMs
-    this.#next = null
+  #applyPending(): void {
+    if (this.#pending === null || this.#appliedOffset() < this.#pending.endOffset) return
+    this.#renewedMs = this.#pending.sentMs
+    this.#pending = null
   }
 }

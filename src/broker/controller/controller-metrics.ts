@@ -1,8 +1,8 @@
 /**
- * What operators watch of the cluster as a controller sees it, under the names of Kafka's `KafkaController` and
- * `ControllerStats`: every node with that role tells it from its own image, and says whether it is the active one.
+ * Kafka's `KafkaController` and `ControllerStats` metrics. Every controller node reports them from its own
+ * image.
  *
- * Elections are counted by their outcomes, as they are served; what was before this node caught up is not.
+ * Elections are counted as their records are applied, starting when this node has caught up.
  */
 import type { MetadataDelta, PartitionChange } from '../../coordination/metadata/delta.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
@@ -12,16 +12,16 @@ import type { ClusterCounts, Counts } from './cluster-counts.ts'
 const CONTROLLER = 'kafka_controller_kafkacontroller_'
 const STATS = 'kafka_controller_controllerstats_'
 
-/** Whom a partition got for its leader; null when it has the one that it had, or none. */
+/** Where a new leader came from: the ISR, the eligible leader replicas (KIP-966), or neither. */
 export type ElectionOutcome = 'in-sync' | 'eligible' | 'unclean'
 
-/** What a change of a partition was as an election (KIP-966). */
+/** Returns null if the partition got no new leader. */
 export function electionOutcome({ before, after }: PartitionChange): ElectionOutcome | null {
   if (before === undefined || after === undefined) return null
   if (after.leader < 0 || after.leader === before.leader) return null
   if (before.isr.includes(after.leader)) return 'in-sync'
   if (before.eligibleLeaderReplicas.includes(after.leader)) return 'eligible'
-  // One that recovers took over without what others acknowledged; a new replica leads when its move has ended.
+  // An unclean leader is marked as recovering. Otherwise this is a new replica at the end of a reassignment.
   return after.leaderRecoveryState === 1 ? 'unclean' : 'in-sync'
 }
 
@@ -30,45 +30,51 @@ export class ControllerMetrics {
   readonly #electionsEligible: Counter
   readonly #electionsUnclean: Counter
 
-  /** @param lagMs milliseconds for which something committed is not served here. */
+  /** `lagMs` is the time for which a committed record has been waiting to be applied. */
   constructor(registry: MetricsRegistry, quorum: ClusterQuorum, counts: ClusterCounts, lagMs: () => number) {
     const gauge = (name: string, help: string, read: () => number): void =>
       registry.gauge(`${CONTROLLER}${name}`, help, read)
     const count = (name: string, help: string, key: keyof Counts): void =>
       gauge(name, help, () => counts.counts[key])
-    gauge('activecontrollercount', '1 where the active controller is.', () => (quorum.isActive ? 1 : 0))
-    count('activebrokercount', 'Brokers that serve.', 'activeBrokers')
-    count('fencedbrokercount', 'Brokers that are registered and fenced.', 'fencedBrokers')
-    count('controlledshutdownbrokercount', 'Brokers that are on their way out.', 'leavingBrokers')
-    gauge('globaltopiccount', 'Topics of the cluster.', () => quorum.image.topics.size)
-    count('globalpartitioncount', 'Partitions of the cluster.', 'partitions')
+    gauge('activecontrollercount', '1 on the active controller, otherwise 0.', () =>
+      quorum.isActive ? 1 : 0,
+    )
+    count('activebrokercount', 'Registered brokers that are not fenced.', 'activeBrokers')
+    count('fencedbrokercount', 'Registered brokers that are fenced.', 'fencedBrokers')
+    count('controlledshutdownbrokercount', 'Brokers in controlled shutdown.', 'shuttingDownBrokers')
+    gauge('globaltopiccount', 'Topics in the cluster.', () => quorum.image.topics.size)
+    count('globalpartitioncount', 'Partitions in the cluster.', 'partitions')
     count('offlinepartitionscount', 'Partitions without a leader.', 'offline')
-    count('preferredreplicaimbalancecount', 'Partitions not led by their first replica.', 'imbalanced')
-    gauge('metadataerrorcount', '1 when this node has left the quorum for an error.', () =>
+    count('preferredreplicaimbalancecount', 'Partitions not led by their preferred replica.', 'imbalanced')
+    gauge('metadataerrorcount', '1 if this node has left the quorum after an error.', () =>
       quorum.failure === null ? 0 : 1,
     )
-    gauge('lastappliedrecordoffset', 'The last offset that is served.', () => quorum.appliedOffset - 1)
+    gauge(
+      'lastappliedrecordoffset',
+      'Offset of the last applied metadata record.',
+      () => quorum.appliedOffset - 1,
+    )
     gauge(
       'lastcommittedrecordoffset',
-      'The last offset that is committed.',
+      'Offset of the last committed metadata record.',
       () => quorum.status.highWatermark - 1,
     )
     gauge(
       'lastappliedrecordlagms',
-      'Milliseconds for which something committed is not served; 0: all is.',
+      'Milliseconds for which a committed metadata record has been waiting to be applied.',
       lagMs,
     )
     this.#elections = registry.counter(
       'sluice_controller_leader_elections_total',
-      'Partitions that got another leader.',
+      'Partition leader elections.',
     )
     this.#electionsEligible = registry.counter(
       `${STATS}electionfromeligibleleaderreplicas_total`,
-      'Of these, from eligible leader replicas.',
+      'Leader elections from the eligible leader replicas.',
     )
     this.#electionsUnclean = registry.counter(
       `${STATS}uncleanleaderelections_total`,
-      'Of these, unclean: what was acknowledged may be lost.',
+      'Unclean leader elections, which may lose acknowledged records.',
     )
     quorum.listen(async (_image, delta) => this.#count(delta))
   }

@@ -1,8 +1,9 @@
 /**
- * Carries the in-sync sets that leaders propose to the active controller, and back what it refuses (AlterPartition).
+ * Sends this broker's ISR proposals to the active controller as AlterPartition requests.
  *
- * All that is proposed in one turn goes in one request, one request at a time. A proposal whose fate is not known is asked
- * again until it is: taken ones come back with the metadata, and refused ones are told to their leader, only then.
+ * The proposals of one event loop turn share a request, and one request is in flight at a time. A proposal is
+ * retried until its outcome is known. An accepted one arrives with the metadata, and only a definite
+ * rejection is reported to the leader.
  */
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -16,25 +17,24 @@ import type { Log } from '../../runtime/log.ts'
 import type { IsrProposal, PartitionController } from '../partitions/partition-controller.ts'
 import { alterPartitionCommand } from './alter-partition-command.ts'
 import type { Controller } from './controller.ts'
-import { tellLosses } from './told-losses.ts'
+import { writeLostReplicas } from './told-losses.ts'
 
 /**
- * What became of the proposal stands in metadata that is on its way to the leader. A newer partition epoch is no refusal: it
- * may be this very proposal that made it, when the answer to an earlier attempt was lost.
+ * With these codes the outcome arrives with the metadata. A stale partition epoch is not a rejection: an
+ * earlier attempt of the same proposal may have succeeded and lost its response.
  */
-const TOLD_BY_METADATA: ReadonlySet<number> = new Set([
+const SETTLED_BY_METADATA: ReadonlySet<number> = new Set([
   0,
   errorCode.NEW_LEADER_ELECTED,
   errorCode.FENCED_LEADER_EPOCH,
   errorCode.INVALID_UPDATE_VERSION,
 ])
 
-/** How long after a failure everything is asked again. */
 const RETRY_MS = 50
 
 type Resignation = Parameters<PartitionController['giveUp']>[0]
 
-export interface ProposalFacts {
+export interface IsrProposalsDependencies {
   readonly controller: Pick<Controller, 'call'>
   readonly brokerId: number
   readonly image: () => MetadataImage
@@ -46,104 +46,114 @@ export interface ProposalFacts {
 }
 
 export class IsrProposals implements PartitionController {
-  readonly #facts: ProposalFacts
-  /** The newest proposal of each partition: an older one is overruled by it. */
-  readonly #waiting = new Map<string, IsrProposal>()
-  /** What the request under way proposes, which may have to be asked again; null when none is. */
-  #sent: ReadonlyMap<string, IsrProposal> | null = null
+  readonly #dependencies: IsrProposalsDependencies
+  /** The latest unsent proposal of each partition. */
+  readonly #unsent = new Map<string, IsrProposal>()
+  /** The proposals of the request in flight; null if there is none. */
+  #inFlight: ReadonlyMap<string, IsrProposal> | null = null
   #scheduled = false
   #closed = false
 
-  constructor(facts: ProposalFacts) {
-    this.#facts = facts
+  constructor(dependencies: IsrProposalsDependencies) {
+    this.#dependencies = dependencies
   }
 
   proposeIsr(proposal: IsrProposal): void {
-    this.#facts.onProposed?.(proposal)
-    this.#waiting.set(keyOf(proposal.topicId, proposal.partition), proposal)
+    this.#dependencies.onProposed?.(proposal)
+    this.#unsent.set(keyOf(proposal.topicId, proposal.partition), proposal)
     this.#schedule()
   }
 
-  /** Another node is the controller. The one before may be frozen: what it was asked is asked again, its answer is none. */
+  /** The old controller may be frozen, so resend the request in flight and ignore its response. */
   controllerChanged(): void {
-    if (this.#sent === null) return
-    const batch = [...this.#sent.values()]
-    this.#sent = null
-    this.#again(batch)
+    if (this.#inFlight === null) return
+    const batch = [...this.#inFlight.values()]
+    this.#inFlight = null
+    this.#requeue(batch)
     this.#schedule()
   }
 
-  /** Who leaves itself out of the in-sync set has nothing to serve: where it leads it asks for another leader. */
+  /**
+   * Removes this broker from the ISR of a partition it cannot serve. If it is the leader, that triggers an
+   * election.
+   */
   giveUp({ topic, topicId, partition, leaderEpoch, reason }: Resignation): void {
-    const { brokerId, image, log } = this.#facts
-    // One that is on its way comes first; who gives up does so again while nothing changes.
+    const { brokerId, image, log } = this.#dependencies
+    // A pending proposal goes first. The caller repeats this call until the partition changes.
     const key = keyOf(topicId, partition)
-    if (this.#waiting.has(key) || this.#sent?.has(key) === true) return
+    if (this.#unsent.has(key) || this.#inFlight?.has(key) === true) return
     const known = image().topics.get(topicId)?.partitions.get(partition)
     if (known === undefined || !known.isr.includes(brokerId) || known.leaderEpoch !== leaderEpoch) return
     const leads = known.leader === brokerId
-    log.error(leads ? 'leadership is given up' : 'a replica cannot be kept in sync', {
-      topic,
-      partition,
-      reason,
-    })
+    log.error(
+      leads ? `Resigning as leader of ${topic}-${partition}` : `Leaving the ISR of ${topic}-${partition}`,
+      {
+        topic,
+        partition,
+        reason,
+      },
+    )
     const inSync = known.isr.filter((id) => id !== brokerId)
-    // Who is eligible has all that was committed too (KIP-966).
+    // Eligible leader replicas also have every committed record (KIP-966).
     const others = inSync.length > 0 ? inSync : known.eligibleLeaderReplicas.filter((id) => this.#isAlive(id))
     const isr = others.map((id) => ({ brokerId: id, brokerEpoch: image().brokers.get(id)?.epoch ?? -1n }))
     const refused = (code: number): void =>
-      log.error('the partition is not left to others', { topic, partition, code })
+      log.error(`The controller refused to remove this broker from the ISR of ${topic}-${partition}`, {
+        topic,
+        partition,
+        code,
+      })
     const { partitionEpoch } = known
     this.proposeIsr({ topic, topicId, partition, leaderEpoch, partitionEpoch, isr, lost: [], refused })
   }
 
   #isAlive(id: number): boolean {
-    const { brokerId, image } = this.#facts
+    const { brokerId, image } = this.#dependencies
     return id !== brokerId && image().brokers.get(id)?.fenced === false
   }
 
   close(): void {
     this.#closed = true
-    this.#waiting.clear()
+    this.#unsent.clear()
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#sent !== null || this.#closed) return
+    if (this.#scheduled || this.#inFlight !== null || this.#closed) return
     this.#scheduled = true
-    this.#facts.clock.endOfTurn(() => {
+    this.#dependencies.clock.endOfTurn(() => {
       this.#scheduled = false
       void this.#send()
     })
   }
 
   async #send(): Promise<void> {
-    if (this.#sent !== null || this.#waiting.size === 0 || this.#closed) return
-    const sent = new Map(this.#waiting)
+    if (this.#inFlight !== null || this.#unsent.size === 0 || this.#closed) return
+    const sent = new Map(this.#unsent)
     const batch = [...sent.values()]
-    this.#sent = sent
-    this.#waiting.clear()
-    const { controller, log } = this.#facts
+    this.#inFlight = sent
+    this.#unsent.clear()
+    const { controller, log } = this.#dependencies
     try {
       const reply = await controller.call(
         alterPartitionCommand,
         alterPartition.versions.max,
-        this.#requestOf(batch),
+        this.#buildRequest(batch),
       )
-      if (this.#sent !== sent) return
-      this.#settle(batch, reply)
+      if (this.#inFlight !== sent) return
+      this.#onResponse(batch, reply)
     } catch (error) {
-      if (this.#sent !== sent) return
-      log.error('in-sync sets cannot be proposed', { reason: String(error) })
-      this.#again(batch)
+      if (this.#inFlight !== sent) return
+      log.error('AlterPartition request failed; retrying', { reason: String(error) })
+      this.#requeue(batch)
     }
-    this.#sent = null
-    if (this.#waiting.size > 0) this.#facts.clock.schedule(RETRY_MS, () => this.#schedule())
+    this.#inFlight = null
+    if (this.#unsent.size > 0) this.#dependencies.clock.schedule(RETRY_MS, () => this.#schedule())
   }
 
-  #requestOf(batch: readonly IsrProposal[]): AlterPartitionRequest {
+  #buildRequest(batch: readonly IsrProposal[]): AlterPartitionRequest {
     return {
-      brokerId: this.#facts.brokerId,
-      brokerEpoch: this.#facts.brokerEpoch(),
+      brokerId: this.#dependencies.brokerId,
+      brokerEpoch: this.#dependencies.brokerEpoch(),
       topics: [...Map.groupBy(batch, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
         topicId,
         partitions: ofTopic.map(({ partition, leaderEpoch, partitionEpoch, isr, lost }) => ({
@@ -153,16 +163,17 @@ export class IsrProposals implements PartitionController {
           newIsrWithEpochs: isr,
           leaderRecoveryState: 0,
           partitionEpoch,
-          _unknownTaggedFields: tellLosses(lost),
+          _unknownTaggedFields: writeLostReplicas(lost),
         })),
       })),
     }
   }
 
-  #settle(batch: readonly IsrProposal[], reply: AlterPartitionResponseInput): void {
-    // The broker is between two registrations, or no controller has answered: nothing was decided, or nobody knows.
+  #onResponse(batch: readonly IsrProposal[], reply: AlterPartitionResponseInput): void {
+    // The broker is re-registering or no controller responded, so the proposals were not applied or their
+    // outcome is unknown.
     if (reply.errorCode !== 0) {
-      this.#again(batch)
+      this.#requeue(batch)
       return
     }
     const codes = new Map<string, number>()
@@ -171,15 +182,15 @@ export class IsrProposals implements PartitionController {
         codes.set(keyOf(topicId, partitionIndex), code)
     for (const proposal of batch) {
       const code = codes.get(keyOf(proposal.topicId, proposal.partition)) ?? errorCode.UNKNOWN_SERVER_ERROR
-      if (code === errorCode.NOT_CONTROLLER) this.#again([proposal])
-      else if (!TOLD_BY_METADATA.has(code)) proposal.refused(code)
+      if (code === errorCode.NOT_CONTROLLER) this.#requeue([proposal])
+      else if (!SETTLED_BY_METADATA.has(code)) proposal.refused(code)
     }
   }
 
-  #again(batch: readonly IsrProposal[]): void {
+  #requeue(batch: readonly IsrProposal[]): void {
     for (const proposal of batch) {
       const key = keyOf(proposal.topicId, proposal.partition)
-      if (!this.#waiting.has(key)) this.#waiting.set(key, proposal)
+      if (!this.#unsent.has(key)) this.#unsent.set(key, proposal)
     }
   }
 }

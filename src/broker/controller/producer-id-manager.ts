@@ -1,6 +1,6 @@
 /**
- * Hands out producer ids from blocks that the quorum gives, so that no id is ever given twice, not even by a
- * broker that died with half a block in hand (KIP-730, trap 16).
+ * Allocates producer ids from blocks that the controller commits (KIP-730). A restart discards the rest of
+ * the block, so no id is issued twice.
  */
 
 import type { BrokerServices } from '../handlers/common/services.ts'

@@ -1,9 +1,10 @@
 /**
- * The features that a cluster goes by, as soon as a controller is active: a new cluster gets the newest that are served.
+ * Sets the finalized feature levels when a controller becomes active. A new cluster gets the highest
+ * supported levels.
  *
- * Levels above what is served here (of a Kafka whose folders were opened) are lowered, each with a warning: clients change
- * what they do by these levels, so a level that is not true must not stand. Settings that a level needs are written where
- * they are missing, and levels that stand are never raised: an operator does that.
+ * A level above the supported range, as in a log directory written by Kafka, is lowered with a warning,
+ * because clients adapt their behaviour to it. Configs that a level requires are added if missing. Only an
+ * operator raises an existing level.
  */
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import { bootstrapRecords } from '../../coordination/metadata/decide/bootstrap.ts'
@@ -34,12 +35,18 @@ function decideFeatures(image: MetadataImage, node: NodeFacts): MetadataDecision
   return { records: [...settings, ...levels], reply: lowered }
 }
 
-/** Asks for it before anything else is decided; the next controller asks again where this one could not. */
-export async function settleFeatures(quorum: ClusterQuorum, node: NodeFacts, log: Log): Promise<void> {
+/** Must be the new controller's first command. If it fails, the next controller retries. */
+export async function finalizeFeatures(quorum: ClusterQuorum, node: NodeFacts, log: Log): Promise<void> {
   try {
     const lowered = await quorum.submit((image) => decideFeatures(image, node))
-    for (const level of lowered) log.warn('a feature is lowered to what is served', { ...level })
+    for (const level of lowered)
+      log.warn(
+        `Lowered feature ${level.feature} from level ${level.from} to the supported level ${level.to}`,
+        { ...level },
+      )
   } catch (error) {
-    log.warn('the features of the cluster are not settled yet', { reason: String(error) })
+    log.warn('Failed to finalize the feature levels; the next controller will retry', {
+      reason: String(error),
+    })
   }
 }

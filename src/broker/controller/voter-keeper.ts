@@ -1,16 +1,16 @@
 /**
- * Keeps the quorum whole: while this node leads it, nodes that should vote and can are made voters (KIP-853, auto join).
+ * Adds missing voters to the quorum while this node leads it (KIP-853 auto-join).
  *
- * What the next set is, `coordination/raft/voter-repair.ts` says; here it is asked for, one change at a time, now and
- * then. An operator who takes a voter out stops its node first, or it would come back.
+ * It periodically applies the next change that `voter-repair.ts` plans. An operator must stop a node before
+ * removing it from the voters, or it is added again.
  */
 import type { VoterEndpoint } from '../../coordination/raft/message.ts'
-import { voterRepair } from '../../coordination/raft/voter-repair.ts'
+import { planVoterRepair } from '../../coordination/raft/voter-repair.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
-const LOOK_MS = 250
+const CHECK_INTERVAL_MS = 250
 
 export class VoterKeeper {
   readonly #quorum: ClusterQuorum
@@ -18,7 +18,7 @@ export class VoterKeeper {
   readonly #configured: ReadonlyMap<number, readonly VoterEndpoint[]>
   #timer: Timer | null = null
 
-  /** `configured`: the voters that the configuration names. */
+  /** `configured` holds the voters from static config. */
   constructor(
     quorum: ClusterQuorum,
     world: Pick<World, 'clock' | 'log'>,
@@ -29,34 +29,34 @@ export class VoterKeeper {
     this.#configured = configured
   }
 
-  /** From now on, whenever this node leads. */
   keep(): void {
-    this.#quorum.onLeadership({ lead: () => this.#arm(), resign: () => this.#timer?.cancel() })
+    this.#quorum.onLeadership({ lead: () => this.#scheduleCheck(), resign: () => this.#timer?.cancel() })
   }
 
-  #arm(): void {
+  #scheduleCheck(): void {
     this.#timer?.cancel()
-    this.#timer = this.#world.clock.schedule(LOOK_MS, () => void this.#look())
+    this.#timer = this.#world.clock.schedule(CHECK_INTERVAL_MS, () => void this.#check())
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { voters, returningVoters, observers, highWatermark } = this.#quorum.status
-    // The log tells who went for a lost disk: another leader may have come no further, and an operator may have added it.
+    // The log records the voters removed for a lost disk. An earlier leader may have left the repair
+    // unfinished, and a voter that an operator added is not in the static config.
     const returning = returningVoters.map(({ id, endpoints }) => [id, endpoints] as const)
     const wanted = new Map([...returning, ...this.#configured])
-    const next = voterRepair({ voters, observers, highWatermark, wanted })
+    const next = planVoterRepair({ voters, observers, highWatermark, wanted })
     if (next !== null) {
       try {
         await this.#quorum.changeVoters(
           next.map(({ id, directoryId, endpoints }) => ({ id, directoryId, endpoints })),
         )
-        this.#world.log.info('the voters of the quorum have changed', {
+        this.#world.log.info('Changed the quorum voters', {
           voters: next.map(({ id }) => id).join(),
         })
       } catch (error) {
-        this.#world.log.info('the voters of the quorum cannot be changed yet', { reason: String(error) })
+        this.#world.log.info('Cannot change the quorum voters yet; retrying', { reason: String(error) })
       }
     }
-    if (this.#quorum.isActive) this.#arm()
+    if (this.#quorum.isActive) this.#scheduleCheck()
   }
 }

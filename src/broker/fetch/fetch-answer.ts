@@ -1,18 +1,14 @@
-/**
- * The body of a Fetch answer, from the parts that were read; as the request's version spells it.
- *
- * It decides nothing: what a part says was decided where it was read.
- */
+/** Builds the topics of a Fetch response from the partitions that were read. */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import type { CurrentLeaders } from '../handlers/common/current-leaders.ts'
 import { codeForVersion } from '../handlers/common/legacy-error-codes.ts'
+import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FetchedPart } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
 
-const FIRST_VERSION_WITH_TOPIC_IDS = 13
 const FIRST_VERSION_WITH_PREFERRED_REPLICA = 11
 const LEADER_CHANGED: ReadonlySet<number> = new Set([
   errorCode.NOT_LEADER_OR_FOLLOWER,
@@ -25,9 +21,9 @@ function partitionResponse(
   leaders: CurrentLeaders | null,
 ): PartitionResponse {
   const { wanted, divergingEpoch } = part
-  const answer: PartitionResponse = {
+  const response: PartitionResponse = {
     partitionIndex: wanted.index,
-    errorCode: codeForVersion(fetch.key, apiVersion, codeOf(part, apiVersion)),
+    errorCode: codeForVersion(fetch.key, apiVersion, partitionErrorCode(part, apiVersion)),
     highWatermark: BigInt(part.highWatermark),
     lastStableOffset: BigInt(part.lastStableOffset),
     logStartOffset: BigInt(part.logStartOffset),
@@ -41,21 +37,24 @@ function partitionResponse(
   }
   if (leaders !== null && LEADER_CHANGED.has(part.errorCode)) {
     const { topic: name, topicId, index } = wanted
-    return { ...answer, currentLeader: leaders.leaderOf({ name, topicId }, index) }
+    return { ...response, currentLeader: leaders.leaderOf({ name, topicId }, index) }
   }
-  if (divergingEpoch === null) return answer
+  if (divergingEpoch === null) return response
   const { epoch, endOffset } = divergingEpoch
-  return { ...answer, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
+  return { ...response, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
 }
 
-/** A code that the reader's version can know: followers serve only those that know the first one. */
-function codeOf(part: FetchedPart, apiVersion: number): number {
+/** Clients before version 11 cannot fetch from followers and do not know OFFSET_NOT_AVAILABLE. */
+function partitionErrorCode(part: FetchedPart, apiVersion: number): number {
   if (part.errorCode === errorCode.OFFSET_NOT_AVAILABLE && apiVersion < FIRST_VERSION_WITH_PREFERRED_REPLICA)
     return errorCode.NOT_LEADER_OR_FOLLOWER
   return part.errorCode
 }
 
-/** Neighbours of one topic stand together, as they were asked; `leaders` gathers who leads what is led elsewhere. */
+/**
+ * Groups the partitions by topic in request order. `leaders` collects the current leaders of partitions that
+ * have moved.
+ */
 export function fetchAnswer(
   parts: readonly FetchedPart[],
   apiVersion: number,

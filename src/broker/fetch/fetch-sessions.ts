@@ -1,17 +1,19 @@
 /**
- * Incremental fetch sessions (KIP-227): what each fetcher wants and was told last, so that it need not say
- * everything again and hears only of what changed.
+ * The cache of incremental fetch sessions (KIP-227), which let requests and responses omit unchanged
+ * partitions.
  *
- * Bounded by number; a full cache gives the place of the session that was idle longest, and only after
- * `MIN_EVICTION_MS`; followers' sessions stay, and need not wait for that of a consumer. A fetcher without a session is
- * served all the same, with full requests.
+ * A full cache evicts the least recently used consumer session. A consumer can evict it only after
+ * `MIN_EVICTION_MS`, a follower at once. Follower sessions are never evicted. A fetcher without a session
+ * sends full requests.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Random } from '../../runtime/random.ts'
-import { persistedOffsetOf } from './persisted-offset.ts'
+import { readPersistedOffset } from './persisted-offset.ts'
 
-/** One partition that a fetcher wants; `last…` is what it was told, -1 before the first answer. */
+/**
+ * One partition of a fetch. `lastHighWatermark` and `lastLogStartOffset` are the values last returned, or -1.
+ */
 export interface WantedPartition {
   readonly topic: string
   readonly topicId: string
@@ -20,29 +22,29 @@ export interface WantedPartition {
   fetchOffset: bigint
   lastFetchedEpoch: number
   partitionMaxBytes: number
-  /** Of a follower: what it has persisted, and where its log begins (-1: not told). */
+  /** Followers only: the synced offset and the log start offset (-1 if not reported). */
   persistedOffset: bigint
   logStartOffset: bigint
   lastHighWatermark: bigint
   lastLogStartOffset: bigint
-  /** An error or where to cut was told, so the next answer mentions the partition whatever it says. */
+  /** The next response must include the partition, for example after an error or a diverging epoch. */
   mentionAlways: boolean
 }
 
 export interface FetchSession {
   readonly id: number
   readonly usesTopicIds: boolean
-  /** The replica that fetches; -1 for a consumer. */
+  /** -1 for a consumer. */
   readonly replicaId: number
-  /** Called once when the session is no more. */
+  /** Called once when the session is closed or evicted. */
   ended: () => void
   epoch: number
   lastUsedMs: number
-  /** In the order in which they are served; those that got data go to the end. */
+  /** In read order. A partition that returned data moves to the end. */
   readonly wanted: Map<string, WantedPartition>
 }
 
-/** What a request turns out to want: all of it, or the error that its session is in. */
+/** A request resolved against its session. */
 export type FetchContext =
   | {
       readonly kind: 'full'
@@ -52,9 +54,9 @@ export type FetchContext =
   | {
       readonly kind: 'incremental'
       readonly session: FetchSession
-      /** All of the session, in its order. */
+      /** Every partition of the session, in read order. */
       readonly wanted: readonly WantedPartition[]
-      /** Those that this request named, as they are wanted now, and those that it forgot. */
+      /** The partitions that this request added or updated, and those it removed. */
       readonly named: readonly WantedPartition[]
       readonly forgotten: readonly WantedPartition[]
     }
@@ -65,13 +67,13 @@ const FINAL_EPOCH = -1
 const INITIAL_EPOCH = 0
 const EPOCH_MAX = 2 ** 31 - 1
 const MIN_EVICTION_MS = 120_000
-const FIRST_VERSION_WITH_TOPIC_IDS = 13
+export const FIRST_VERSION_WITH_TOPIC_IDS = 13
 
 function keyOf(topic: string, topicId: string, index: number): string {
   return `${topic}\0${topicId}\0${index}`
 }
 
-function wantedOf(request: FetchRequest): WantedPartition[] {
+function targetsOf(request: FetchRequest): WantedPartition[] {
   const wanted: WantedPartition[] = []
   for (const topic of request.topics) {
     for (const partition of topic.partitions) {
@@ -83,7 +85,7 @@ function wantedOf(request: FetchRequest): WantedPartition[] {
         fetchOffset: partition.fetchOffset,
         lastFetchedEpoch: partition.lastFetchedEpoch,
         partitionMaxBytes: partition.partitionMaxBytes,
-        persistedOffset: persistedOffsetOf(partition._unknownTaggedFields, partition.fetchOffset),
+        persistedOffset: readPersistedOffset(partition._unknownTaggedFields, partition.fetchOffset),
         logStartOffset: partition.logStartOffset,
         lastHighWatermark: -1n,
         lastLogStartOffset: -1n,
@@ -108,18 +110,22 @@ export class FetchSessions {
     return this.#sessions.size
   }
 
-  /** The session of that id, if it is there. */
   session(id: number): FetchSession | undefined {
     return this.#sessions.get(id)
   }
 
-  /** Finds or makes the session of a request, and brings it up to date; `replicaId` is -1 for a consumer. */
+  /**
+   * Finds or creates the request's session and applies the request to it. `replicaId` is -1 for a consumer.
+   */
   open(request: FetchRequest, apiVersion: number, nowMs: number, replicaId = CONSUMER): FetchContext {
     const { sessionId, sessionEpoch } = request
     if (sessionEpoch === FINAL_EPOCH || sessionEpoch === INITIAL_EPOCH) {
       this.end(sessionId, replicaId)
-      // One that is named twice is read once, as by Kafka: a small request could keep the event loop busy.
-      const byKey = new Map(wantedOf(request).map((one) => [keyOf(one.topic, one.topicId, one.index), one]))
+      // As in Kafka, a duplicate partition is read once. Otherwise a small request could keep the event loop
+      // busy.
+      const byKey = new Map(
+        targetsOf(request).map((target) => [keyOf(target.topic, target.topicId, target.index), target]),
+      )
       const wanted = [...byKey.values()]
       const wantsSession = sessionEpoch === INITIAL_EPOCH && wanted.length > 0
       const session = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId) : null
@@ -141,7 +147,7 @@ export class FetchSessions {
     return {
       kind: 'incremental',
       session,
-      // Followers have no use for it: their sessions know what is worth a look.
+      // Lazy, because follower sessions track their changed partitions and never need the full list.
       get wanted() {
         return [...session.wanted.values()]
       },
@@ -150,7 +156,7 @@ export class FetchSessions {
     }
   }
 
-  /** Ends a session of that fetcher, if it is there. */
+  /** Does nothing if the session belongs to another replica. */
   end(sessionId: number, replicaId: number): void {
     const session = this.#sessions.get(sessionId)
     if (session === undefined || session.replicaId !== replicaId) return
@@ -158,7 +164,7 @@ export class FetchSessions {
     session.ended()
   }
 
-  /** Remembers what a partition was told; one that got data is served last next time, so that none starves. */
+  /** Moves a partition that returned data to the end of the read order, so that no partition starves. */
   answered(session: FetchSession, wanted: WantedPartition, gotData: boolean): void {
     if (!gotData) return
     const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
@@ -171,41 +177,41 @@ export class FetchSessions {
   ): { named: WantedPartition[]; forgotten: WantedPartition[] } {
     const named: WantedPartition[] = []
     const forgotten: WantedPartition[] = []
-    for (const wanted of wantedOf(request)) {
+    for (const wanted of targetsOf(request)) {
       const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
-      const known = session.wanted.get(key)
-      named.push(known ?? wanted)
-      if (known === undefined) session.wanted.set(key, wanted)
+      const cached = session.wanted.get(key)
+      named.push(cached ?? wanted)
+      if (cached === undefined) session.wanted.set(key, wanted)
       else {
-        // Under another leader epoch a follower may have put aside what it was told: it is told again.
-        if (session.replicaId !== CONSUMER && known.currentLeaderEpoch !== wanted.currentLeaderEpoch) {
-          known.lastHighWatermark = wanted.lastHighWatermark
-          known.lastLogStartOffset = wanted.lastLogStartOffset
+        // The follower may have discarded a response from another leader epoch, so send the offsets again.
+        if (session.replicaId !== CONSUMER && cached.currentLeaderEpoch !== wanted.currentLeaderEpoch) {
+          cached.lastHighWatermark = wanted.lastHighWatermark
+          cached.lastLogStartOffset = wanted.lastLogStartOffset
         }
-        known.persistedOffset = wanted.persistedOffset
-        known.logStartOffset = wanted.logStartOffset
-        known.currentLeaderEpoch = wanted.currentLeaderEpoch
-        known.fetchOffset = wanted.fetchOffset
-        known.lastFetchedEpoch = wanted.lastFetchedEpoch
-        known.partitionMaxBytes = wanted.partitionMaxBytes
+        cached.persistedOffset = wanted.persistedOffset
+        cached.logStartOffset = wanted.logStartOffset
+        cached.currentLeaderEpoch = wanted.currentLeaderEpoch
+        cached.fetchOffset = wanted.fetchOffset
+        cached.lastFetchedEpoch = wanted.lastFetchedEpoch
+        cached.partitionMaxBytes = wanted.partitionMaxBytes
       }
     }
     for (const topic of request.forgottenTopicsData) {
       for (const index of topic.partitions) {
         const key = keyOf(topic.topic, topic.topicId, index)
-        const known = session.wanted.get(key)
-        if (known === undefined) continue
+        const cached = session.wanted.get(key)
+        if (cached === undefined) continue
         session.wanted.delete(key)
-        forgotten.push(known)
+        forgotten.push(cached)
       }
     }
     if (forgotten.length === 0) return { named, forgotten }
-    // As Kafka has it: what a request names and forgets at once is forgotten.
-    const gone = new Set(forgotten)
-    return { named: named.filter((wanted) => !gone.has(wanted)), forgotten }
+    // As in Kafka, a partition that is both listed and forgotten is forgotten.
+    const removed = new Set(forgotten)
+    return { named: named.filter((wanted) => !removed.has(wanted)), forgotten }
   }
 
-  /** null when the cache is full of sessions in use: the fetcher goes on without one. */
+  /** Returns null if the cache is full and nothing can be evicted. */
   #create(
     wanted: Map<string, WantedPartition>,
     apiVersion: number,

@@ -1,9 +1,12 @@
 /**
- * One fetch of a follower until it is answered.
+ * A follower's Fetch request, from arrival to response.
  *
- * It is answered at once when there are records, an error, or another request waiting behind it; soon when a high
- * watermark or log start has moved; else when its time is over. What the follower tells of itself goes to the leader
- * machines before anything is read, so that the answer carries the high watermark which it made possible.
+ * The leader responds at once when it has records or an error, or when another request is queued behind this
+ * one. It responds after a short delay when only the high watermark or log start offset has moved, and
+ * otherwise at the deadline.
+ *
+ * It records the follower's progress before reading, so the response carries the high watermark that this
+ * fetch advanced.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest, FetchResponseInput } from '../../protocol/messages/fetch.ts'
@@ -12,23 +15,21 @@ import { limits } from '../../runtime/limits.ts'
 import type { Call } from '../handlers/common/handler.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { fetchAnswer } from './fetch-answer.ts'
-import { orderOf } from './fetch-order.ts'
-import type { FetchSession, WantedPartition } from './fetch-sessions.ts'
+import { readFetchSequence } from './fetch-order.ts'
+import { type FetchSession, FIRST_VERSION_WITH_TOPIC_IDS, type WantedPartition } from './fetch-sessions.ts'
 import type { FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
 import { type FetchBounds, type FetchedPart, type FetchOutcome, fetchPartitions } from './partition-fetch.ts'
-import { followersServe } from './preferred-replica.ts'
+import { isFollowerFetchingEnabled } from './preferred-replica.ts'
 
-/** The replica that fetches, as its request says. */
 export interface FetchingReplica {
   readonly id: number
-  /** -1 when its version tells none. */
+  /** -1 if the request version has no broker epoch. */
   readonly brokerEpoch: bigint
 }
 
-const FIRST_VERSION_WITH_TOPIC_IDS = 13
 const NO_SESSION = 0
 
-function isNews(part: FetchedPart): boolean {
+function hasChanged(part: FetchedPart): boolean {
   const { wanted } = part
   return (
     wanted.mentionAlways ||
@@ -48,13 +49,13 @@ export class FollowerFetch implements ParkedFollowerFetch {
   readonly #bounds: FetchBounds
   readonly #maxBytes: number
   readonly #minBytes: number
-  readonly #order: number
+  readonly #sequence: number
   readonly #deadlineMs: number
-  readonly #newsMs: number
-  readonly #forget: Array<() => void> = []
+  readonly #offsetsDelayMs: number
+  readonly #unsubscribers: Array<() => void> = []
   #timer: Timer | null = null
   #timerMs = Number.POSITIVE_INFINITY
-  #mustAnswer = false
+  #mustRespond = false
   #wakeScheduled = false
   #reading = false
   #wokenWhileReading = false
@@ -71,7 +72,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#replica = replica
     this.#session = session
     this.#follower = follower
-    this.#order = orderOf(request._unknownTaggedFields)
+    this.#sequence = readFetchSequence(request._unknownTaggedFields)
     this.#minBytes = request.minBytes
     this.#maxBytes = Math.min(Math.max(0, request.maxBytes), limits.fetchResponseBytesMax)
     const { replication, image } = call.broker.partitions
@@ -81,34 +82,34 @@ export class FollowerFetch implements ParkedFollowerFetch {
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       reader: {
         kind: 'replica',
-        refusal: (partition, wanted) => this.#refusal(partition, wanted),
-        positioned: (partition, wanted) => this.#positioned(partition, wanted),
-        mustWait: (partition) => replication.leaderThrottle.mustWait(partition, replica.id),
+        replicaError: (partition, wanted) => this.#replicaError(partition, wanted),
+        onPosition: (partition, wanted) => this.#recordPosition(partition, wanted),
+        isThrottled: (partition) => replication.leaderThrottle.mustWait(partition, replica.id),
       },
     }
     const nowMs = this.#nowMs()
     this.#deadlineMs = nowMs + Math.max(0, request.maxWaitMs)
     if (image?.brokers.has(replica.id) === true) replication.contact.asked(replica.id, nowMs)
-    this.#newsMs = followersServe(call.broker.settings)
-      ? limits.highWatermarkNewsMsServing
-      : limits.highWatermarkNewsMs
+    this.#offsetsDelayMs = isFollowerFetchingEnabled(call.broker.settings)
+      ? limits.highWatermarkDelayMsFollowerFetching
+      : limits.highWatermarkDelayMs
   }
 
   read(): void {
     this.#reading = true
     this.#wokenWhileReading = false
     const { connection, broker } = this.#call
-    const setAsideBytes = connection.setAside(this.#maxBytes)
-    this.#bounds.maxBytes = setAsideBytes
-    fetchPartitions(broker.partitions, this.#follower.worthALook, this.#bounds, (outcome) => {
+    const reservedBytes = connection.setAside(this.#maxBytes)
+    this.#bounds.maxBytes = reservedBytes
+    fetchPartitions(broker.partitions, this.#follower.dirtyPartitions, this.#bounds, (outcome) => {
       this.#reading = false
-      connection.giveBack(setAsideBytes)
+      connection.giveBack(reservedBytes)
       const enough =
         outcome.failed ||
-        this.#mustAnswer ||
-        (outcome.sizeBytes > 0 && outcome.sizeBytes >= Math.min(this.#minBytes, setAsideBytes)) ||
+        this.#mustRespond ||
+        (outcome.sizeBytes > 0 && outcome.sizeBytes >= Math.min(this.#minBytes, reservedBytes)) ||
         this.#nowMs() >= this.#deadlineMs
-      if (enough || connection.closed) this.#answer(outcome)
+      if (enough || connection.closed) this.#respond(outcome)
       else this.#park(outcome)
     })
   }
@@ -123,16 +124,19 @@ export class FollowerFetch implements ParkedFollowerFetch {
     })
   }
 
-  newsSoon(): void {
-    if (!this.#done) this.#answerAt(this.#nowMs() + this.#newsMs)
+  wakeSoon(): void {
+    if (!this.#done) this.#respondAt(this.#nowMs() + this.#offsetsDelayMs)
   }
 
   #nowMs(): number {
     return this.#call.broker.world.clock.monotonicMs()
   }
 
-  /** As Kafka answers one that is no replica, or that is an earlier life of a broker (KIP-903). */
-  #refusal(partition: Partition, wanted: WantedPartition): number {
+  /**
+   * Kafka's errors for a fetcher that is not a replica, or that is an earlier incarnation of its broker
+   * (KIP-903).
+   */
+  #replicaError(partition: Partition, wanted: WantedPartition): number {
     const { id, brokerEpoch } = this.#replica
     if (!partition.assigned.replicas.includes(id))
       return wanted.currentLeaderEpoch >= 0
@@ -142,10 +146,10 @@ export class FollowerFetch implements ParkedFollowerFetch {
     return brokerEpoch >= 0n && brokerEpoch < registered ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
-  #positioned(partition: Partition, wanted: WantedPartition): number {
+  #recordPosition(partition: Partition, wanted: WantedPartition): number {
     const { id, brokerEpoch } = this.#replica
     const logEndOffset = Number(wanted.fetchOffset)
-    if (this.#follower.takeNamed(wanted))
+    if (this.#follower.takeUpdated(wanted))
       partition.followerFetched({
         replica: id,
         brokerEpoch,
@@ -153,42 +157,42 @@ export class FollowerFetch implements ParkedFollowerFetch {
         logEndOffset,
         logStartOffset: Number(wanted.logStartOffset),
         nowMs: this.#nowMs(),
-        order: this.#order,
+        order: this.#sequence,
       })
     return partition.leader?.isTrustedWrongly(id, logEndOffset) === true ? errorCode.INELIGIBLE_REPLICA : 0
   }
 
   #park(outcome: FetchOutcome): void {
     outcome.release()
-    const hasNews = outcome.parts.some(isNews)
-    this.#follower.lookedAt(outcome.parts, isNews)
-    if (this.#forget.length === 0) {
+    const hasChanges = outcome.parts.some(hasChanged)
+    this.#follower.onRead(outcome.parts, hasChanged)
+    if (this.#unsubscribers.length === 0) {
       this.#follower.park(this)
-      const answerNow = (): void => {
-        this.#mustAnswer = true
+      const respondNow = (): void => {
+        this.#mustRespond = true
         this.wake()
       }
-      this.#forget.push(
-        this.#call.connection.onClosed(answerNow),
-        this.#call.connection.onRequestWaiting(answerNow),
+      this.#unsubscribers.push(
+        this.#call.connection.onClosed(respondNow),
+        this.#call.connection.onRequestWaiting(respondNow),
       )
     }
-    this.#answerAt(this.#deadlineMs)
-    if (hasNews) this.newsSoon()
+    this.#respondAt(this.#deadlineMs)
+    if (hasChanges) this.wakeSoon()
     if (this.#wokenWhileReading) this.wake()
     const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.freeInMs
-    if (throttledMs > 0 && outcome.parts.some((part) => part.isCut))
+    if (throttledMs > 0 && outcome.parts.some((part) => part.hasMore))
       this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
   }
 
-  #answerAt(dueMs: number): void {
+  #respondAt(dueMs: number): void {
     this.#schedule(dueMs, () => {
-      this.#mustAnswer = true
+      this.#mustRespond = true
       this.wake()
     })
   }
 
-  /** The earliest of what was asked for counts. */
+  /** Keeps the earliest of the requested times. */
   #schedule(dueMs: number, callback: () => void): void {
     if (dueMs >= this.#timerMs) return
     this.#timer?.cancel()
@@ -199,21 +203,21 @@ export class FollowerFetch implements ParkedFollowerFetch {
     })
   }
 
-  #answer(outcome: FetchOutcome): void {
+  #respond(outcome: FetchOutcome): void {
     this.#done = true
     this.#timer?.cancel()
     this.#follower.park(null)
-    for (const forget of this.#forget) forget()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
     const isFull = this.#session === null
-    const parts = outcome.parts.filter((part) => isFull || isNews(part))
+    const parts = outcome.parts.filter((part) => isFull || hasChanged(part))
     for (const part of parts) {
       const { wanted } = part
       wanted.lastHighWatermark = BigInt(part.highWatermark)
       wanted.lastLogStartOffset = BigInt(part.logStartOffset)
-      // Beside where it has to cut its log a follower heeds nothing: no marks of a log that it does not share yet.
+      // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
       wanted.mentionAlways = part.errorCode !== 0 || part.divergingEpoch !== null
     }
-    this.#follower.told(outcome)
+    this.#follower.onResponded(outcome)
     const { replication } = this.#call.broker.partitions
     replication.sentToReplica(this.#replica.id, parts)
     this.#call.reply(

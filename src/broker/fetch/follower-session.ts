@@ -1,8 +1,8 @@
 /**
- * What the leader keeps of one follower's fetch session: which partitions are worth a look for its next answer.
+ * Tracks which partitions of a follower's fetch session need a read for the next response.
  *
- * A fetch of a thousand quiet partitions must cost nothing for each of them, so the session watches its partitions for
- * as long as it lives and looks only at those that were named, have grown, or have news. It reads nothing itself.
+ * A fetch must do no work for idle partitions. The session therefore watches its partitions and marks one
+ * dirty when a request names it, its log grows or its offsets move.
  */
 import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
@@ -13,12 +13,12 @@ import type { WantedPartition } from './fetch-sessions.ts'
 import type { FetchedPart, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
 
-/** A fetch of this session that waits for something to tell. */
+/** A fetch that is waiting for data. */
 export interface ParkedFollowerFetch {
-  /** There are records, or something that must not wait. */
+  /** There are records or a change that must not wait. */
   wake(): void
-  /** A high watermark or a log start moved: worth an answer soon. */
-  newsSoon(): void
+  /** The high watermark or log start offset moved, which can wait briefly. */
+  wakeSoon(): void
 }
 
 export class FollowerSession implements ReplicaWatcher {
@@ -26,10 +26,10 @@ export class FollowerSession implements ReplicaWatcher {
   readonly #registry: PartitionRegistry
   readonly #watched = new Map<Partition, WantedPartition>()
   readonly #partitionOf = new Map<WantedPartition, Partition>()
-  /** Worth a look, in the order in which they are served. */
-  readonly #worthALook = new RecurringSet<WantedPartition>()
-  /** Named by the request under way: their positions are news. */
-  readonly #named = new RecurringSet<WantedPartition>()
+  /** In read order. */
+  readonly #dirty = new RecurringSet<WantedPartition>()
+  /** The partitions whose fetch offset the current request updated. */
+  readonly #updated = new RecurringSet<WantedPartition>()
   readonly #silence: SilenceWatch
   #parked: ParkedFollowerFetch | null = null
 
@@ -44,85 +44,82 @@ export class FollowerSession implements ReplicaWatcher {
     })
   }
 
-  /** What the next answer has to look at. */
-  get worthALook(): readonly WantedPartition[] {
-    return [...this.#worthALook]
+  get dirtyPartitions(): readonly WantedPartition[] {
+    return [...this.#dirty]
   }
 
-  /** A request named these, and forgot those. */
   update(named: readonly WantedPartition[], forgotten: readonly WantedPartition[], byTopicId: boolean): void {
     this.#silence.onFetch()
-    for (const wanted of forgotten) this.#forget(wanted)
+    for (const wanted of forgotten) this.#remove(wanted)
     for (const wanted of named) {
-      this.#named.add(wanted)
-      this.#worthALook.add(wanted)
+      this.#updated.add(wanted)
+      this.#dirty.add(wanted)
       this.#watch(wanted, byTopicId)
     }
   }
 
-  /** Whether the request under way told the position of that partition; once. */
-  takeNamed(wanted: WantedPartition): boolean {
-    return this.#named.delete(wanted)
+  /** Returns true once if the current request updated the partition's fetch offset. */
+  takeUpdated(wanted: WantedPartition): boolean {
+    return this.#updated.delete(wanted)
   }
 
-  /** That fetch waits now; null: none does. */
+  /** Sets or clears the waiting fetch. */
   park(parked: ParkedFollowerFetch | null): void {
     this.#parked = parked
   }
 
-  /** These were looked at and nothing was told: who has no news rests until it has. */
-  lookedAt(parts: readonly FetchedPart[], hasNews: (part: FetchedPart) => boolean): void {
-    for (const part of parts) if (!hasNews(part)) this.#rest(part)
+  /** After a read that sent no response, marks the unchanged partitions clean. */
+  onRead(parts: readonly FetchedPart[], hasChanged: (part: FetchedPart) => boolean): void {
+    for (const part of parts) if (!hasChanged(part)) this.#markClean(part)
   }
 
-  /** This was told: whatever has more to copy goes to the end of the queue, so that none starves. */
-  told({ parts, sizeBytes }: Pick<FetchOutcome, 'parts' | 'sizeBytes'>): void {
+  /** A partition with more data moves to the end of the read order, so that no partition starves. */
+  onResponded({ parts, sizeBytes }: Pick<FetchOutcome, 'parts' | 'sizeBytes'>): void {
     this.#silence.onResponse(sizeBytes)
     for (const part of parts) {
       const isDone =
-        part.sizeBytes === 0 && !part.isCut && part.errorCode === 0 && part.divergingEpoch === null
-      if (isDone) this.#rest(part)
-      else if (this.#worthALook.delete(part.wanted)) this.#worthALook.add(part.wanted)
+        part.sizeBytes === 0 && !part.hasMore && part.errorCode === 0 && part.divergingEpoch === null
+      if (isDone) this.#markClean(part)
+      else if (this.#dirty.delete(part.wanted)) this.#dirty.add(part.wanted)
     }
   }
 
-  /** The session is over. */
   end(): void {
     this.#silence.close()
     for (const partition of this.#watched.keys()) partition.unwatchAsReplica(this)
     this.#watched.clear()
     this.#partitionOf.clear()
-    this.#worthALook.clear()
-    this.#named.clear()
+    this.#dirty.clear()
+    this.#updated.clear()
     this.#parked = null
   }
 
   partitionGrew(partition: Partition): void {
-    this.#look(partition)
+    this.#markDirty(partition)
     this.#parked?.wake()
   }
 
   marksMoved(partition: Partition): void {
-    this.#look(partition)
-    this.#parked?.newsSoon()
+    this.#markDirty(partition)
+    this.#parked?.wakeSoon()
   }
 
   partitionChanged(partition: Partition): void {
-    // Who leads in a new epoch has not been told yet.
+    // The leader state of a new epoch does not know yet that the follower is silent.
     if (this.#silence.isSilent) partition.followerSilent(this.#replica, true)
-    this.#look(partition)
+    this.#markDirty(partition)
     this.#parked?.wake()
   }
 
-  #look(partition: Partition): void {
+  #markDirty(partition: Partition): void {
     const wanted = this.#watched.get(partition)
-    if (wanted !== undefined) this.#worthALook.add(wanted)
+    if (wanted !== undefined) this.#dirty.add(wanted)
   }
 
-  /** Not while it has grown since it was read. */
-  #rest({ wanted, partition }: FetchedPart): void {
+  /** A partition that has grown since the read stays dirty. */
+  #markClean({ wanted, partition }: FetchedPart): void {
     const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(wanted.fetchOffset)
-    if (!hasGrown) this.#worthALook.delete(wanted)
+    if (!hasGrown) this.#dirty.delete(wanted)
   }
 
   #watch(wanted: WantedPartition, byTopicId: boolean): void {
@@ -145,10 +142,10 @@ export class FollowerSession implements ReplicaWatcher {
     if (wanted !== undefined) this.#partitionOf.delete(wanted)
   }
 
-  #forget(wanted: WantedPartition): void {
+  #remove(wanted: WantedPartition): void {
     const partition = this.#partitionOf.get(wanted)
     if (partition !== undefined) this.#unwatch(partition)
-    this.#worthALook.forget(wanted)
-    this.#named.forget(wanted)
+    this.#dirty.forget(wanted)
+    this.#updated.forget(wanted)
   }
 }

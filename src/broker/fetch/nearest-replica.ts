@@ -1,31 +1,29 @@
 /**
- * Which replica a consumer should read from (KIP-392), as Kafka's RackAwareReplicaSelector has it: one in its own rack
- * that has what it wants, the leader if that is there too, else the one that is furthest.
+ * Kafka's RackAwareReplicaSelector (KIP-392). Among the replicas in the consumer's rack that hold the fetch
+ * offset, it picks the leader, or else the most up-to-date one.
  */
 
-/** A replica that could serve the consumer. */
 export interface ReadableReplica {
   readonly id: number
-  /** null when its broker tells none. */
   readonly rack: string | null
-  /** One past the last offset that it is known to have. */
+  /** The replica's last known log end offset. */
   readonly endOffset: number
   readonly logStartOffset: number
 }
 
-/** The replica to read from; the leader where nobody is nearer. */
+/** Returns the leader if no replica in the rack qualifies. */
 export function nearestReplica(
   clientRack: string,
   fetchOffset: number,
   leader: number,
   replicas: readonly ReadableReplica[],
 ): number {
-  const near = replicas.filter(
+  const inRack = replicas.filter(
     ({ rack, endOffset, logStartOffset }) =>
       rack === clientRack && endOffset >= fetchOffset && logStartOffset <= fetchOffset,
   )
-  if (near.some(({ id }) => id === leader)) return leader
+  if (inRack.some(({ id }) => id === leader)) return leader
   let best: ReadableReplica | null = null
-  for (const replica of near) if (best === null || replica.endOffset > best.endOffset) best = replica
+  for (const replica of inRack) if (best === null || replica.endOffset > best.endOffset) best = replica
   return best?.id ?? leader
 }

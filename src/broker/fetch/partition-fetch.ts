@@ -1,9 +1,9 @@
 /**
- * Reads for one fetch: partition by partition in the order asked, until the answer is full.
+ * Reads the partitions of one fetch in request order until the response is full.
  *
- * Consumers read up to the high watermark, replicas copy up to the end of the log. Calls back with every partition's
- * part, before it returns when all data was warm. The first batch of the answer comes whole even when it is larger than
- * every bound (KIP-74). The parts own pooled buffers until `release`.
+ * Consumers read up to the high watermark, followers up to the log end. The first batch is returned whole
+ * even if it exceeds the size limits (KIP-74). The callback runs synchronously if no read had to wait. The
+ * result holds pooled buffers until `release`.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { AbortedTransaction, ReadOutcome } from '../../storage/read-outcome.ts'
@@ -18,54 +18,56 @@ export interface FetchedPart {
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStartOffset: number
-  /** null unless the reader asked for committed records only. */
+  /** Null unless the isolation level is read_committed. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null
   readonly buffers: readonly Buffer[]
   readonly sizeBytes: number
-  /** Set when the reader's last epoch does not fit our log (KIP-595): where to truncate to. */
+  /** The truncation point, if the fetcher's log has diverged from this one (KIP-595). */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
-  /** A replica that is nearer to this consumer (KIP-392); -1 when it is best served here. */
+  /** A replica closer to the consumer (KIP-392), or -1. */
   readonly preferredReadReplica: number
-  /** There is more than fitted into the answer. */
-  readonly isCut: boolean
+  /** The partition has more records than the response could take. */
+  readonly hasMore: boolean
 }
 
 export interface FetchOutcome {
   readonly parts: readonly FetchedPart[]
   readonly sizeBytes: number
-  /** Some part is an error or sends its reader elsewhere: it is to be answered at once. */
+  /** A partition has an error, a diverging epoch or a preferred replica, so the response must not wait. */
   readonly failed: boolean
   release(): void
 }
 
 export interface FetchBounds {
-  /** Bytes of the answer at most; what memory allows when the read begins. */
+  /** The size limit of the response, lowered to the memory available when the read begins. */
   maxBytes: number
   readonly readCommitted: boolean
   readonly byTopicId: boolean
   readonly reader: FetchReader
 }
 
-/** Who reads. */
 export type FetchReader =
   | {
       readonly kind: 'consumer'
-      /** It knows that followers may serve it, and is served by them. */
+      /** The request version supports fetching from followers. */
       readonly acceptsFollowers: boolean
-      /** The replica that it should rather read from; -1 for this one. */
+      /** Returns -1 for this replica. */
       readonly preferredReplica: (partition: Partition, fetchOffset: number) => number
     }
   | {
       readonly kind: 'replica'
-      /** 0, or why this replica may not copy the partition from here. */
-      readonly refusal: (partition: Partition, wanted: WantedPartition) => number
-      /** Its history is a prefix of ours, up to where it fetches, or ends before ours begins; 0, or why it gets nothing yet. */
-      readonly positioned: (partition: Partition, wanted: WantedPartition) => number
-      /** Whether its records have to wait (a throttle). */
-      readonly mustWait: (partition: Partition) => boolean
+      /** Returns an error code if the fetcher may not replicate the partition, otherwise 0. */
+      readonly replicaError: (partition: Partition, wanted: WantedPartition) => number
+      /**
+       * Called when the follower's log is a prefix of the leader's or ends before its start. Returns an error
+       * code or 0.
+       */
+      readonly onPosition: (partition: Partition, wanted: WantedPartition) => number
+      /** Whether the replication throttle holds back the partition's records. */
+      readonly isThrottled: (partition: Partition) => boolean
     }
 
-const HERE = -1
+const NO_PREFERRED_REPLICA = -1
 
 function emptyPart(wanted: WantedPartition, code: number): FetchedPart {
   return {
@@ -79,12 +81,12 @@ function emptyPart(wanted: WantedPartition, code: number): FetchedPart {
     buffers: [],
     sizeBytes: 0,
     divergingEpoch: null,
-    preferredReadReplica: HERE,
-    isCut: false,
+    preferredReadReplica: NO_PREFERRED_REPLICA,
+    hasMore: false,
   }
 }
 
-/** Where a reader's history leaves ours, or null when it is a prefix. */
+/** Returns null if the fetcher's log is a prefix of this one. */
 function divergence(partition: Partition, wanted: WantedPartition): FetchedPart['divergingEpoch'] {
   if (wanted.lastFetchedEpoch < 0) return null
   const end = partition.log.endOffsetForLeaderEpoch(wanted.lastFetchedEpoch)
@@ -94,11 +96,10 @@ function divergence(partition: Partition, wanted: WantedPartition): FetchedPart[
   return null
 }
 
-/** One walk over the wanted partitions. */
-class FetchWalk {
+class FetchRead {
   readonly #registry: PartitionRegistry
   readonly #wanted: readonly WantedPartition[]
-  readonly #bounds: FetchBounds
+  readonly #params: FetchBounds
   readonly #done: (outcome: FetchOutcome) => void
   readonly #parts: FetchedPart[] = []
   readonly #releases: Array<() => void> = []
@@ -110,16 +111,19 @@ class FetchWalk {
   constructor(
     registry: PartitionRegistry,
     wanted: readonly WantedPartition[],
-    bounds: FetchBounds,
+    params: FetchBounds,
     done: (outcome: FetchOutcome) => void,
   ) {
     this.#registry = registry
     this.#wanted = wanted
-    this.#bounds = bounds
+    this.#params = params
     this.#done = done
   }
 
-  /** Goes on until a read has to wait; a read that is done at once continues this very loop. */
+  /**
+   * Runs until a read has to wait. A read that completes synchronously continues the loop instead of
+   * recursing.
+   */
   step(): void {
     if (this.#stepping) return
     this.#stepping = true
@@ -127,7 +131,7 @@ class FetchWalk {
     while (!waiting && this.#next < this.#wanted.length) {
       const wanted = this.#wanted[this.#next] as WantedPartition
       let calledBack = false
-      this.#one(wanted, () => {
+      this.#readPartition(wanted, () => {
         calledBack = true
         this.#next++
         this.step()
@@ -150,32 +154,32 @@ class FetchWalk {
     })
   }
 
-  #one(wanted: WantedPartition, next: () => void): void {
-    const found = this.#bounds.byTopicId
+  #readPartition(wanted: WantedPartition, next: () => void): void {
+    const found = this.#params.byTopicId
       ? this.#registry.byTopicId(wanted.topicId, wanted.index)
       : this.#registry.byName(wanted.topic, wanted.index)
-    const code = typeof found === 'number' ? found : this.#refusal(found, wanted)
+    const code = typeof found === 'number' ? found : this.#accessError(found, wanted)
     if (typeof found === 'number' || code !== 0) {
-      this.#refuse(wanted, code, next)
+      this.#fail(wanted, code, next)
       return
     }
     const diverging = divergence(found, wanted)
     if (diverging !== null) this.#push(this.#part(wanted, found, { divergingEpoch: diverging }))
-    else if (!this.#isElsewhere(found, wanted)) {
+    else if (!this.#redirect(found, wanted)) {
       this.#read(wanted, found, next)
       return
     }
     next()
   }
 
-  #refuse(wanted: WantedPartition, code: number, next: () => void): void {
+  #fail(wanted: WantedPartition, code: number, next: () => void): void {
     this.#push(emptyPart(wanted, code))
     next()
   }
 
-  /** 0, or why this reader gets nothing of the partition here. */
-  #refusal(partition: Partition, wanted: WantedPartition): number {
-    const { reader } = this.#bounds
+  /** Returns an error code or 0. */
+  #accessError(partition: Partition, wanted: WantedPartition): number {
+    const { reader } = this.#params
     const { log } = partition
     const fetchOffset = Number(wanted.fetchOffset)
     const code =
@@ -184,69 +188,74 @@ class FetchWalk {
         : partition.leaderError(wanted.currentLeaderEpoch)
     if (code !== 0) return code
     if (reader.kind === 'replica') {
-      const refused = reader.refusal(partition, wanted)
-      if (refused !== 0) return refused
-      // What lies before the log start is gone, however the histories compare; and who ends there has lost what is committed.
+      const replicaCode = reader.replicaError(partition, wanted)
+      if (replicaCode !== 0) return replicaCode
+      // Below the log start offset the epochs cannot be compared. Still record the position: the follower may
+      // have lost committed records.
       if (fetchOffset < log.logStartOffset)
-        return reader.positioned(partition, wanted) || errorCode.OFFSET_OUT_OF_RANGE
+        return reader.onPosition(partition, wanted) || errorCode.OFFSET_OUT_OF_RANGE
     }
     return 0
   }
 
-  /** Sends a consumer to a replica that is nearer to it. */
-  #isElsewhere(partition: Partition, wanted: WantedPartition): boolean {
-    const { reader } = this.#bounds
+  /** Redirects a consumer to a closer replica, if there is one. */
+  #redirect(partition: Partition, wanted: WantedPartition): boolean {
+    const { reader } = this.#params
     if (reader.kind !== 'consumer') return false
     const preferredReadReplica = reader.preferredReplica(partition, Number(wanted.fetchOffset))
-    if (preferredReadReplica === HERE) return false
+    if (preferredReadReplica === NO_PREFERRED_REPLICA) return false
     this.#push(this.#part(wanted, partition, { preferredReadReplica }))
     return true
   }
 
-  /** A replica is told none while this leader cannot know what earlier ones have committed; Kafka's do not heed it. */
+  /**
+   * Followers get -1 until a new leader knows what its predecessors committed. Kafka's followers ignore this
+   * field.
+   */
   #lastStableOffset({ log, isHighWatermarkBehind }: Partition): number {
-    return this.#bounds.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
+    return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
   }
 
   #read(wanted: WantedPartition, partition: Partition, next: () => void): void {
     const { log } = partition
-    const { reader } = this.#bounds
+    const { reader } = this.#params
     const fetchOffset = Number(wanted.fetchOffset)
-    // A reader may stand between the high watermark and the log end: it waits, it is not out of range.
+    // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < log.logStartOffset) {
-      // A follower that serves consumers may be behind what its leader sent them here with (KIP-392).
+      // A follower may not have reached the offset for which the leader redirected the consumer (KIP-392).
       const isBehind = fetchOffset > log.logEndOffset && !partition.isLeader
-      this.#refuse(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
+      this.#fail(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
     // The consumer has read from an epoch that this leader's log never had.
     if (reader.kind === 'consumer' && partition.isLeader && wanted.lastFetchedEpoch > partition.leaderEpoch) {
-      this.#refuse(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
+      this.#fail(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
-    const unfit = reader.kind === 'replica' ? reader.positioned(partition, wanted) : 0
-    if (unfit !== 0) {
-      this.#refuse(wanted, unfit, next)
+    const positionCode = reader.kind === 'replica' ? reader.onPosition(partition, wanted) : 0
+    if (positionCode !== 0) {
+      this.#fail(wanted, positionCode, next)
       return
     }
     const upperBoundOffset =
       reader.kind === 'replica'
         ? log.writtenOffset
-        : this.#bounds.readCommitted
+        : this.#params.readCommitted
           ? log.lastStableOffset
           : log.highWatermark
-    const leftBytes = this.#bounds.maxBytes - this.#sizeBytes
-    const isFull = leftBytes <= 0 && this.#sizeBytes > 0
-    const isHeld = reader.kind === 'replica' && fetchOffset < upperBoundOffset && reader.mustWait(partition)
-    if (fetchOffset >= upperBoundOffset || isFull || isHeld) {
-      this.#push(this.#part(wanted, partition, { isCut: fetchOffset < upperBoundOffset }))
+    const remainingBytes = this.#params.maxBytes - this.#sizeBytes
+    const isFull = remainingBytes <= 0 && this.#sizeBytes > 0
+    const isThrottled =
+      reader.kind === 'replica' && fetchOffset < upperBoundOffset && reader.isThrottled(partition)
+    if (fetchOffset >= upperBoundOffset || isFull || isThrottled) {
+      this.#push(this.#part(wanted, partition, { hasMore: fetchOffset < upperBoundOffset }))
       next()
       return
     }
     log.read(
       fetchOffset,
       {
-        sizeBytesMax: Math.max(0, Math.min(wanted.partitionMaxBytes, leftBytes)),
+        sizeBytesMax: Math.max(0, Math.min(wanted.partitionMaxBytes, remainingBytes)),
         upperBoundOffset,
         atLeastOneBatch: this.#sizeBytes === 0,
         skipsEmptyBatches: reader.kind === 'consumer',
@@ -254,7 +263,7 @@ class FetchWalk {
       (outcome) => {
         this.#push(
           outcome.ok
-            ? this.#part(wanted, partition, { slice: outcome, isCut: outcome.sizeBytes === 0 })
+            ? this.#part(wanted, partition, { slice: outcome, hasMore: outcome.sizeBytes === 0 })
             : emptyPart(wanted, outcome.errorCode),
         )
         next()
@@ -269,14 +278,14 @@ class FetchWalk {
       readonly slice?: ReadOutcome & { ok: true }
       readonly divergingEpoch?: FetchedPart['divergingEpoch']
       readonly preferredReadReplica?: number
-      readonly isCut?: boolean
+      readonly hasMore?: boolean
     },
   ): FetchedPart {
     const { log } = partition
     const { slice } = found
     if (slice !== undefined) this.#releases.push(() => slice.release())
     const aborted =
-      this.#bounds.readCommitted && slice !== undefined && slice.sizeBytes > 0
+      this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0
         ? log.abortedTransactions(slice.baseOffset, slice.nextOffset)
         : []
     return {
@@ -286,29 +295,32 @@ class FetchWalk {
       highWatermark: log.highWatermark,
       lastStableOffset: this.#lastStableOffset(partition),
       logStartOffset: log.logStartOffset,
-      abortedTransactions: this.#bounds.readCommitted ? aborted : null,
+      abortedTransactions: this.#params.readCommitted ? aborted : null,
       buffers: slice?.buffers ?? [],
       sizeBytes: slice?.sizeBytes ?? 0,
       divergingEpoch: found.divergingEpoch ?? null,
-      preferredReadReplica: found.preferredReadReplica ?? HERE,
-      isCut: found.isCut ?? false,
+      preferredReadReplica: found.preferredReadReplica ?? NO_PREFERRED_REPLICA,
+      hasMore: found.hasMore ?? false,
     }
   }
 
   #push(part: FetchedPart): void {
     this.#parts.push(part)
     this.#sizeBytes += part.sizeBytes
-    if (part.errorCode !== 0 || part.divergingEpoch !== null || part.preferredReadReplica !== HERE)
+    if (
+      part.errorCode !== 0 ||
+      part.divergingEpoch !== null ||
+      part.preferredReadReplica !== NO_PREFERRED_REPLICA
+    )
       this.#failed = true
   }
 }
 
-/** Reads what is wanted, within the bounds. */
 export function fetchPartitions(
   registry: PartitionRegistry,
   wanted: readonly WantedPartition[],
-  bounds: FetchBounds,
+  params: FetchBounds,
   done: (outcome: FetchOutcome) => void,
 ): void {
-  new FetchWalk(registry, wanted, bounds, done).step()
+  new FetchRead(registry, wanted, params, done).step()
 }

@@ -1,7 +1,7 @@
 /**
- * The replica that a consumer of some rack is sent to, partition by partition; the leader alone sends anybody anywhere.
+ * Chooses the preferred read replica of a consumer (KIP-392).
  *
- * Nobody is sent while no rack-aware selector is configured, or when the consumer tells no rack.
+ * Only the leader redirects, and only if a rack-aware selector is configured and the consumer sends its rack.
  */
 
 import type { BrokerServices } from '../handlers/common/services.ts'
@@ -9,34 +9,33 @@ import type { Partition } from '../partitions/partition.ts'
 import { nearestReplica, type ReadableReplica } from './nearest-replica.ts'
 
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
-const HERE = -1
+const NO_PREFERRED_REPLICA = -1
 
-const stay = (): number => HERE
+const noPreference = (): number => NO_PREFERRED_REPLICA
 
-/** Whether consumers may be sent to followers at all. */
-export function followersServe(settings: Pick<BrokerServices['settings'], 'text'>): boolean {
+export function isFollowerFetchingEnabled(settings: Pick<BrokerServices['settings'], 'text'>): boolean {
   const selector = settings.text('replica.selector.class')
   return selector !== null && RACK_AWARE.test(selector)
 }
 
-/** A function that names the replica for a partition and an offset; -1 for this one. */
+/** The returned function gives -1 if the consumer should stay on this broker. */
 export function preferredReplicaFor(
   broker: Pick<BrokerServices, 'partitions' | 'settings' | 'config'>,
   clientRack: string,
 ): (partition: Partition, fetchOffset: number) => number {
-  if (clientRack === '' || !followersServe(broker.settings)) return stay
+  if (clientRack === '' || !isFollowerFetchingEnabled(broker.settings)) return noPreference
   return (partition, fetchOffset) => {
     const { leader } = partition
-    if (leader === null || partition.assigned.replicas.length === 1) return HERE
+    if (leader === null || partition.assigned.replicas.length === 1) return NO_PREFERRED_REPLICA
     const { nodeId } = broker.config
-    const replicas = readable(partition, nodeId, broker.partitions)
+    const replicas = readableReplicas(partition, nodeId, broker.partitions)
     const nearest = nearestReplica(clientRack, fetchOffset, nodeId, replicas)
-    return nearest === nodeId ? HERE : nearest
+    return nearest === nodeId ? NO_PREFERRED_REPLICA : nearest
   }
 }
 
-/** This replica, and the followers that live and have fetched. */
-function readable(
+/** The leader, and the followers that are unfenced and have fetched. */
+function readableReplicas(
   partition: Partition,
   nodeId: number,
   { image, brokerEpochs }: BrokerServices['partitions'],

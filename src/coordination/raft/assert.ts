@@ -1,11 +1,11 @@
 /**
- * An assertion of the Raft machine: what only a wrong host, or two logs that cannot both be, would break.
+ * Invariant checks of the Raft state machine. They fail only on a host bug or on logs that contradict each
+ * other.
  *
- * It stays on in production, and stops the node rather than let it forget something that was committed. Never for what
- * a message says: that is checked and ignored.
+ * They stay on in production, because stopping the node is safer than losing a committed entry. Invalid
+ * messages are ignored and must never trigger one.
  */
 
-/** Throws with what should have held. */
 export function assert(condition: boolean, invariant: string): asserts condition {
-  if (!condition) throw new Error(`this does not hold: ${invariant}`)
+  if (!condition) throw new Error(`Raft invariant violated: ${invariant}`)
 }

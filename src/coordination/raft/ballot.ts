@@ -1,7 +1,7 @@
 /**
- * One question to all voters, and what they have said: for pre-votes and votes alike.
+ * Collects the responses to one round of vote or pre-vote requests.
  *
- * An answer counts only from the very voter that was asked, disk included, and by the set of voters that counts now.
+ * A response counts only if its id and directory id match a voter in the current voter set.
  */
 import type { RaftMessage, ReplicaKey } from './message.ts'
 import type { NodeState } from './node-state.ts'
@@ -12,14 +12,13 @@ export type VoteResponse = Extract<RaftMessage, { type: 'vote-response' }>
 
 export class Ballot {
   readonly #node: NodeState
-  #answers: readonly { readonly replica: ReplicaKey; readonly granted: boolean }[] = []
+  #responses: readonly { readonly replica: ReplicaKey; readonly granted: boolean }[] = []
 
   constructor(node: NodeState) {
     this.#node = node
   }
 
-  /** Asks every other voter. */
-  ask(isPreVote: boolean, isTransfer: boolean): void {
+  requestVotes(isPreVote: boolean, isTransfer: boolean): void {
     const { epoch, self: candidate, log, voters } = this.#node
     for (const { id, directoryId } of voters.current) {
       if (id === candidate.id) continue
@@ -36,32 +35,35 @@ export class Ballot {
     }
   }
 
-  /** A replica may grant what it has refused, and not the other way; who is no voter is not heard. */
-  count(replica: ReplicaKey, granted: boolean): void {
+  /** A grant replaces an earlier rejection, but not the reverse. Responses from non-voters are ignored. */
+  record(replica: ReplicaKey, granted: boolean): void {
     if (!this.#node.voters.current.some((voter) => isSameVoter(voter, replica))) return
-    const others = this.#answers.filter(({ replica: one }) => !isSameVoter(one, replica))
-    if (granted || others.length === this.#answers.length) this.#answers = [...others, { replica, granted }]
+    const others = this.#responses.filter(({ replica: voter }) => !isSameVoter(voter, replica))
+    if (granted || others.length === this.#responses.length)
+      this.#responses = [...others, { replica, granted }]
   }
 
   get tally(): Tally {
-    return tally(this.#node.voters.current.map((voter) => this.#answerOf(voter)))
+    return tally(this.#node.voters.current.map((voter) => this.#responseOf(voter)))
   }
 
-  /** It cannot be won any more: a majority has refused, or somebody has and no other can be reached. */
+  /** A majority is out of reach, or one voter has rejected and all undecided voters are disconnected. */
   get isLost(): boolean {
-    const { voters, streams } = this.#node
-    const answers = voters.current.map((voter) => ({ id: voter.id, granted: this.#answerOf(voter) }))
-    const isRefused = answers.some(({ granted }) => granted === false)
-    const areOthersGone = answers.every(({ id, granted }) => granted !== null || !streams.has(id))
-    return this.tally === 'lost' || (this.tally === 'open' && isRefused && areOthersGone)
+    const { voters, connectedPeers } = this.#node
+    const responses = voters.current.map((voter) => ({ id: voter.id, granted: this.#responseOf(voter) }))
+    const isRejected = responses.some(({ granted }) => granted === false)
+    const areOthersDisconnected = responses.every(
+      ({ id, granted }) => granted !== null || !connectedPeers.has(id),
+    )
+    return this.tally === 'lost' || (this.tally === 'open' && isRejected && areOthersDisconnected)
   }
 
   get granted(): readonly ReplicaKey[] {
-    return this.#answers.filter(({ granted }) => granted).map(({ replica }) => replica)
+    return this.#responses.filter(({ granted }) => granted).map(({ replica }) => replica)
   }
 
-  /** null: it has said nothing. */
-  #answerOf(voter: ReplicaKey): boolean | null {
-    return this.#answers.find(({ replica }) => isSameVoter(voter, replica))?.granted ?? null
+  /** Null if the voter has not responded. */
+  #responseOf(voter: ReplicaKey): boolean | null {
+    return this.#responses.find(({ replica }) => isSameVoter(voter, replica))?.granted ?? null
   }
 }

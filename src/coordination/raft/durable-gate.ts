@@ -1,8 +1,8 @@
 /**
- * Keeps messages back until the epoch and the vote that they tell are on the disk (trap 14).
+ * Withholds outgoing messages until the epoch and vote that they reflect are synced. Otherwise a node could
+ * restart and vote twice in one epoch.
  *
- * A message waits for every state that was decided before it, and for no later one. It must never let one pass early,
- * and it decides nothing about what the messages say.
+ * A message waits for every state change made before it, and for no later one.
  */
 import { assert } from './assert.ts'
 import type { RaftEffect } from './effect.ts'
@@ -21,34 +21,33 @@ function isSameState(a: DurableState, b: DurableState): boolean {
 }
 
 export class DurableGate {
-  #unpersisted: { readonly number: number; readonly state: DurableState }[] = []
-  #asked = 0
+  #unpersisted: { readonly sequence: number; readonly state: DurableState }[] = []
+  #requestedCount = 0
   #withheld: { readonly after: number; readonly effect: SendEffect }[] = []
 
-  /** Whether all that was decided is on the disk. */
+  /** Whether every requested write has completed. */
   get isOpen(): boolean {
     return this.#unpersisted.length === 0
   }
 
-  /** A state is on its way to the disk. */
-  ask(state: DurableState): void {
-    this.#unpersisted.push({ number: ++this.#asked, state })
+  onWriteRequested(state: DurableState): void {
+    this.#unpersisted.push({ sequence: ++this.#requestedCount, state })
   }
 
-  /** `isNext`: the state that the message tells is the one that will be asked for next. */
+  /** `isNext`: the message reflects a state whose write has not been requested yet. */
   withhold(effect: SendEffect, isNext: boolean): void {
     if (this.#withheld.length >= raftLimits.withheldMessagesMax) return
-    this.#withheld.push({ after: this.#asked + (isNext ? 1 : 0), effect })
+    this.#withheld.push({ after: this.#requestedCount + (isNext ? 1 : 0), effect })
   }
 
-  /** Messages that may go now. Throws for a state that nobody asked to be written. */
-  persisted(state: DurableState): readonly SendEffect[] {
-    const index = this.#unpersisted.findIndex((asked) => isSameState(asked.state, state))
-    assert(index >= 0, 'only a state that was asked for is persisted')
-    const number = this.#unpersisted[index]?.number ?? 0
+  /** Returns the messages that may now be sent. Throws if no write of this state was requested. */
+  onPersisted(state: DurableState): readonly SendEffect[] {
+    const index = this.#unpersisted.findIndex((pending) => isSameState(pending.state, state))
+    assert(index >= 0, 'a persisted state was requested')
+    const sequence = this.#unpersisted[index]?.sequence ?? 0
     this.#unpersisted.splice(0, index + 1)
-    const released = this.#withheld.filter(({ after }) => after <= number)
-    this.#withheld = this.#withheld.filter(({ after }) => after > number)
+    const released = this.#withheld.filter(({ after }) => after <= sequence)
+    this.#withheld = this.#withheld.filter(({ after }) => after > sequence)
     return released.map(({ effect }) => effect)
   }
 }

@@ -1,13 +1,13 @@
 /**
- * What a Raft node wants done. The host carries effects out in their order.
+ * The outputs of the Raft state machine. The host executes them in order.
  *
- * Nothing that an effect promises to another node may be sent before what it promises is on the disk: the machine keeps
- * such messages back until the event that says so, the host needs no rule of its own.
+ * The state machine withholds each message until the state it depends on is durable, so the host needs no
+ * ordering rule of its own.
  */
 import type { DurableState, RaftTimer } from './event.ts'
 import type { LogEnd, RaftMessage, SnapshotId, Voter } from './message.ts'
 
-/** Token of a change that the machine makes by itself; nobody waits for it, and its commit is not told. */
+/** Token of a voter change that the leader starts by itself. Its commit is not reported. */
 export const NO_TOKEN = -1
 
 export type VoterChangeRefusal =
@@ -19,20 +19,22 @@ export type VoterChangeRefusal =
   | 'not-one-change'
   /** The new voter has not caught up with the log. */
   | 'not-caught-up'
-  /** Of the voters that there would be, too few are heard to commit anything, this change included. */
+  /** Too few voters of the new set are reachable to commit anything, including this change. */
   | 'no-majority-left'
 
-/** The whole time-out; a short random wait, in which another may win an election; or none. */
+/** The full timeout, a short random back-off that lets another candidate win, or no delay. */
 export type TimerWait = 'whole' | 'soon' | 'at-once'
 
 export type RaftEffect =
-  /** Write and sync `quorum-state`; answered by `state-persisted`. */
+  /** Write and sync `quorum-state`, then report `state-persisted`. */
   | { readonly type: 'persist-state'; readonly state: DurableState }
   | { readonly type: 'send'; readonly to: number; readonly message: RaftMessage }
   /**
-   * Read batches from `previous.endOffset` up to the end of the log, as it is then, and send them as an append-request of
-   * this epoch and round; answered by `entries-sent`. At most one at a time for each node. When the node does not lead
-   * that epoch any more by the time they are read, nothing may be sent: the log may be another one by then.
+   * Read batches from `previous.endOffset` to the current log end, send them as an append-request with this
+   * epoch and round, then report `entries-sent`. At most one is in flight per peer.
+   *
+   * The host must send nothing if the node has stopped leading that epoch during the read, because the log
+   * may have been truncated.
    */
   | {
       readonly type: 'send-entries'
@@ -41,7 +43,7 @@ export type RaftEffect =
       readonly previous: LogEnd
       readonly round: number
     }
-  /** Read a piece of the snapshot from `position` on and send it as a snapshot-chunk. */
+  /** Read a chunk of the snapshot at `position` and send it as a snapshot-chunk. */
   | {
       readonly type: 'send-snapshot'
       readonly to: number
@@ -49,40 +51,48 @@ export type RaftEffect =
       readonly snapshot: SnapshotId
       readonly position: number
     }
-  /** Append a leader's batches as they are; answered by `log-persisted` (and `voters-appended` where they hold voters). */
+  /**
+   * Append the leader's batches unchanged. Report `voters-appended` for each voter set in them, then
+   * `log-persisted`.
+   */
   | { readonly type: 'append'; readonly batches: readonly Buffer[]; readonly endOffset: number }
-  /** Drop everything from `offset` on; answered by `truncated`. Never below the high watermark: that is an assertion. */
+  /** Truncate the log to `offset`, then report `truncated`. The offset is never below the high watermark. */
   | { readonly type: 'truncate'; readonly offset: number }
-  /** Keep a piece of a snapshot. */
+  /** Store a received snapshot chunk. */
   | {
       readonly type: 'keep-chunk'
       readonly snapshot: SnapshotId
       readonly position: number
       readonly bytes: Buffer
     }
-  /** All pieces are there: make the snapshot the beginning of the log; answered by `snapshot-installed`. */
+  /** Replace the log with the fully received snapshot, then report `snapshot-installed`. */
   | { readonly type: 'install-snapshot'; readonly snapshot: SnapshotId }
-  /** Entries below are committed; the host applies them. */
+  /** Entries below `offset` are committed, and the host applies them. */
   | { readonly type: 'advance-high-watermark'; readonly offset: number }
   /**
-   * This node leads: append a LeaderChange batch of the epoch, then serve. When `voters` is not empty a Voters batch
-   * follows it: the voters were only configured until now.
+   * The node became leader: append a LeaderChange batch for the epoch. If `voters` is not empty, the voter
+   * set has so far come from static config, and a Voters batch follows.
    */
   | { readonly type: 'lead'; readonly epoch: number; readonly voters: readonly Voter[] }
-  /** It leads no more: what was decided and is not committed is not known to happen; waiters are told. */
+  /**
+   * The node stopped leading. The outcome of its uncommitted entries is unknown, and the host notifies their
+   * callers.
+   */
   | { readonly type: 'resign'; readonly epoch: number }
-  /** Who leads changed, as far as this node knows. */
+  /** The known leader or epoch changed. */
   | { readonly type: 'leader-known'; readonly leaderId: number | null; readonly epoch: number }
   /**
-   * Append a Voters batch; answered by `appended` and `voters-appended`. With `NO_TOKEN` the machine itself writes down
-   * the disks of voters that were only configured.
+   * Append a Voters batch, then report `appended` and `voters-appended`. With `NO_TOKEN` the leader is
+   * recording the directory ids of statically configured voters.
    */
   | { readonly type: 'append-voters'; readonly token: number; readonly voters: readonly Voter[] }
   | { readonly type: 'voters-refused'; readonly token: number; readonly reason: VoterChangeRefusal }
-  /** The change of that token is committed. */
   | { readonly type: 'voters-committed'; readonly token: number }
-  /** See whether anybody listens where the node should; answered by `probed`, or never. */
+  /**
+   * Check whether the peer's process accepts connections. The host reports `probed`, unless the result is
+   * inconclusive.
+   */
   | { readonly type: 'probe'; readonly peer: number }
-  /** Start the timer, or start it again. */
+  /** Start or restart the timer. */
   | { readonly type: 'set-timer'; readonly timer: RaftTimer; readonly wait: TimerWait }
   | { readonly type: 'cancel-timer'; readonly timer: RaftTimer }

@@ -1,21 +1,19 @@
-/**
- * What happens to a Raft node. Time, disk and network reach the machine only through these.
- */
+/** The inputs of the Raft state machine. Time, disk and network reach it only through these events. */
 import type { EntrySpan, RaftMessage, ReplicaKey, SnapshotId, Voter } from './message.ts'
 
-/** Timers of the machine; the host draws the randomised length of `election`. */
+/** The host chooses the durations and randomizes that of `election`. */
 export type RaftTimer =
-  /** No word of a leader for this long: see whether an election could be won. */
+  /** The leader has been silent for the election timeout. */
   | 'election'
-  /** A leader's: send heartbeats. */
+  /** Leader only: send heartbeats. */
   | 'heartbeat'
-  /** A leader's: has a majority been heard of? */
+  /** Leader only: check that a majority has responded since the last check. */
   | 'check-quorum'
 
-/** What must be on the disk before a vote or an epoch is told to anybody (trap 14): the `quorum-state` file. */
+/** The contents of `quorum-state`. It must be synced before a message reveals the epoch or the vote. */
 export interface DurableState {
   readonly epoch: number
-  /** Who got this node's vote in the epoch; null nobody yet. */
+  /** Null until this node votes in the epoch. */
   readonly votedFor: ReplicaKey | null
   readonly leaderId: number | null
 }
@@ -23,48 +21,51 @@ export interface DurableState {
 export type RaftEvent =
   | { readonly type: 'message'; readonly from: number; readonly message: RaftMessage }
   | { readonly type: 'timer'; readonly timer: RaftTimer }
-  /** The state of the newest `persist-state` effect is on the disk; states reach it in order. */
+  /** A `persist-state` effect has completed. Writes complete in order. */
   | { readonly type: 'state-persisted'; readonly state: DurableState }
   /**
-   * As leader, the host has put entries at the end of the log; not on the disk yet. Until it is told of them the machine
-   * takes the log to end before them: what was not told when it says `resign` the host drops, before anything follows.
+   * The host has appended entries as leader, and has not synced them yet. On `resign` the host must first
+   * drop any entries that it has not reported, because the state machine does not know of them.
    */
   | { readonly type: 'appended'; readonly span: EntrySpan }
   /**
-   * The log is on the disk up to here. What comes after `truncated` or `snapshot-installed` speaks of the log as it is
-   * from then on: a sync that began before counts only up to the cut.
+   * The log is synced up to `endOffset`. After `truncated` or `snapshot-installed` the offset refers to the
+   * new log, so a sync that began earlier counts only up to the truncation point.
    */
   | { readonly type: 'log-persisted'; readonly endOffset: number }
-  /** The cut asked for by `truncate` is on the disk. */
+  /** A `truncate` effect is durable. */
   | { readonly type: 'truncated'; readonly endOffset: number }
-  /** Entries up to here have been applied: what this node serves. */
+  /** Entries below `offset` are applied to the metadata image. */
   | { readonly type: 'applied'; readonly offset: number }
-  /** The host has read and sent the entries of a `send-entries` effect, up to `endOffset`; -1: it could not. */
+  /** A `send-entries` effect has completed. `endOffset` is -1 if nothing was sent. */
   | { readonly type: 'entries-sent'; readonly to: number; readonly epoch: number; readonly endOffset: number }
   /**
-   * The log at `offset` holds a set of voters: it counts from the append on, committed or not. Told right after
-   * `appended`, or after the `append` effect that brought it, before `log-persisted` says that it is on the disk.
+   * The log holds a voter set at `offset`, which takes effect before it is committed. The host reports it
+   * right after `appended` or the `append` effect, and before `log-persisted`.
    */
   | { readonly type: 'voters-appended'; readonly offset: number; readonly voters: readonly Voter[] }
-  /** This node has written a snapshot of its own and may have dropped the log before it. */
+  /** This node has written a snapshot and may have deleted the log before it. */
   | {
       readonly type: 'snapshot-written'
       readonly snapshot: SnapshotId
       readonly logStartOffset: number
       readonly voters: readonly Voter[]
     }
-  /** A snapshot from the leader has replaced the log; null: what came was not whole. */
+  /** The leader's snapshot has replaced the log. `snapshot` is null if it was incomplete or corrupt. */
   | {
       readonly type: 'snapshot-installed'
       readonly snapshot: SnapshotId | null
       readonly voters: readonly Voter[]
     }
-  /** The stream to a node is there, or is gone: a hint that it may be dead, never a proof. */
+  /** The stream to a peer opened or closed. A disconnect does not prove that the peer is dead. */
   | { readonly type: 'connected'; readonly peer: number }
   | { readonly type: 'disconnected'; readonly peer: number }
-  /** What `probe` found: whether connections are taken where the node listens; if not, its process is gone. */
+  /** The result of a `probe`. A peer that refuses connections is dead. */
   | { readonly type: 'probed'; readonly peer: number; readonly isListening: boolean }
-  /** The operator, or a stop, wants another leader; null: whoever is furthest. */
+  /**
+   * Requested by the operator or by a graceful shutdown. With null the leader picks the most up-to-date
+   * voter.
+   */
   | { readonly type: 'transfer-leadership'; readonly to: number | null }
-  /** The operator wants another set of voters; at most one is added, removed or changed. Refused as an effect. */
+  /** Adds, removes or updates at most one voter. An invalid change produces `voters-refused`. */
   | { readonly type: 'change-voters'; readonly token: number; readonly voters: readonly Voter[] }

@@ -1,9 +1,11 @@
 /**
- * A leader's log, taken over: what follower and observer do with entries and snapshots (Raft §5.3, §7; KIP-595).
+ * The receiving side of log replication, shared by followers and observers (Raft §5.3, §7; KIP-595).
  *
- * An answer says `accepted` only up to what is on this disk and known to be the leader's. The high watermark is the
- * leader's, as far as this log is known to agree and is on the disk. Batches are opaque, so a piece that is here in
- * part is not cut: its rest is left, and the leader's next point shows that it lacks.
+ * The replica acknowledges only entries that are synced and known to match the leader's log. Its high
+ * watermark is the leader's, capped at the same offset.
+ *
+ * Batches are opaque and cannot be split. If the log already holds part of a request, the replica skips the
+ * rest, and the leader's next request detects the gap.
  */
 import type { RaftMessage, SnapshotId } from './message.ts'
 import { isSameSnapshot, type NodeState } from './node-state.ts'
@@ -12,141 +14,143 @@ type AppendRequest = Extract<RaftMessage, { type: 'append-request' }>
 type SnapshotChunk = Extract<RaftMessage, { type: 'snapshot-chunk' }>
 type Outcome = Extract<RaftMessage, { type: 'append-response' }>['outcome']
 
-export class Following {
-  /** Null while no leader of this epoch has spoken. */
+export class LogReceiver {
+  /** Null until the leader of this epoch has sent a message. */
   readonly leaderId: number | null
   readonly #node: NodeState
-  /** Up to here the log is known to be the leader's. */
-  #agreedOffset = 0
+  /** The log is known to match the leader's up to this offset. */
+  #matchedOffset = 0
   #leaderHighWatermark = 0
-  /** Newest round that was agreed to; -1 before the first. */
+  /** Latest accepted round; -1 before the first. */
   #round = -1
-  /** Entries wait for the disk, and the leader for the answer. */
-  #owesAnswer = false
-  #answeredOffset = -1
+  /** The leader is waiting for entries that are not synced yet. */
+  #hasPendingAck = false
+  #ackedOffset = -1
 
   constructor(node: NodeState, leaderId: number | null) {
     this.#node = node
     this.leaderId = leaderId
   }
 
-  append(message: AppendRequest): void {
+  onAppendRequest(message: AppendRequest): void {
     const node = this.#node
     if (node.installing !== null) {
-      // Only to say that it lives: the leader knows that this point is on its way.
-      if (isSameSnapshot(message.previous, node.installing)) this.#answerDiverged(message)
+      // Respond only to show liveness. The leader knows that the snapshot is being installed.
+      if (isSameSnapshot(message.previous, node.installing)) this.#respondDiverged(message)
       return
     }
-    if (!node.log.holds(message.previous)) {
-      this.#answerDiverged(message)
+    if (!node.log.matches(message.previous)) {
+      this.#respondDiverged(message)
       return
     }
-    const agreedOffset = this.#takeEntries(message)
-    this.#agreedOffset = Math.max(this.#agreedOffset, agreedOffset)
+    const matchedOffset = this.#appendEntries(message)
+    this.#matchedOffset = Math.max(this.#matchedOffset, matchedOffset)
     this.#leaderHighWatermark = Math.max(this.#leaderHighWatermark, message.highWatermark)
     this.#round = Math.max(this.#round, message.round)
     this.#advanceHighWatermark()
-    if (message.spans.length > 0 && agreedOffset > node.persistedOffset) this.#owesAnswer = true
-    else this.#answerAccepted(message.round)
+    if (message.spans.length > 0 && matchedOffset > node.persistedOffset) this.#hasPendingAck = true
+    else this.#respondAccepted(message.round)
   }
 
-  chunk(message: SnapshotChunk): void {
+  onSnapshotChunk(message: SnapshotChunk): void {
     const node = this.#node
     const { snapshot } = message
     if (node.installing !== null) {
-      // It has all of it: the same answer again, which is no news to the leader.
-      if (isSameSnapshot(snapshot, node.installing)) this.#answerChunk(snapshot, message.position, false)
+      // All chunks have arrived. The leader ignores this repeated response.
+      if (isSameSnapshot(snapshot, node.installing)) this.#respondToChunk(snapshot, message.position, false)
       return
     }
-    if (node.log.holds(snapshot)) {
-      // What is still on its way to the disk is accepted once it is there: it must not be replaced by less.
-      if (node.persistedOffset >= snapshot.endOffset) this.#answerChunk(snapshot, message.position, true)
+    if (node.log.matches(snapshot)) {
+      // The log already covers the snapshot, which must not replace it. Acknowledge once those entries are
+      // synced.
+      if (node.persistedOffset >= snapshot.endOffset) this.#respondToChunk(snapshot, message.position, true)
       return
     }
     if (snapshot.endOffset <= node.highWatermark) return
-    const wanted = node.keptOf(snapshot)
-    if (message.position !== wanted) {
-      this.#answerChunk(snapshot, wanted, false)
+    const nextPosition = node.receivedBytes(snapshot)
+    if (message.position !== nextPosition) {
+      this.#respondToChunk(snapshot, nextPosition, false)
       return
     }
-    node.keepChunk(snapshot, message.bytes)
+    node.storeChunk(snapshot, message.bytes)
     if (message.isLast) node.install(snapshot)
-    else this.#answerChunk(snapshot, node.keptOf(snapshot), false)
+    else this.#respondToChunk(snapshot, node.receivedBytes(snapshot), false)
   }
 
-  /** The log on the disk has grown. */
-  persisted(): void {
+  onLogPersisted(): void {
     this.#advanceHighWatermark()
-    if (!this.#owesAnswer || this.#acceptedOffset <= this.#answeredOffset) return
-    this.#owesAnswer = this.#node.persistedOffset < this.#agreedOffset
-    this.#answerAccepted(this.#round)
+    if (!this.#hasPendingAck || this.#acceptedOffset <= this.#ackedOffset) return
+    this.#hasPendingAck = this.#node.persistedOffset < this.#matchedOffset
+    this.#respondAccepted(this.#round)
   }
 
-  /** What this node serves has grown: the leader may have clients that wait for it. */
-  applied(): void {
-    if (this.#round >= 0) this.#answerAccepted(this.#round)
+  /** Reports the applied offset, because admin requests on the leader may be waiting for it. */
+  onApplied(): void {
+    if (this.#round >= 0) this.#respondAccepted(this.#round)
   }
 
   /**
-   * The outcome of an installation, which may have begun under an earlier leader. One that failed is not answered: the
-   * leader begins again when it has heard nothing for a while, for what is wrong (a full disk, a bad file) may stay so.
+   * The installation may have begun under an earlier leader. A failure gets no response: its cause, such as a
+   * full disk, may persist, so the leader retries only after a timeout.
    */
-  installed(asked: SnapshotId, isInstalled: boolean): void {
-    this.#owesAnswer = false
+  onSnapshotInstalled(requested: SnapshotId, isInstalled: boolean): void {
+    this.#hasPendingAck = false
     if (!isInstalled) return
-    this.#agreedOffset = Math.max(this.#agreedOffset, asked.endOffset)
-    this.#answerChunk(asked, 0, true)
+    this.#matchedOffset = Math.max(this.#matchedOffset, requested.endOffset)
+    this.#respondToChunk(requested, 0, true)
   }
 
-  /** Says to the leader, or to whom may know it, that this node wants its log. */
+  /** Requests replication from `to`. A node that is not the leader responds with a leader hint. */
   attach(to: number): void {
     const { epoch, self: replica, log } = this.#node
     this.#node.send(to, { type: 'attach', epoch, replica, log: log.end })
   }
 
-  /** Appends what is new, after cutting what the leader's log contradicts; gives how far the logs agree now. */
-  #takeEntries(message: AppendRequest): number {
+  /**
+   * Truncates conflicting entries and appends new ones. Returns the offset up to which the logs now match.
+   */
+  #appendEntries(message: AppendRequest): number {
     const { log } = this.#node
     const { previous, spans, batches } = message
     const endOffset = spans.at(-1)?.endOffset ?? previous.endOffset
-    const agreedOffset = log.agreedEnd(previous.endOffset, spans)
-    if (agreedOffset === endOffset) return endOffset
-    if (agreedOffset < log.endOffset) this.#node.truncate(agreedOffset)
-    if (agreedOffset !== previous.endOffset) return agreedOffset
+    const matchedOffset = log.matchingEndOffset(previous.endOffset, spans)
+    if (matchedOffset === endOffset) return endOffset
+    if (matchedOffset < log.endOffset) this.#node.truncate(matchedOffset)
+    if (matchedOffset !== previous.endOffset) return matchedOffset
     this.#node.append(spans, batches)
     return endOffset
   }
 
   #advanceHighWatermark(): void {
     const { persistedOffset } = this.#node
-    this.#node.advanceHighWatermark(Math.min(this.#leaderHighWatermark, this.#agreedOffset, persistedOffset))
+    this.#node.advanceHighWatermark(Math.min(this.#leaderHighWatermark, this.#matchedOffset, persistedOffset))
   }
 
-  /** What may be promised: equal to the leader's, and on the disk. */
+  /** Entries below this offset match the leader's and are synced. */
   get #acceptedOffset(): number {
-    return Math.min(this.#agreedOffset, this.#node.persistedOffset)
+    return Math.min(this.#matchedOffset, this.#node.persistedOffset)
   }
 
-  #answerAccepted(round: number): void {
+  #respondAccepted(round: number): void {
     const endOffset = this.#acceptedOffset
-    this.#answeredOffset = endOffset
-    this.#answer(round, { kind: 'accepted', endOffset })
+    this.#ackedOffset = endOffset
+    this.#respond(round, { kind: 'accepted', endOffset })
   }
 
-  #answerDiverged({ round, previous }: AppendRequest): void {
+  #respondDiverged({ round, previous }: AppendRequest): void {
     const { log } = this.#node
-    // Nothing here is of so low an epoch: all that is left is the point where the log begins.
+    // If the log has no epoch that old, report its start offset.
     const end = log.endOfEpoch(previous.epoch) ?? { endOffset: log.startOffset, epoch: previous.epoch }
-    this.#answer(round, { kind: 'diverged', log: end })
+    this.#respond(round, { kind: 'diverged', log: end })
   }
 
-  #answer(round: number, outcome: Outcome): void {
+  #respond(round: number, outcome: Outcome): void {
     if (this.leaderId === null) return
     const { epoch, self: replica, appliedOffset } = this.#node
     this.#node.send(this.leaderId, { type: 'append-response', epoch, replica, round, outcome, appliedOffset })
   }
 
-  #answerChunk(snapshot: SnapshotId, nextPosition: number, installed: boolean): void {
+  #respondToChunk(snapshot: SnapshotId, nextPosition: number, installed: boolean): void {
     if (this.leaderId === null) return
     const { epoch, self: replica } = this.#node
     this.#node.send(this.leaderId, {

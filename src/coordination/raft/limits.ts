@@ -1,25 +1,28 @@
-/**
- * Bounds of the Raft machine, with their units. Where a bound drops something, Raft sends it again: a lost message is
- * never a lost promise.
- */
+/** Limits of the Raft state machine. A limit may drop a message, which is safe because Raft retransmits. */
 export const raftLimits = {
-  /** Rounds with entries that a leader sends to one node before the first is answered. */
-  unansweredRoundsMax: 32,
-  /** Nodes that follow without a vote; one more is not answered until another has gone. */
+  /** Unacknowledged append requests with entries, per peer. */
+  inFlightRequestsMax: 32,
+  /** Observers per leader. Further ones get no response until one disconnects. */
   observersMax: 1_000,
-  /** Sets of voters are counted in every commit; more than this is nobody's quorum. */
+  /** Every commit iterates over the voters, and no real quorum is larger. */
   votersMax: 31,
-  /** Messages that wait for the epoch or the vote to be on the disk; more are dropped, as a network would. */
+  /** Messages that wait for `quorum-state` to be synced. Further ones are dropped. */
   withheldMessagesMax: 1_000,
-  /** Pre-votes after a short wait, once the leader is known to be gone: others may learn of it a moment later. */
-  hastyElectionsMax: 5,
-  /** Heartbeats after which a piece of a snapshot that nobody answered is sent again, where what came after it was answered. */
+  /**
+   * Pre-vote rounds with a short back-off after the leader's death, which other voters may detect slightly
+   * later.
+   */
+  fastRetriesMax: 5,
+  /**
+   * Heartbeats before an unacknowledged snapshot chunk is resent, if the peer has responded to later
+   * requests.
+   */
   chunkRetryHeartbeats: 4,
-  /** The same where nothing was. */
+  /** The same if the peer has not responded at all. */
   chunkRetryHeartbeatsMax: 256,
-  /** Heartbeats after which a transfer of leadership is given up. */
+  /** Heartbeats before a leadership transfer is aborted. */
   transferHeartbeatsMax: 20,
-  /** Largest epoch and offset that a message may name: what Kafka's int32, and a number without loss, hold. */
+  /** Largest epoch (an int32 in Kafka) and offset (a safe integer) in a valid message. */
   epochMax: 2_147_483_647,
   offsetMax: Number.MAX_SAFE_INTEGER,
 } as const

@@ -1,13 +1,13 @@
 /**
- * Whether a message can be what it says: sent by whom it names, with numbers that can be.
+ * Validates the sender, offsets and epochs of an incoming message.
  *
- * What fails here is ignored without an answer, and nothing is learned from it. It must never throw.
+ * The node ignores an invalid message without responding. Validation must never throw.
  */
 import { raftLimits } from './limits.ts'
 import type { EntrySpan, LogEnd, RaftMessage } from './message.ts'
 
-/** The node that the message itself names as its sender; null where it names none. */
-function namedSender(message: RaftMessage): number | null {
+/** The sender according to the message body; null if it names none. */
+function claimedSender(message: RaftMessage): number | null {
   switch (message.type) {
     case 'vote-request':
       return message.candidate.id
@@ -34,12 +34,12 @@ function isEpoch(epoch: number): boolean {
   return Number.isInteger(epoch) && epoch >= 0 && epoch <= raftLimits.epochMax
 }
 
-function isPoint(point: LogEnd, epochMax: number): boolean {
+function isLogEnd(point: LogEnd, epochMax: number): boolean {
   return isOffset(point.endOffset) && isEpoch(point.epoch) && point.epoch <= epochMax
 }
 
-/** Entries that follow `previous` without a gap, of epochs that never fall and are not above the leader's. */
-function areEntries(previous: LogEnd, spans: readonly EntrySpan[], leaderEpoch: number): boolean {
+/** The spans must follow `previous` without a gap, with epochs that never decrease or exceed the leader's. */
+function areValidSpans(previous: LogEnd, spans: readonly EntrySpan[], leaderEpoch: number): boolean {
   let { endOffset, epoch } = previous
   for (const span of spans) {
     if (span.baseOffset !== endOffset || !isOffset(span.endOffset) || span.endOffset <= endOffset)
@@ -51,29 +51,28 @@ function areEntries(previous: LogEnd, spans: readonly EntrySpan[], leaderEpoch: 
   return true
 }
 
-/** Whether the numbers of a message can be true at all. */
-function isPossible(message: RaftMessage): boolean {
+function hasValidFields(message: RaftMessage): boolean {
   switch (message.type) {
     case 'vote-request':
-      return isPoint(message.log, message.epoch)
+      return isLogEnd(message.log, message.epoch)
     case 'append-request':
       return (
-        isPoint(message.previous, message.epoch) &&
+        isLogEnd(message.previous, message.epoch) &&
         isOffset(message.highWatermark) &&
         isOffset(message.round) &&
-        areEntries(message.previous, message.spans, message.epoch)
+        areValidSpans(message.previous, message.spans, message.epoch)
       )
     case 'append-response':
       if (!isOffset(message.round)) return false
       return message.outcome.kind === 'accepted'
         ? isOffset(message.outcome.endOffset)
-        : isPoint(message.outcome.log, message.epoch)
+        : isLogEnd(message.outcome.log, message.epoch)
     case 'snapshot-chunk':
-      return isPoint(message.snapshot, message.epoch) && isOffset(message.position)
+      return isLogEnd(message.snapshot, message.epoch) && isOffset(message.position)
     case 'snapshot-response':
-      return isPoint(message.snapshot, message.epoch) && isOffset(message.nextPosition)
+      return isLogEnd(message.snapshot, message.epoch) && isOffset(message.nextPosition)
     case 'attach':
-      return isPoint(message.log, message.epoch)
+      return isLogEnd(message.log, message.epoch)
     case 'vote-response':
     case 'leader-hint':
     case 'take-over':
@@ -81,9 +80,8 @@ function isPossible(message: RaftMessage): boolean {
   }
 }
 
-/** Whether a message from `from` is worth reading for the node `selfId`. */
-export function isCredible(selfId: number, from: number, message: RaftMessage): boolean {
-  const sender = namedSender(message)
+export function isValidMessage(selfId: number, from: number, message: RaftMessage): boolean {
+  const sender = claimedSender(message)
   if (from === selfId || (sender !== null && sender !== from)) return false
-  return isEpoch(message.epoch) && isPossible(message)
+  return isEpoch(message.epoch) && hasValidFields(message)
 }

@@ -1,20 +1,22 @@
 /**
- * What quorum nodes say to each other: votes, entries, snapshots, the call to take over.
+ * The messages of the Raft protocol.
  *
- * Offsets are those of the metadata log, so one entry may be a batch of many records; an epoch is Raft's term. A
- * message is a value: what carries it (gRPC, a story, a simulation) adds only the sender. `batches` are opaque here, the
- * spans beside them say all that Raft needs.
+ * An epoch is Raft's term. Offsets are those of the metadata log, so one entry may be a batch of many
+ * records. The transport adds only the sender's id. Batches are opaque, and the accompanying spans give their
+ * offsets and epochs.
  */
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 
-/** A node by its life on one disk: an id whose disk was lost comes back with another directory (KIP-853). */
+/**
+ * Identifies a replica. A node that loses its disk returns with the same id and a new directory id (KIP-853).
+ */
 export interface ReplicaKey {
   readonly id: number
-  /** base64url; `UNKNOWN_DIRECTORY` of a voter that was only ever named by configuration. */
+  /** base64url. `UNKNOWN_DIRECTORY` for a voter known only from static config. */
   readonly directoryId: string
 }
 
-/** Stands for a directory that is not known yet; matches every one. */
+/** Matches every directory id. */
 export const UNKNOWN_DIRECTORY = ZERO_UUID
 
 export interface VoterEndpoint {
@@ -27,14 +29,14 @@ export interface Voter extends ReplicaKey {
   readonly endpoints: readonly VoterEndpoint[]
 }
 
-/** Entries of one epoch that follow each other: `[baseOffset, endOffset)`. */
+/** Consecutive entries of one epoch: `[baseOffset, endOffset)`. */
 export interface EntrySpan {
   readonly epoch: number
   readonly baseOffset: number
   readonly endOffset: number
 }
 
-/** Where a log ends: one past its last offset, and the epoch of its last entry (0, 0 for an empty one). */
+/** A log end offset with the epoch of the last entry. Both are 0 for an empty log. */
 export interface LogEnd {
   readonly endOffset: number
   readonly epoch: number
@@ -47,16 +49,16 @@ export interface SnapshotId {
 }
 
 export type RaftMessage =
-  /** Asks for a vote; with `isPreVote` only whether one would be given (nothing is promised, no epoch moves). */
+  /** A pre-vote only checks whether the vote would be granted. It changes neither the epoch nor the vote. */
   | {
       readonly type: 'vote-request'
       readonly epoch: number
       readonly isPreVote: boolean
       readonly candidate: ReplicaKey
-      /** Who is asked: a node that is not this one, disk included, does not answer. */
+      /** The intended recipient. A node with another id or directory id does not respond. */
       readonly voter: ReplicaKey
       readonly log: LogEnd
-      /** The leader itself has asked the candidate to take over: a live leader is no reason to refuse. */
+      /** The leader requested this election, so a live leader is no reason to reject it. */
       readonly isTransfer: boolean
     }
   | {
@@ -67,7 +69,7 @@ export type RaftMessage =
       readonly granted: boolean
       readonly leaderId: number | null
     }
-  /** Entries after `previous`, or none: then it is a heartbeat. */
+  /** Carries the entries after `previous`. Without entries it is a heartbeat. */
   | {
       readonly type: 'append-request'
       readonly epoch: number
@@ -76,7 +78,7 @@ export type RaftMessage =
       readonly spans: readonly EntrySpan[]
       readonly batches: readonly Buffer[]
       readonly highWatermark: number
-      /** Grows with every message of this leader to this node; the answer tells it back. */
+      /** Sequence number per leader and peer, echoed in the response. */
       readonly round: number
     }
   | {
@@ -85,16 +87,18 @@ export type RaftMessage =
       readonly replica: ReplicaKey
       readonly round: number
       /**
-       * `accepted`: its log agrees with the leader's up to `endOffset`, all of it on its disk. `diverged`: the log does
-       * not hold `previous`; `log` is the end of the largest epoch it has that is not above `previous.epoch`.
+       * `accepted`: the replica has synced a matching log up to `endOffset`.
+       *
+       * `diverged`: its log does not match at `previous`. `log` is the end of its largest epoch not above
+       * `previous.epoch`.
        */
       readonly outcome:
         | { readonly kind: 'accepted'; readonly endOffset: number }
         | { readonly kind: 'diverged'; readonly log: LogEnd }
-      /** One past the last offset that this node has applied: what it serves. */
+      /** One past the last offset that the replica has applied. */
       readonly appliedOffset: number
     }
-  /** One piece of a snapshot, from byte `position` on. */
+  /** The bytes of a snapshot from `position` on. */
   | {
       readonly type: 'snapshot-chunk'
       readonly epoch: number
@@ -104,7 +108,7 @@ export type RaftMessage =
       readonly bytes: Buffer
       readonly isLast: boolean
     }
-  /** `nextPosition` is the byte that is wanted next; `installed` when the snapshot has become the log's beginning. */
+  /** Requests the chunk at `nextPosition`, or reports that the snapshot is `installed`. */
   | {
       readonly type: 'snapshot-response'
       readonly epoch: number
@@ -113,7 +117,7 @@ export type RaftMessage =
       readonly nextPosition: number
       readonly installed: boolean
     }
-  /** An observer, or a voter that has just connected, asks the leader for entries from the end of its log on. */
+  /** An observer or a newly connected voter requests replication from its log end. */
   | {
       readonly type: 'attach'
       readonly epoch: number
@@ -121,15 +125,15 @@ export type RaftMessage =
       readonly log: LogEnd
     }
   /**
-   * To one who took the sender for the leader, or itself for one in an epoch that is over: who leads as far as the sender
-   * knows. And from a new leader to those who have a stream with it and no vote: now they can attach.
+   * Names the leader that the sender knows. It is the response to a misdirected `attach` or to a leader of an
+   * old epoch. A new leader also sends it to connected observers, so that they attach.
    */
   | {
       readonly type: 'leader-hint'
       readonly epoch: number
       readonly leaderId: number | null
-      /** Where that leader is reached, which a node that is new may not know (KIP-853's node endpoints). */
+      /** The leader's address, which a new node may not know (KIP-853's node endpoints). */
       readonly leaderAt?: Pick<VoterEndpoint, 'host' | 'port'>
     }
-  /** The leader hands over: stand for election now, without a pre-vote. */
+  /** Leadership transfer: the recipient starts an election at once, without a pre-vote. */
   | { readonly type: 'take-over'; readonly epoch: number; readonly leaderId: number }

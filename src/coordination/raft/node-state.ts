@@ -1,8 +1,9 @@
 /**
- * What a node is in every role: epoch and vote, its log, how much of that is on the disk, who votes, what it wants done.
+ * The state that all Raft roles share: epoch, vote, log, voters and pending effects.
  *
- * Roles decide; this keeps the promises that hold in all of them: an epoch never falls, there is one vote in each, a
- * message waits for the state that it tells, the high watermark never falls and nothing below it is cut (Raft §5).
+ * It enforces the invariants of Raft §5. The epoch never decreases, and the node votes once per epoch. A
+ * message is sent only after the state it reflects is synced. The high watermark never decreases, and nothing
+ * below it is truncated.
  */
 import { assert } from './assert.ts'
 import { DurableGate } from './durable-gate.ts'
@@ -15,8 +16,10 @@ import type { RaftFacts } from './raft-machine.ts'
 import { VoterHistory } from './voter-history.ts'
 import { isVoter } from './voter-set.ts'
 
-/** The log as it was left; one that ends before its snapshot was about to be replaced by it. */
-function logOf({ spans, snapshot, logStartOffset }: RaftFacts): EpochLog {
+/**
+ * A log that ends before its snapshot was left by a crash during installation, so the snapshot replaces it.
+ */
+function initialLog({ spans, snapshot, logStartOffset }: RaftFacts): EpochLog {
   const endOffset = spans.at(-1)?.endOffset ?? logStartOffset
   if (snapshot !== null && snapshot.endOffset > endOffset) {
     return new EpochLog(snapshot.endOffset, snapshot.epoch, [])
@@ -25,8 +28,8 @@ function logOf({ spans, snapshot, logStartOffset }: RaftFacts): EpochLog {
   return new EpochLog(logStartOffset, startEpoch, spans)
 }
 
-/** Oldest first; a snapshot without voters says nothing of them. */
-function historyOf({ voters }: RaftFacts): VoterHistory {
+/** A snapshot without voters does not override the earlier voter set. */
+function initialVoterHistory({ voters }: RaftFacts): VoterHistory {
   const named = voters.filter((entry) => entry.offset < 0 || entry.voters.length > 0)
   return new VoterHistory(named.sort((a, b) => a.offset - b.offset))
 }
@@ -40,42 +43,43 @@ export class NodeState {
   readonly log: EpochLog
   readonly voters: VoterHistory
   readonly #gate = new DurableGate()
-  readonly #streams = new Set<number>()
+  readonly #connectedPeers = new Set<number>()
   #epoch: number
-  /** Of the state that was on the disk at the start. */
-  readonly #stateEpoch: number
+  /** The epoch in `quorum-state` at startup. */
+  readonly #initialEpoch: number
   #votedFor: ReplicaKey | null
   #leaderId: number | null = null
   #persistedOffset: number
   #highWatermark: number
   #appliedOffset: number
   #snapshot: SnapshotId | null
-  /** What has come of a snapshot in an epoch: another leader's may have other bytes. */
+  /** The partly received snapshot. It is tied to the epoch, because another leader's file may differ. */
   #incoming: { readonly epoch: number; readonly snapshot: SnapshotId; readonly position: number } | null =
     null
   #installing: SnapshotId | null = null
-  /** Cuts that the disk has not answered yet: what it says of the log until then may be of the log before them. */
-  #cutsPending = 0
-  /** The lowest of them: what is below was in the log all the time. */
-  #lowestCut = 0
+  /** Truncations in flight. Until they complete, a reported sync may refer to the log before them. */
+  #pendingTruncations = 0
+  /** The lowest pending truncation offset. Entries below it are unaffected. */
+  #lowestTruncation = 0
   #effects: RaftEffect[] = []
-  /** Written once at the end of an event, however often epoch and vote changed in it. */
+  /** Written once at the end of the event, however often the epoch and vote changed during it. */
   #unwritten: DurableState | null = null
 
-  constructor(facts: RaftFacts) {
-    this.self = facts.self
-    this.log = logOf(facts)
-    this.voters = historyOf(facts)
+  constructor(initial: RaftFacts) {
+    this.self = initial.self
+    this.log = initialLog(initial)
+    this.voters = initialVoterHistory(initial)
     const { endOffset, epoch } = this.log.end
-    // Entries may have reached the disk before the epoch did; nobody was told of it then, so there is no vote to keep.
-    this.#epoch = Math.max(facts.state.epoch, epoch)
-    this.#stateEpoch = facts.state.epoch
-    this.#votedFor = this.#epoch === facts.state.epoch ? facts.state.votedFor : null
+    // Entries may be synced before their epoch is. No message revealed that epoch, so there is no vote to
+    // keep.
+    this.#epoch = Math.max(initial.state.epoch, epoch)
+    this.#initialEpoch = initial.state.epoch
+    this.#votedFor = this.#epoch === initial.state.epoch ? initial.state.votedFor : null
     this.#persistedOffset = endOffset
-    this.#highWatermark = Math.max(facts.snapshot?.endOffset ?? 0, this.log.startOffset)
+    this.#highWatermark = Math.max(initial.snapshot?.endOffset ?? 0, this.log.startOffset)
     this.#appliedOffset = this.#highWatermark
-    this.#snapshot = facts.snapshot
-    for (const { offset } of facts.voters) assert(offset < endOffset, 'sets of voters are in the log')
+    this.#snapshot = initial.snapshot
+    for (const { offset } of initial.voters) assert(offset < endOffset, 'every voter set is within the log')
   }
 
   get epoch(): number {
@@ -86,12 +90,12 @@ export class NodeState {
     return this.#votedFor
   }
 
-  /** Who leads this epoch, by its own word; null not known, or not heard any more. */
+  /** The leader of this epoch, learned from its own messages; null if unknown or timed out. */
   get leaderId(): number | null {
     return this.#leaderId
   }
 
-  /** The log is on the disk up to here, and as it is now. */
+  /** The current log is synced up to this offset. */
   get persistedOffset(): number {
     return this.#persistedOffset
   }
@@ -108,55 +112,55 @@ export class NodeState {
     return this.#snapshot
   }
 
-  /** The snapshot that is about to replace the log; until then nothing is appended. */
+  /** The snapshot that is about to replace the log. Nothing is appended meanwhile. */
   get installing(): SnapshotId | null {
     return this.#installing
   }
 
-  /** Whether epoch and vote are on the disk as they are now. */
+  /** Whether the current epoch and vote are synced. */
   get isStateDurable(): boolean {
     return this.#unwritten === null && this.#gate.isOpen
   }
 
-  /** Whether the set of voters that counts names this node, disk included. */
+  /** Whether the current voter set contains this node's id and directory id. */
   get isVoter(): boolean {
     return isVoter(this.voters.current, this.self)
   }
 
   /**
-   * Whether it stands for election: a node whose removal is not known to be committed may be the only one with the log
-   * that could commit it; it does not count itself then (Ongaro 2014, §4.2.2).
+   * Whether the node may start an election. Until its removal is known to be committed, it may hold the only
+   * log that can commit the removal. It does not count its own vote then (Ongaro 2014, §4.2.2).
    */
   get mayLead(): boolean {
     return this.voters.possible(this.#highWatermark).some((voters) => isVoter(voters, this.self))
   }
 
-  /** Nodes to which there is a stream, as far as the host has told. */
-  get streams(): ReadonlySet<number> {
-    return this.#streams
+  /** The peers with an open stream. */
+  get connectedPeers(): ReadonlySet<number> {
+    return this.#connectedPeers
   }
 
   /**
-   * Of several that find their leader gone the one with the greatest id asks for votes at once, and the others let it:
-   * who all ask split the votes. One that is frozen may still have its streams.
+   * After the leader's death, the connected voter with the highest id starts the election at once. The others
+   * back off, which avoids a split vote.
    */
-  asksFirst(goneLeaderId: number | null): boolean {
-    const isConnected = (id: number): boolean => id !== goneLeaderId && this.#streams.has(id)
+  campaignsFirst(deadLeaderId: number | null): boolean {
+    const isConnected = (id: number): boolean => id !== deadLeaderId && this.#connectedPeers.has(id)
     return this.voters.current.every(({ id }) => id <= this.self.id || !isConnected(id))
   }
 
-  /** Nothing has ever happened here, and there is a stream to every other voter: nobody needs to be waited for. */
-  get isNewAndWhole(): boolean {
+  /** The quorum is new and all voters are connected, so there is no leader to wait for. */
+  get isNewAndConnected(): boolean {
     const isNew = this.#epoch === 0 && this.log.endOffset === 0
-    return isNew && this.voters.current.every(({ id }) => id === this.self.id || this.#streams.has(id))
+    return isNew && this.voters.current.every(({ id }) => id === this.self.id || this.#connectedPeers.has(id))
   }
 
-  connected(peer: number): void {
-    if (this.#streams.size < raftLimits.observersMax) this.#streams.add(peer)
+  onConnected(peer: number): void {
+    if (this.#connectedPeers.size < raftLimits.observersMax) this.#connectedPeers.add(peer)
   }
 
-  disconnected(peer: number): void {
-    this.#streams.delete(peer)
+  onDisconnected(peer: number): void {
+    this.#connectedPeers.delete(peer)
   }
 
   emit(effect: RaftEffect): void {
@@ -165,7 +169,7 @@ export class NodeState {
 
   takeEffects(): readonly RaftEffect[] {
     if (this.#unwritten !== null) {
-      this.#gate.ask(this.#unwritten)
+      this.#gate.onWriteRequested(this.#unwritten)
       this.emit({ type: 'persist-state', state: this.#unwritten })
       this.#unwritten = null
     }
@@ -174,77 +178,81 @@ export class NodeState {
     return effects
   }
 
-  /** Sends a message as soon as what it tells is on the disk. */
+  /** Sends the message once the current epoch and vote are synced. */
   send(to: number, message: RaftMessage): void {
     const effect: RaftEffect = { type: 'send', to, message }
     if (this.isStateDurable) this.emit(effect)
     else this.#gate.withhold(effect, this.#unwritten !== null)
   }
 
-  /** Entries of an epoch reached the disk before the epoch itself: now that is written too, before anybody is told. */
+  /** If the log has a newer epoch than `quorum-state`, persists it before any message reveals it. */
   persistEpochOfLog(): void {
-    if (this.#epoch > this.#stateEpoch) this.#persist(null)
+    if (this.#epoch > this.#initialEpoch) this.#persist(null)
   }
 
-  /** A later epoch has begun somewhere; nobody has this node's vote in it. */
   enterEpoch(epoch: number, votedFor: ReplicaKey | null, leaderId: number | null): void {
-    assert(epoch > this.#epoch, 'an epoch never falls')
+    assert(epoch > this.#epoch, 'the epoch never decreases')
     this.#epoch = epoch
     this.#votedFor = votedFor
     this.#persist(leaderId)
   }
 
   vote(candidate: ReplicaKey): void {
-    assert(this.#votedFor === null, 'there is one vote in each epoch')
+    assert(this.#votedFor === null, 'a node votes once per epoch')
     this.#votedFor = candidate
     this.#persist(null)
   }
 
-  statePersisted(state: DurableState): void {
-    this.#effects.push(...this.#gate.persisted(state))
+  onStatePersisted(state: DurableState): void {
+    this.#effects.push(...this.#gate.onPersisted(state))
   }
 
-  /** The host hears of it only when it is news. */
-  knowLeader(leaderId: number | null, epochIsNew = false): void {
+  /** Notifies the host only of a change. */
+  setLeader(leaderId: number | null, epochIsNew = false): void {
     if (this.#leaderId === leaderId && !epochIsNew) return
     this.#leaderId = leaderId
     this.emit({ type: 'leader-known', leaderId, epoch: this.#epoch })
   }
 
-  /** A follower's: a leader's entries go to the end of the log. */
+  /** Appends the leader's entries on a follower. */
   append(spans: readonly EntrySpan[], batches: readonly Buffer[]): void {
     for (const span of spans) this.log.append(span)
     this.emit({ type: 'append', batches, endOffset: this.log.endOffset })
   }
 
-  /** Takes back what a leader's log does not have. Throws below the high watermark: something committed would be lost. */
+  /** Throws below the high watermark, where committed entries would be lost. */
   truncate(offset: number): void {
-    assert(offset >= this.#highWatermark, 'what is committed is never cut')
+    assert(offset >= this.#highWatermark, 'committed entries are never truncated')
     this.log.truncate(offset)
     this.voters.truncate(offset)
     this.#persistedOffset = Math.min(this.#persistedOffset, offset)
-    this.#lowestCut = this.#cutsPending === 0 ? offset : Math.min(this.#lowestCut, offset)
-    this.#cutsPending++
+    this.#lowestTruncation =
+      this.#pendingTruncations === 0 ? offset : Math.min(this.#lowestTruncation, offset)
+    this.#pendingTruncations++
     this.emit({ type: 'truncate', offset })
   }
 
-  truncated(): void {
-    assert(this.#cutsPending > 0, 'only a cut that was asked for is done')
-    this.#cutsPending--
+  onTruncated(): void {
+    assert(this.#pendingTruncations > 0, 'a completed truncation was requested')
+    this.#pendingTruncations--
   }
 
-  logPersisted(endOffset: number): void {
-    const isOfLog = endOffset <= this.log.endOffset
-    // Until it is told, the disk may already be past a cut or an installation, or not there yet.
-    assert(isOfLog || this.#cutsPending > 0 || this.#installing !== null, 'the disk has no more than the log')
-    if (this.#installing !== null && !isOfLog) return
-    const certain = this.#cutsPending === 0 ? endOffset : Math.min(endOffset, this.#lowestCut)
-    this.#persistedOffset = Math.max(this.#persistedOffset, certain)
+  onLogPersisted(endOffset: number): void {
+    const isWithinLog = endOffset <= this.log.endOffset
+    // While a truncation or installation is in flight, the sync may refer to the log before or after it.
+    assert(
+      isWithinLog || this.#pendingTruncations > 0 || this.#installing !== null,
+      'the synced offset is within the log',
+    )
+    if (this.#installing !== null && !isWithinLog) return
+    const syncedOffset =
+      this.#pendingTruncations === 0 ? endOffset : Math.min(endOffset, this.#lowestTruncation)
+    this.#persistedOffset = Math.max(this.#persistedOffset, syncedOffset)
   }
 
-  /** Whether more is served than before. */
-  applied(offset: number): boolean {
-    assert(offset <= this.#highWatermark, 'only what is committed is applied')
+  /** Returns whether the applied offset advanced. */
+  onApplied(offset: number): boolean {
+    assert(offset <= this.#highWatermark, 'only committed entries are applied')
     if (offset <= this.#appliedOffset) return false
     this.#appliedOffset = offset
     return true
@@ -252,36 +260,34 @@ export class NodeState {
 
   advanceHighWatermark(offset: number): boolean {
     if (offset <= this.#highWatermark) return false
-    assert(offset <= this.log.endOffset, 'the high watermark is in the log')
+    assert(offset <= this.log.endOffset, 'the high watermark is within the log')
     this.#highWatermark = offset
     this.emit({ type: 'advance-high-watermark', offset })
     return true
   }
 
-  /** This node wrote a snapshot of what it has applied; one that comes late is older than what a leader sent. */
-  snapshotWritten(snapshot: SnapshotId, logStartOffset: number): void {
-    assert(snapshot.endOffset <= this.#highWatermark, 'a snapshot holds only what is committed')
-    assert(logStartOffset <= snapshot.endOffset, 'the log is dropped only where a snapshot holds it')
+  /** A local snapshot that completes late may be older than one installed from the leader. */
+  onSnapshotWritten(snapshot: SnapshotId, logStartOffset: number): void {
+    assert(snapshot.endOffset <= this.#highWatermark, 'a snapshot holds only committed entries')
+    assert(logStartOffset <= snapshot.endOffset, 'a snapshot covers the deleted part of the log')
     if (snapshot.endOffset > (this.#snapshot?.endOffset ?? -1)) this.#snapshot = snapshot
-    this.log.dropBefore(logStartOffset)
+    this.log.advanceStartOffset(logStartOffset)
     this.voters.prune(logStartOffset)
   }
 
-  /** How many bytes of that snapshot have come from the leader of this epoch, whatever this node was meanwhile. */
-  keptOf(snapshot: SnapshotId): number {
+  /** The bytes of `snapshot` received from this epoch's leader. The count survives role changes. */
+  receivedBytes(snapshot: SnapshotId): number {
     const incoming = this.#incoming
     if (incoming?.epoch !== this.#epoch || !isSameSnapshot(incoming.snapshot, snapshot)) return 0
     return incoming.position
   }
 
-  /** The bytes that follow those that have come. */
-  keepChunk(snapshot: SnapshotId, bytes: Buffer): void {
-    const position = this.keptOf(snapshot)
+  storeChunk(snapshot: SnapshotId, bytes: Buffer): void {
+    const position = this.receivedBytes(snapshot)
     this.emit({ type: 'keep-chunk', snapshot, position, bytes })
     this.#incoming = { epoch: this.#epoch, snapshot, position: position + bytes.length }
   }
 
-  /** Lets a leader's snapshot replace the log. */
   install(snapshot: SnapshotId): void {
     assert(this.#installing === null, 'one snapshot is installed at a time')
     this.#incoming = null
@@ -289,22 +295,27 @@ export class NodeState {
     this.emit({ type: 'install-snapshot', snapshot })
   }
 
-  /** The snapshot has replaced the log, or was not whole and has changed nothing. Gives the one that was asked for. */
-  installed(snapshot: SnapshotId | null, voters: readonly Voter[]): SnapshotId {
-    const asked = this.#installing
-    assert(asked !== null, 'only a snapshot that was asked for is installed')
+  /**
+   * Returns the requested snapshot. `snapshot` is null if the installation failed and left the log unchanged.
+   */
+  onSnapshotInstalled(snapshot: SnapshotId | null, voters: readonly Voter[]): SnapshotId {
+    const requested = this.#installing
+    assert(requested !== null, 'an installed snapshot was requested')
     this.#installing = null
-    if (snapshot === null) return asked
-    assert(snapshot.endOffset === asked.endOffset, 'the snapshot that came is installed')
+    if (snapshot === null) return requested
+    assert(snapshot.endOffset === requested.endOffset, 'the installed snapshot is the requested one')
     this.#snapshot = snapshot
     this.log.reset(snapshot)
     this.voters.reset(snapshot.endOffset, voters)
     this.#persistedOffset = snapshot.endOffset
     this.advanceHighWatermark(snapshot.endOffset)
-    return asked
+    return requested
   }
 
-  /** The leader's id is written with an epoch or a vote, never alone: nothing that is safe or fast hangs on it. */
+  /**
+   * The leader id is written only along with an epoch or vote, because neither safety nor failover time
+   * depends on it.
+   */
   #persist(leaderId: number | null): void {
     this.#unwritten = { epoch: this.#epoch, votedFor: this.#votedFor, leaderId }
   }

@@ -1,35 +1,36 @@
-/**
- * The shape of a Raft node: what it is told at its start, what it may be asked, what it shows.
- *
- * Everything else reaches it as events and leaves it as effects.
- */
+/** The interface of the Raft state machine: its initial state, its event loop and its status. */
 import type { RaftEffect } from './effect.ts'
 import type { DurableState, RaftEvent } from './event.ts'
 import type { EntrySpan, LogEnd, ReplicaKey, SnapshotId, Voter } from './message.ts'
 
-/** What a node knows when it starts: from `quorum-state`, its log (all of it synced) and its newest snapshot. */
+/** Loaded at startup from `quorum-state`, the fully synced log and the latest snapshot. */
 export interface RaftFacts {
   readonly self: ReplicaKey
   readonly state: DurableState
-  /** Epochs of the log, oldest first, contiguous; empty for an empty log. */
+  /** Oldest first and contiguous. */
   readonly spans: readonly EntrySpan[]
   readonly snapshot: SnapshotId | null
-  /** First offset that the log holds. */
   readonly logStartOffset: number
-  /** Sets of voters, oldest first: of the configuration (offset -1), the snapshot, the log. The last one counts. */
+  /**
+   * The voter sets from static config (offset -1), the snapshot and the log, oldest first. The last is
+   * current.
+   */
   readonly voters: readonly { readonly offset: number; readonly voters: readonly Voter[] }[]
 }
 
 export type RaftRole = 'observer' | 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 
-/** What a leader believes of another node, for DescribeQuorum and for replies that wait until all serve a change. */
+/**
+ * The leader's view of a peer, for DescribeQuorum and for responses that wait until all brokers have applied
+ * a change.
+ */
 export interface ReplicaProgress {
   readonly replica: ReplicaKey
   readonly isVoter: boolean
-  /** On its disk and equal to ours; -1 unknown. */
+  /** The peer has synced a matching log up to this offset; -1 if unknown. */
   readonly matchedOffset: number
   readonly appliedOffset: number
-  /** The newest message to it, counted, and the newest one that it has answered. */
+  /** Sequence numbers of the latest request to the peer and of the latest one it has responded to. */
   readonly round: number
   readonly answeredRound: number
 }
@@ -47,7 +48,7 @@ export interface RaftStatus {
 }
 
 export interface RaftMachine {
-  /** Called once, before any event: sets timers, and with a single voter that is this node stands for election at once. */
+  /** Called once before any event. Sets the timers, or starts an election if this node is the only voter. */
   start(): readonly RaftEffect[]
   receive(event: RaftEvent): readonly RaftEffect[]
   readonly status: RaftStatus

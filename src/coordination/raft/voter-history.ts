@@ -1,13 +1,13 @@
 /**
- * Sets of voters as the log has them: the newest counts, committed or not (Ongaro 2014, chapter 4).
+ * The voter sets in the log. The latest is in effect even before it is committed (Ongaro 2014, chapter 4).
  *
- * A cut of the log takes back the sets that it cuts, so the ones before are kept until a snapshot makes them certain.
+ * A truncation can restore an earlier set, so sets are kept until a snapshot covers them.
  */
 import { assert } from './assert.ts'
 import type { Voter } from './message.ts'
 
 interface VoterEntry {
-  /** Of the entry that holds the set; -1 of the configuration. */
+  /** Offset of the Voters record; -1 for static config. */
   readonly offset: number
   readonly voters: readonly Voter[]
 }
@@ -24,36 +24,35 @@ export class VoterHistory {
     return this.#last().voters
   }
 
-  /** Where the current set stands in the log; -1 when it is only configured. */
+  /** Offset of the current set; -1 if it comes from static config. */
   get currentOffset(): number {
     return this.#last().offset
   }
 
-  /** The newest set that is committed below `highWatermark`, and all after it: any of these may turn out to count. */
+  /** The latest committed set and all later ones. Any of them may end up in effect. */
   possible(highWatermark: number): readonly (readonly Voter[])[] {
-    const certain = this.#entries.findLastIndex((entry) => entry.offset < highWatermark)
-    return this.#entries.slice(Math.max(0, certain)).map(({ voters }) => voters)
+    const committed = this.#entries.findLastIndex((entry) => entry.offset < highWatermark)
+    return this.#entries.slice(Math.max(0, committed)).map(({ voters }) => voters)
   }
 
   append(offset: number, voters: readonly Voter[]): void {
-    assert(offset > this.currentOffset, 'sets of voters come in the order of the log')
+    assert(offset > this.currentOffset, 'voter sets are appended in offset order')
     this.#entries.push({ offset, voters })
   }
 
-  /** Everything from `offset` on has gone from the log. */
   truncate(offset: number): void {
     const kept = this.#entries.filter((entry) => entry.offset < offset)
-    assert(kept.length > 0, 'the first set of voters is never cut')
+    assert(kept.length > 0, 'the first voter set is never truncated')
     this.#entries = kept
   }
 
-  /** Nothing before `offset` will ever be cut: one set from there is enough. */
+  /** Keeps only the latest set before `offset`, which can no longer be truncated. */
   prune(offset: number): void {
-    const certain = this.#entries.findLastIndex((entry) => entry.offset < offset)
-    if (certain > 0) this.#entries.splice(0, certain)
+    const committed = this.#entries.findLastIndex((entry) => entry.offset < offset)
+    if (committed > 0) this.#entries.splice(0, committed)
   }
 
-  /** A snapshot has replaced the log; one without voters leaves those of the configuration. */
+  /** After a snapshot is installed. A snapshot without voters leaves the static config in effect. */
   reset(endOffset: number, voters: readonly Voter[]): void {
     if (voters.length > 0) this.#entries = [{ offset: endOffset - 1, voters }]
     else this.#entries = this.#entries.slice(0, 1)
@@ -61,7 +60,7 @@ export class VoterHistory {
 
   #last(): VoterEntry {
     const last = this.#entries.at(-1)
-    assert(last !== undefined, 'there is always a set of voters')
+    assert(last !== undefined, 'there is always a voter set')
     return last
   }
 }

@@ -1,28 +1,28 @@
 /**
- * Plan: how a node that lost its disk becomes a voter again, and how one that should vote begins to (KIP-853, auto join).
+ * Plans the automatic voter changes: re-adding a voter that lost its disk, and adding a new controller
+ * (KIP-853 auto-join).
  *
- * Its id stands in the set with a disk that is gone; what runs now observes. Once it has all that is committed, the old
- * disk is taken out and then the new one in: two changes, each committed before the next, for one of both would let two
- * majorities miss each other. Without this, a second lost disk would cost the quorum for good.
+ * A node with a new disk runs as an observer while the voter set still names its old directory. Once it has
+ * caught up, the leader removes the old directory and then adds the new one. A single change could create two
+ * disjoint majorities. Without the repair, a second lost disk would cost the quorum permanently.
  */
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter, type VoterEndpoint } from './message.ts'
 
-export interface RepairFacts {
+export interface VoterRepairContext {
   readonly voters: readonly Voter[]
-  /** Nodes that follow without voting, and where their logs end. */
   readonly observers: readonly (ReplicaKey & { readonly logEndOffset: number })[]
   readonly highWatermark: number
-  /** Nodes that shall vote when they are there, and where they are reached. */
+  /** The nodes that should be voters, with their endpoints. */
   readonly wanted: ReadonlyMap<number, readonly VoterEndpoint[]>
 }
 
-/** The next set of voters; null when the set is as it should be. */
-export function voterRepair({
+/** Returns the next voter set, or null if no change is needed. */
+export function planVoterRepair({
   voters,
   observers,
   highWatermark,
   wanted,
-}: RepairFacts): readonly Voter[] | null {
+}: VoterRepairContext): readonly Voter[] | null {
   for (const { id, directoryId, logEndOffset } of observers) {
     if (logEndOffset < highWatermark) continue
     const known = voters.find((voter) => voter.id === id)

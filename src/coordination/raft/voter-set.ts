@@ -1,11 +1,9 @@
 /**
- * Who is a voter: an id by its life on one disk (KIP-853).
- *
- * A voter whose directory is known is only that disk; one that was only ever named by configuration is any.
+ * Matches replicas against voters by id and directory id (KIP-853). A voter known only from static config
+ * matches any directory.
  */
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from './message.ts'
 
-/** Whether `replica` is the voter that `voter` means. */
 export function isSameVoter(voter: ReplicaKey, replica: ReplicaKey): boolean {
   if (voter.id !== replica.id) return false
   return voter.directoryId === UNKNOWN_DIRECTORY || voter.directoryId === replica.directoryId
@@ -15,7 +13,7 @@ export function isVoter(voters: readonly Voter[], replica: ReplicaKey): boolean 
   return voters.some((voter) => isSameVoter(voter, replica))
 }
 
-/** The same voters, with the directories filled in that have become known. */
+/** Fills in the directory ids that have become known. */
 export function withDirectories(voters: readonly Voter[], known: readonly ReplicaKey[]): readonly Voter[] {
   return voters.map((voter) => {
     if (voter.directoryId !== UNKNOWN_DIRECTORY) return voter

@@ -1,9 +1,8 @@
 /**
- * The machine's clocks and timers behind the clock port.
+ * `Clock` on the system's clocks and timers.
  *
- * `endOfTurn` is one `setImmediate` for all callers of a turn: it runs after the sockets of this turn have
- * been read, and drains until nothing is left, so that appends, acknowledgements and answers that follow
- * from each other leave in the same turn.
+ * All `endOfTurn` callbacks of a turn share one `setImmediate`, which runs after the sockets were read. It
+ * drains the queue completely, so an append, its acknowledgement and the response can complete in one turn.
  */
 import type { Clock, Timer } from '../clock.ts'
 import { TimerHeap } from '../timer-heap.ts'
@@ -11,10 +10,10 @@ import { TimerHeap } from '../timer-heap.ts'
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 /**
- * All timers of a clock on one of Node's, armed for the earliest. A `Timeout` of Node per request, cancelled a moment
- * later, is promoted by the collector with everything that it led to: a quarter of all garbage of acks=all.
+ * Multiplexes all timers onto one Node.js timer. With a `Timeout` per request, the GC promoted each one and
+ * everything it referenced, which was a quarter of the garbage under acks=all.
  */
-class OneTimer {
+class MultiplexedTimer {
   readonly #heap: TimerHeap
   readonly #keepsAlive: boolean
   #handle: NodeJS.Timeout | null = null
@@ -22,7 +21,7 @@ class OneTimer {
 
   constructor(keepsAlive: boolean) {
     this.#keepsAlive = keepsAlive
-    // With nothing to wait for, it must not keep the process.
+    // An empty heap must not keep the process alive.
     this.#heap = new TimerHeap(() => this.#disarm())
   }
 
@@ -37,8 +36,8 @@ class OneTimer {
     this.#disarm()
     if (this.#heap.size === 0) return
     this.#armedForMs = this.#heap.earliestMs
-    const leftMs = Math.max(0, Math.ceil(this.#armedForMs - performance.now()))
-    this.#handle = setTimeout(this.#fire, Math.min(leftMs, TIMER_MS_MAX))
+    const remainingMs = Math.max(0, Math.ceil(this.#armedForMs - performance.now()))
+    this.#handle = setTimeout(this.#fire, Math.min(remainingMs, TIMER_MS_MAX))
     if (!this.#keepsAlive) this.#handle.unref()
   }
 
@@ -48,10 +47,10 @@ class OneTimer {
     this.#armedForMs = Number.POSITIVE_INFINITY
   }
 
-  /** Node's timers count whole milliseconds of their own and may fire up to one early; these never do. */
+  /** A Node.js timer may fire up to 1 ms early, so the heap checks the due time again. */
   readonly #fire = (): void => {
     const nowMs = performance.now()
-    // Nobody arms it meanwhile: that is done once, when all that is due has run.
+    // Suppresses re-arming until all due timers have run.
     this.#armedForMs = Number.NEGATIVE_INFINITY
     try {
       while (this.#heap.runOne(nowMs)) {}
@@ -62,12 +61,12 @@ class OneTimer {
 }
 
 export interface NodeClockOptions {
-  /** A waiting timer keeps the process alive: for commands, which end when nothing is left to do. */
+  /** Pending timers keep the process alive. For CLI commands, which exit when they have no work left. */
   readonly keepsAlive?: boolean
 }
 
 export function createNodeClock(options: NodeClockOptions = {}): Clock {
-  const timers = new OneTimer(options.keepsAlive ?? false)
+  const timers = new MultiplexedTimer(options.keepsAlive ?? false)
   let queue: Array<() => void> = []
   let scheduled = false
   const drain = (): void => {

@@ -1,9 +1,10 @@
 /**
- * One broker per directory: an exclusive claim in the file `.lock`, kept until release or death.
+ * Gives one broker exclusive use of a log directory through its `.lock` file.
  *
- * The file names its holder (pid, start time, token) and a dead holder's claim is taken over. Since a pid means nothing
- * in another container, the kernel's lock comes first. Kafka locks `.lock` itself with fcntl, so Sluice does too, and
- * neither starts on the other's live directory. The lock of a live process must never be broken.
+ * The file names its holder by pid, start time and token, and a dead holder's claim is taken over. A pid
+ * means nothing in another container, so a kernel lock is acquired first. Kafka locks `.lock` with fcntl and
+ * so does Sluice, which keeps either from starting on the other's live directory. The lock of a live process
+ * must never be broken.
  */
 import { randomUUID } from 'node:crypto'
 import fs from 'node:fs'
@@ -14,18 +15,18 @@ import { systemErrorCode } from '../system-error.ts'
 import { type KernelLock, lockByKernel, lockFile, releaseKernelLock } from './kernel-lock.ts'
 
 const LOCK_FILE = '.lock'
-/** Others may come and go while we look; a file that is still in the way after so many looks is not theirs. */
+/** Other processes may race for the file. After this many attempts, the file itself is at fault. */
 const CLAIMS_MAX = 100
 
 /**
- * Claims of this process by real path: a pid alone cannot tell two brokers of one process apart. The kernel's locks are
- * kept here, since one that nobody refers to ends when garbage is collected.
+ * This process's locks by real path, because the pid cannot distinguish two brokers in one process. The map
+ * also keeps the kernel locks from being garbage collected, which would release them.
  */
-const heldHere = new Map<string, KernelLock>()
+const heldByThisProcess = new Map<string, KernelLock>()
 
 interface Holder {
   readonly pid: number
-  /** Ticks since boot when the process started; tells a reused pid from the old one. '' where unknown. */
+  /** The process start time, which detects a reused pid; '' if unknown. */
   readonly startTime: string
   readonly token: string
 }
@@ -38,7 +39,10 @@ function textOf(path: string): string | null {
   }
 }
 
-/** Field 22 of /proc/<pid>/stat, with the boot id, so that a claim does not outlive a reboot; '' for a dead one that nobody has waited for. */
+/**
+ * The boot id and field 22 of /proc/<pid>/stat, so that a claim does not outlive a reboot. Returns '' for a
+ * zombie.
+ */
 function startTimeOf(pid: number): string {
   const status = textOf(`/proc/${pid}/stat`)
   if (status === null) return ''
@@ -83,78 +87,79 @@ function isHeld(lockPath: string, text: string, hasLocks: boolean): boolean {
   if (status === 'busy') return true
   const holder = parseHolder(text)
   if (holder === null) return status === 'unavailable' && isInProcLocks(lockPath)
-  if (holder.pid === process.pid) return heldHere.has(fs.realpathSync(dirname(lockPath)))
+  if (holder.pid === process.pid) return heldByThisProcess.has(fs.realpathSync(dirname(lockPath)))
   if (!isAlive(holder.pid)) return false
   return holder.startTime === '' || holder.startTime === startTimeOf(holder.pid)
 }
 
-/** Puts our claim in place if no file stands there; creation and content become visible at once. */
-function claim(lockPath: string, mine: string, token: string): boolean {
-  const draft = `${lockPath}.${token}`
-  fs.writeFileSync(draft, mine, { flag: 'wx' })
+/** Atomically creates the lock file with its content. Returns false if it exists. */
+function claim(lockPath: string, content: string, token: string): boolean {
+  const temporaryPath = `${lockPath}.${token}`
+  fs.writeFileSync(temporaryPath, content, { flag: 'wx' })
   try {
-    fs.linkSync(draft, lockPath)
+    fs.linkSync(temporaryPath, lockPath)
     return true
   } catch (error) {
     if (systemErrorCode(error) === 'EEXIST') return false
     throw error
   } finally {
-    fs.rmSync(draft, { force: true })
+    fs.rmSync(temporaryPath, { force: true })
   }
 }
 
-/** Claims `directory`; null when a live process holds it. */
+/** Returns null if a live process holds the directory. */
 export function lockDirectory(directory: string, log: Log): DirectoryLock | null {
   const realPath = fs.realpathSync(directory)
-  if (heldHere.has(realPath)) return null
+  if (heldByThisProcess.has(realPath)) return null
   const kernelLock = lockByKernel(realPath)
   if (kernelLock.status === 'busy') return null
   const lockPath = `${directory}/${LOCK_FILE}`
-  let mine: string | null = null
+  let content: string | null = null
   try {
-    mine = claimFile(lockPath, kernelLock.status === 'locked')
+    content = claimFile(lockPath, kernelLock.status === 'locked')
   } finally {
-    if (mine === null) releaseKernelLock(kernelLock)
+    if (content === null) releaseKernelLock(kernelLock)
   }
-  if (mine === null) return null
+  if (content === null) return null
   if (kernelLock.status === 'unavailable')
     log.warn(`No file lock on ${directory}: make sure that no broker in another container or host uses it`, {
       reason: kernelLock.reason,
     })
   const kafkaLock = lockFile(lockPath, 'r+')
-  heldHere.set(realPath, kernelLock)
+  heldByThisProcess.set(realPath, kernelLock)
   return {
     release() {
-      if (heldHere.get(realPath) !== kernelLock) return
-      heldHere.delete(realPath)
-      if (textOf(lockPath) === mine) fs.rmSync(lockPath, { force: true })
+      if (heldByThisProcess.get(realPath) !== kernelLock) return
+      heldByThisProcess.delete(realPath)
+      if (textOf(lockPath) === content) fs.rmSync(lockPath, { force: true })
       releaseKernelLock(kafkaLock)
       releaseKernelLock(kernelLock)
     },
   }
 }
 
-/** Puts our name into the file; the answer is what it says now, null when a live process is named there. */
+/** Returns the content written to the lock file, or null if it names a live process. */
 function claimFile(lockPath: string, hasLocks: boolean): string | null {
   const token = randomUUID()
-  const mine = `${process.pid} ${startTimeOf(process.pid) || '-'} ${token}\n`
-  for (let claims = 1; !claim(lockPath, mine, token); claims++) {
-    if (claims === CLAIMS_MAX) throw new Error(`${lockPath} can be neither read nor replaced`)
+  const content = `${process.pid} ${startTimeOf(process.pid) || '-'} ${token}\n`
+  for (let claims = 1; !claim(lockPath, content, token); claims++) {
+    if (claims === CLAIMS_MAX) throw new Error(`cannot read or replace ${lockPath}`)
     const text = textOf(lockPath)
     if (text === null) continue
     if (isHeld(lockPath, text, hasLocks)) return null
-    // Two that find a dead claim both move it aside; whoever moved a live one by mistake puts it back.
-    const aside = `${lockPath}.dead.${token}`
+    // Two processes may both find a dead claim and rename it. If the second renamed a live claim instead, it
+    // restores it.
+    const stalePath = `${lockPath}.dead.${token}`
     try {
-      fs.renameSync(lockPath, aside)
+      fs.renameSync(lockPath, stalePath)
     } catch {
       continue
     }
-    if (textOf(aside) !== text) {
-      fs.renameSync(aside, lockPath)
+    if (textOf(stalePath) !== text) {
+      fs.renameSync(stalePath, lockPath)
       return null
     }
-    fs.rmSync(aside, { force: true })
+    fs.rmSync(stalePath, { force: true })
   }
-  return mine
+  return content
 }

@@ -1,8 +1,8 @@
 /**
- * The machine's files behind the disk port, on `node:fs` with plain file descriptors.
+ * `Disk` on `node:fs` with plain file descriptors.
  *
- * It must never report a short write as a success (trap 1), never retry a failed sync (trap 7), and never
- * use a whole-file helper, a stream or a promise: those hide short writes or cost a closure per call.
+ * It never reports a short write as success and never retries a failed sync. It avoids whole-file helpers,
+ * streams and promises, which hide short writes or allocate per call.
  */
 import fs from 'node:fs'
 import { dirname } from 'node:path'
@@ -20,7 +20,7 @@ import { systemErrorCode } from '../system-error.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'
 
-/** The most buffers Linux takes in one `writev` (IOV_MAX). */
+/** IOV_MAX on Linux. */
 const BUFFERS_PER_CALL_MAX = 1024
 
 const KNOWN_CODES: ReadonlySet<string> = new Set<DiskErrorCode>([
@@ -64,7 +64,7 @@ function shortWrite(path: string): DiskError {
   return new DiskError('ENOSPC', path, `short write to ${path}`)
 }
 
-/** What is left of `buffers` after the first `writtenBytes` of them. */
+/** The part of `buffers` after the first `writtenBytes`. */
 function remaining(buffers: readonly Buffer[], writtenBytes: number): Buffer[] {
   const rest: Buffer[] = []
   let skip = writtenBytes
@@ -163,7 +163,7 @@ class NodeDiskFile implements DiskFile {
     }
   }
 
-  /** Goes on after a short call: the next one either makes progress or names the cause. */
+  /** Continues after a short write. The next call either makes progress or reports the cause. */
   #writeRest(buffers: readonly Buffer[], alreadyBytes: number, position: number): void {
     let rest = remaining(buffers, alreadyBytes)
     let at = position + alreadyBytes
@@ -245,7 +245,10 @@ function syncDirectorySync(path: string): void {
   }
 }
 
-/** With what is missing above it. Node's own recursive call never ends where a file system says ENOENT to a new folder. */
+/**
+ * Creates missing parents too. The recursive `mkdir` of Node.js loops forever if the file system returns
+ * ENOENT for a new directory.
+ */
 function makeDirectory(path: string): void {
   const parent = dirname(path)
   if (parent !== path && !fs.existsSync(parent)) makeDirectory(parent)
@@ -256,7 +259,6 @@ function makeDirectory(path: string): void {
   }
 }
 
-/** The disk of this machine. */
 export function createNodeDisk(log: Log = silentLog): Disk {
   // Crash safety depends on syncing directories and on renaming over open files.
   if (process.platform === 'win32')

@@ -1,50 +1,50 @@
 /**
- * Takes names away from files and folders at once, and frees their space aside from the event loop.
+ * Unlinks files and directories at once, and frees their space off the event loop.
  *
- * The system frees the space when nobody has the file open any more, and takes up to a second for one GiB; and where it tells
- * the disk what is free, a small file waits behind all others. So whatever loses its name is held open meanwhile, and closed
- * by a thread of Node's pool: one after the other, as syncs need those threads too. Where too many are removed at once, or no
- * descriptor is free, the event loop waits for the space.
+ * The kernel frees the space when the last descriptor closes. That takes up to a second per GiB, and with
+ * discard enabled even a small file waits behind the others. So the file is held open during the unlink and
+ * then closed in the thread pool, one file at a time because syncs share that pool. If no descriptor is
+ * available, the unlink blocks the event loop instead.
  */
 import fs from 'node:fs'
 import { limits } from '../limits.ts'
 import { descriptorsMax } from './descriptors.ts'
 
 export class FileRemoval {
-  /** Descriptors of what is losing its name. */
+  /** Descriptors of unlinked files that wait to be closed. */
   readonly #held: number[] = []
   #isFreeing = false
 
-  /** Removes a file, or with `recursive` a folder and all it holds; a missing one is no error. */
+  /** A missing path is not an error. */
   remove(path: string, { recursive }: { readonly recursive: boolean }): void {
     this.#whileHeld(path, () => fs.rmSync(path, { force: true, recursive }))
   }
 
-  /** Gives a file or folder another name, which a file that has it loses. */
+  /** A file that the rename replaces is freed in the same way. */
   rename(from: string, to: string): void {
     this.#whileHeld(to, () => fs.renameSync(from, to))
   }
 
-  #whileHeld(path: string, takeName: () => void): void {
+  #whileHeld(path: string, unlink: () => void): void {
     try {
       this.#hold(path)
-      takeName()
+      unlink()
     } finally {
       this.#freeNext()
     }
   }
 
   #hold(path: string): void {
-    // A link is removed, not what it leads to.
+    // Do not follow symbolic links.
     const status = fs.lstatSync(path, { throwIfNoEntry: false })
-    const isFolder = status?.isDirectory() === true
-    if (isFolder) for (const name of fs.readdirSync(path)) this.#hold(`${path}/${name}`)
-    if ((!isFolder && !status?.isFile()) || status.blocks === 0) return
+    const isDirectory = status?.isDirectory() === true
+    if (isDirectory) for (const name of fs.readdirSync(path)) this.#hold(`${path}/${name}`)
+    if ((!isDirectory && !status?.isFile()) || status.blocks === 0) return
     if (this.#held.length >= descriptorsMax() * limits.descriptorsForRemovedFilesShare) return
     try {
       this.#held.push(fs.openSync(path, 'r'))
     } catch {
-      // It can be removed all the same.
+      // The unlink still works, but blocks.
     }
   }
 

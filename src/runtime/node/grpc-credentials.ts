@@ -1,8 +1,8 @@
 /**
- * Key, certificate and authorities as gRPC takes them: mutual TLS, or none at all.
+ * Builds the gRPC credentials for mutual TLS or plaintext.
  *
- * Each side must show a certificate that a trusted authority signed; who is dialled must also be the host that was
- * dialled, unless that is switched off. A key that cannot be used is an error for people.
+ * Each side must present a certificate from a trusted authority. The server's must also match its host name,
+ * unless that check is disabled.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
@@ -10,10 +10,9 @@ import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, type ChannelOptions, credentials, ServerCredentials } from '@grpc/grpc-js'
 import type { PeerTls } from '../peers.ts'
 
-/** Keys as they are used: a node that dials every few milliseconds must not decrypt its key each time. */
+/** Decrypted keys, cached because a node may reconnect every few milliseconds. */
 const plainKeys = new WeakMap<PeerTls, Buffer>()
 
-/** To dial that host with, and the options of the channel that go with them. */
 export function clientCredentials(
   host: string,
   tls: PeerTls | null,
@@ -21,9 +20,10 @@ export function clientCredentials(
   if (tls === null) return { secure: credentials.createInsecure(), options: {} }
   const { authorities, certificate, verifiesHostName } = tls
   const secure = credentials.createSsl(authorities, plainKey(tls), certificate, {
-    checkServerIdentity: (_name, shown) => (verifiesHostName ? checkServerIdentity(host, shown) : undefined),
+    checkServerIdentity: (_name, presented) =>
+      verifiesHostName ? checkServerIdentity(host, presented) : undefined,
   })
-  // An address is no server name in TLS (RFC 6066); the certificate is checked against it all the same.
+  // SNI does not allow an IP address (RFC 6066). The certificate is still checked against the address.
   return { secure, options: isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': 'node.invalid' } }
 }
 
@@ -39,7 +39,7 @@ function plainKey(tls: PeerTls): Buffer {
   try {
     const key = createPrivateKey({ key: tls.privateKey, passphrase: tls.passphrase ?? '' })
     if (!new X509Certificate(tls.certificate).checkPrivateKey(key))
-      throw new Error('it does not fit the first certificate of the chain')
+      throw new Error('it does not match the first certificate of the chain')
     const plain = Buffer.from(key.export({ type: 'pkcs8', format: 'pem' }))
     plainKeys.set(tls, plain)
     return plain

@@ -1,9 +1,9 @@
 /**
- * The port between nodes filled with gRPC: `Exchange` carries streams, `Command` carries calls (`quorum.proto`).
+ * `PeerNetwork` on gRPC: `Exchange` carries the streams and `Command` the calls (`quorum.proto`).
  *
- * Messages pass through as the bytes that they are; nothing is parsed here. Each stream has a connection of its own, so
- * that a dead machine is noticed by its pings, and one that is dialled anew is not held up by the last failure. Calls to
- * one address share a stream (`grpc-calls.ts`).
+ * Messages pass through as opaque bytes. Each stream has its own connection, so its keepalive detects a dead
+ * host and a reconnect does not inherit an earlier back-off. The calls to one address share a stream
+ * (`grpc-calls.ts`).
  */
 import {
   type ChannelOptions,
@@ -27,23 +27,23 @@ import type {
   PeerStream,
   PeerTls,
 } from '../peers.ts'
-import { type Presence, presenceAt } from '../presence.ts'
+import { type Presence, probeAddress } from '../presence.ts'
 import { createNodeClock } from './clock.ts'
-import { answerCalls, asIs, COMMAND, PeerCalls } from './grpc-calls.ts'
+import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
 import { clientCredentials, serverCredentials } from './grpc-credentials.ts'
 import { nodeNetwork } from './network.ts'
-import { explained } from './peer-trouble.ts'
+import { explainPeerError } from './peer-trouble.ts'
 
 const EXCHANGE = '/sluice.quorum.v1.SluiceQuorum/Exchange'
 
-// What it has to say reaches those who called; nothing else is written beside the broker's own log.
+// Errors reach the callers, so gRPC must not write to the broker's stderr.
 setLogVerbosity(logVerbosity.NONE)
 
 const codec = {
-  requestSerialize: asIs,
-  requestDeserialize: asIs,
-  responseSerialize: asIs,
-  responseDeserialize: asIs,
+  requestSerialize: identity,
+  requestDeserialize: identity,
+  responseSerialize: identity,
+  responseDeserialize: identity,
 }
 
 const service: ServiceDefinition = {
@@ -62,7 +62,7 @@ const options: ChannelOptions = {
 
 const clientOptions: ChannelOptions = {
   ...options,
-  // A connection of its own, found and dialled at once: peers are neither balanced nor behind a proxy.
+  // Use a dedicated, direct connection. Peers are neither load-balanced nor behind a proxy.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_http_proxy': 0,
   'grpc.enable_retries': 0,
@@ -72,19 +72,19 @@ const clientOptions: ChannelOptions = {
 }
 
 function clientOf({ host, port }: PeerAddress, tls: PeerTls | null): Client {
-  const { secure, options: ofTls } = clientCredentials(host, tls)
-  return new Client(hostAndPort(host, port), secure, { ...clientOptions, ...ofTls })
+  const { secure, options: tlsOptions } = clientCredentials(host, tls)
+  return new Client(hostAndPort(host, port), secure, { ...clientOptions, ...tlsOptions })
 }
 
 function hostAndPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Either side's end of an Exchange. */
+/** The client or server end of an `Exchange` stream. */
 class GrpcStream implements PeerStream {
   readonly #call: ClientDuplexStream<Buffer, Buffer> | ServerDuplexStream<Buffer, Buffer>
-  readonly #hangUp: () => void
-  readonly #explained: (message: string) => string
+  readonly #disconnect: () => void
+  readonly #explain: (message: string) => string
   #receiver: PeerReceiver | null = null
   #unsentBytes = 0
   #isClosed = false
@@ -92,19 +92,19 @@ class GrpcStream implements PeerStream {
 
   constructor(
     call: ClientDuplexStream<Buffer, Buffer> | ServerDuplexStream<Buffer, Buffer>,
-    hangUp: () => void,
-    explains: (message: string) => string = (message) => message,
+    disconnect: () => void,
+    explain: (message: string) => string = (message) => message,
   ) {
     this.#call = call
-    this.#hangUp = hangUp
-    this.#explained = explains
+    this.#disconnect = disconnect
+    this.#explain = explain
     call.on('data', (frame: Buffer) => {
       if (!this.#isClosed) this.#receiver?.received(frame)
     })
     call.on('error', (error: Error) =>
-      this.#closed(new Error(this.#explained(error.message), { cause: error })),
+      this.#closed(new Error(this.#explain(error.message), { cause: error })),
     )
-    call.on('cancelled', () => this.#closed(new Error('the other side hung up')))
+    call.on('cancelled', () => this.#closed(new Error('the peer cancelled the stream')))
     call.on('end', () => this.#closed(null))
     call.on('close', () => this.#closed(null))
   }
@@ -113,7 +113,7 @@ class GrpcStream implements PeerStream {
     return this.#unsentBytes
   }
 
-  /** In the turn in which the stream was made: frames come in later ones. */
+  /** Must be called in the turn that created the stream, before any frame arrives. */
   start(receiver: PeerReceiver): void {
     this.#receiver = receiver
     if (this.#isClosed) receiver.closed(this.#error)
@@ -135,20 +135,20 @@ class GrpcStream implements PeerStream {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#error = error
-    this.#hangUp()
+    this.#disconnect()
     this.#receiver?.closed(error)
   }
 }
 
 function acceptStream(handlers: PeerHandlers, call: ServerDuplexStream<Buffer, Buffer>): GrpcStream {
   const stream = new GrpcStream(call, () => call.end())
-  // The dialler learns now that somebody listens.
+  // Lets the client know at once that the stream was accepted.
   call.sendMetadata(new Metadata())
   stream.start(handlers.accept(stream))
   return stream
 }
 
-/** Answers the port. An empty host is every interface, those of IPv4 alone where there are no others. */
+/** Returns the bound port. An empty host binds all interfaces, falling back to IPv4 only. */
 async function bind(server: Server, host: string, port: number, secure: ServerCredentials): Promise<number> {
   const bindTo = (address: string): Promise<number> =>
     new Promise((resolve, reject) => {
@@ -177,7 +177,7 @@ async function serve(
       streams.add(stream)
       call.on('close', () => streams.delete(stream))
     },
-    command: (call: ServerDuplexStream<Buffer, Buffer>) => answerCalls(handlers.answer, call),
+    command: (call: ServerDuplexStream<Buffer, Buffer>) => serveCalls(handlers.answer, call),
   })
   const bound = await bind(server, host, port, serverCredentials(tls))
   return {
@@ -191,7 +191,7 @@ async function serve(
 }
 
 class GrpcPeers implements PeerNetwork {
-  /** By address, the one used last at the end. */
+  /** By address, least recently used first. */
   readonly #calls = new Map<string, PeerCalls>()
   readonly #clock = createNodeClock()
 
@@ -201,23 +201,23 @@ class GrpcPeers implements PeerNetwork {
 
   openStream(address: PeerAddress, tls: PeerTls | null, receiver: PeerReceiver): PeerStream {
     const client = clientOf(address, tls)
-    const call = client.makeBidiStreamRequest(EXCHANGE, asIs, asIs)
-    const hangUp = (): void => {
+    const call = client.makeBidiStreamRequest(EXCHANGE, identity, identity)
+    const disconnect = (): void => {
       call.cancel()
       client.close()
     }
-    const stream = new GrpcStream(call, hangUp, (message) => explained(message, tls !== null))
+    const stream = new GrpcStream(call, disconnect, (message) => explainPeerError(message, tls !== null))
     stream.start(receiver)
     return stream
   }
 
   call(address: PeerAddress, tls: PeerTls | null, request: Buffer, deadlineMs: number): Promise<Buffer> {
-    return this.#callsTo(address, tls).ask(request, deadlineMs)
+    return this.#callsTo(address, tls).call(request, deadlineMs)
   }
 
   probe({ host, port }: PeerAddress, limitMs: number): Promise<Presence> {
     const world = { clock: this.#clock, network: nodeNetwork }
-    return presenceAt(world, host, port, limitMs)
+    return probeAddress(world, host, port, limitMs)
   }
 
   #callsTo(address: PeerAddress, tls: PeerTls | null): PeerCalls {
@@ -239,7 +239,6 @@ class GrpcPeers implements PeerNetwork {
   }
 }
 
-/** Peers over gRPC; every world of the machine has its own. */
 export function createGrpcPeers(): PeerNetwork {
   return new GrpcPeers()
 }

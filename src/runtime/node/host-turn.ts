@@ -1,4 +1,4 @@
-/** One turn of the event loop: when it is over, every promise that could be settled is, with all that followed. */
+/** Waits for one event loop turn, after which all pending promise callbacks have run. */
 export function hostTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }

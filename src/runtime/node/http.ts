@@ -1,4 +1,4 @@
-/** Node's HTTP server behind the network port's `serveHttp`; GET only, no bodies read. */
+/** `Network.serveHttp` on the Node.js HTTP server. It serves GET and HEAD, and reads no request bodies. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { HttpAnswer, Listener } from '../network.ts'
@@ -7,14 +7,14 @@ import { listeningInterface } from './listening-interface.ts'
 export async function serveHttp(
   host: string,
   port: number,
-  answer: (path: string) => HttpAnswer,
+  handle: (path: string) => HttpAnswer,
 ): Promise<Listener> {
   const server = createServer({ keepAliveTimeout: 5_000, requestTimeout: 10_000 }, (request, response) => {
-    // What is no address is no path that is served; an exception here would end the process.
+    // An invalid URL must not throw, which would end the process. It matches no path instead.
     const path = URL.parse(request.url ?? '/', 'http://localhost')?.pathname ?? ''
     const { status, contentType, body } =
       request.method === 'GET' || request.method === 'HEAD'
-        ? answer(path)
+        ? handle(path)
         : { status: 405, contentType: 'text/plain', body: 'only GET is served\n' }
     response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(body) })
     response.end(request.method === 'HEAD' ? undefined : body)

@@ -1,7 +1,8 @@
 /**
- * On which of a machine's addresses a server listens that was told a host, or none.
+ * The `listen` options for a configured host.
  *
- * Told none, Node takes every interface, and those of IPv4 alone where there are no others: asked for `::` it would fail there.
+ * Without a host, Node.js binds all interfaces and falls back to IPv4. An explicit `::` would fail on a
+ * machine without IPv6.
  */
 export function listeningInterface(host: string): { readonly host?: string } {
   return host === '' || host === '::' ? {} : { host }

@@ -1,14 +1,14 @@
 /**
- * pino behind the log port: one line for each event, readable on a terminal, JSON anywhere else.
+ * `Log` on pino: human-readable on a terminal, JSON lines otherwise.
  *
- * Log lines go to stderr, so that stdout keeps for what a command answers (`listening on …`).
+ * It writes to stderr, because stdout carries command output such as `listening on …`.
  */
 import { type Logger, pino } from 'pino'
 import type { Log, LogFields } from '../log.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
 
-/** JSON knows no bigint; an offset is printed as its digits. */
+/** JSON has no bigint, so those values become strings. */
 function printable(fields: LogFields | undefined): Record<string, unknown> {
   if (fields === undefined) return {}
   const result: Record<string, unknown> = {}
@@ -27,7 +27,7 @@ function wrap(logger: Logger): Log {
   }
 }
 
-/** @param terminal whether a person reads along; decides between the readable and the JSON form. */
+/** `terminal` selects the human-readable format. */
 export async function createNodeLog(level: LogLevel, terminal: boolean): Promise<Log> {
   if (!terminal) return wrap(pino({ level, base: null }, pino.destination({ fd: 2, sync: true })))
   const { default: pretty } = await import('pino-pretty')

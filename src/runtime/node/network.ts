@@ -1,23 +1,22 @@
 /**
- * TCP sockets of the machine behind the network port.
+ * `Network` on TCP sockets.
  *
- * The kernel reads straight into memory that the receiver hands out (`onread`), so a body is never copied
- * between socket and disk. Node offers `onread` for dialled sockets only; an accepted one is re-wrapped
- * around its handle here, and nowhere else. Where the runtime does not let us, 'data' events and one copy
- * do the same work.
+ * The kernel reads directly into the receiver's buffers (`onread`), so a batch is not copied between socket
+ * and disk. Node.js offers `onread` only for outgoing sockets, so an accepted socket's handle is wrapped in a
+ * new one. If that is not possible, 'data' events and one copy are the fallback.
  */
 import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Connection, HttpAnswer, Listener, Network, Receiver } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
 
-/** What of a socket's native handle is touched; undocumented, hence checked before use. */
+/** Undocumented fields of a socket's native handle, checked before use. */
 interface NativeHandle {
   reading: boolean
   readStop?: () => number
 }
 
-/** What a handle tells of the writes that it was given: all their bytes, and those that the system has not taken. */
+/** All bytes passed to the handle, and those that the kernel has not accepted yet. */
 interface WritingHandle {
   readonly bytesWritten: number
   readonly writeQueueSize: number
@@ -34,7 +33,7 @@ class NodeConnection implements Connection {
   #receiver: Receiver | null = null
   #error: Error | null = null
   #closed = false
-  /** Those who are to hear of what never left, once they know that the peer is gone. */
+  /** The `sent` callbacks of dropped writes, deferred until after `closed`. */
   #unsent: (() => void)[] = []
 
   constructor(socket: Socket) {
@@ -48,7 +47,7 @@ class NodeConnection implements Connection {
   }
 
   start(receiver: Receiver): void {
-    if (this.#receiver !== null) throw new Error('a connection is started once')
+    if (this.#receiver !== null) throw new Error('the connection is already started')
     this.#receiver = receiver
     const accepted = rewrap(this.#socket, receiver)
     if (accepted !== null) this.#socket = accepted
@@ -70,21 +69,21 @@ class NodeConnection implements Connection {
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
     const socket = this.#socket
-    // The system also calls back for what it gives up, and then before it says that the connection is closed.
-    const called = (): void => {
+    // Node.js also calls back for a dropped write, and does so before it emits 'close'.
+    const onWritten = (): void => {
       if (sent === undefined) return
       if (socket.destroyed && !this.#closed) this.#unsent.push(sent)
       else sent()
     }
     if (socket.destroyed || buffers.length === 0) {
-      called()
+      onWritten()
       return
     }
     const last = buffers.length - 1
     if (last > 0) socket.cork()
     for (let index = 0; index < last; index++) socket.write(buffers[index] as Buffer)
     if (sent === undefined) socket.write(buffers[last] as Buffer)
-    else socket.write(buffers[last] as Buffer, called)
+    else socket.write(buffers[last] as Buffer, onWritten)
     if (last > 0) socket.uncork()
   }
 
@@ -92,7 +91,7 @@ class NodeConnection implements Connection {
     const socket = this.#socket
     const { writableLength } = socket
     if (writableLength === 0) return 0
-    // Node counts all of a write until its last byte is taken, which of a large one may be minutes later.
+    // `writableLength` counts a write in full until its last byte is accepted, which can take minutes.
     const handle = (socket as unknown as { readonly _handle: unknown })._handle
     if (!isWritingHandle(handle)) return writableLength
     return socket.bytesWritten - handle.bytesWritten + handle.writeQueueSize
@@ -115,13 +114,13 @@ class NodeConnection implements Connection {
   }
 
   abort(): void {
-    // The system takes no reset of what was ended before.
+    // A socket cannot be reset after `end`.
     if (this.#socket.writableEnded) this.#socket.destroy()
     else this.#socket.resetAndDestroy()
   }
 }
 
-/** A v4 address that arrived over a v6 socket, in its usual spelling. */
+/** Unwraps an IPv4-mapped IPv6 address. */
 function plainAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice(7) : address
 }
@@ -145,7 +144,9 @@ function isWritingHandle(handle: unknown): handle is WritingHandle {
   )
 }
 
-/** The same connection as a socket that reads into the receiver's memory; null where that cannot be had. */
+/**
+ * Returns a socket on the same handle that reads into the receiver's buffers, or null if that is unsupported.
+ */
 function rewrap(socket: Socket, receiver: Receiver): Socket | null {
   const carrier = socket as unknown as { _handle: unknown }
   const handle = carrier._handle
@@ -180,16 +181,16 @@ async function listen(
   accept: (connection: Connection) => void,
 ): Promise<Listener> {
   const server = createServer({ pauseOnConnect: true, noDelay: true, allowHalfOpen: false }, (socket) => {
-    // A peer that is gone before we looked has no address and is not worth a connection.
+    // A peer that has already disconnected has no address.
     socket.on('error', () => {})
     if (socket.remoteAddress === undefined) socket.destroy()
     else accept(new NodeConnection(socket))
   })
   await new Promise<void>((resolve, reject) => {
-    const refuse = (error: NodeJS.ErrnoException): void => reject(listenError(host, port, error))
-    server.once('error', refuse)
+    const fail = (error: NodeJS.ErrnoException): void => reject(listenError(host, port, error))
+    server.once('error', fail)
     server.listen({ ...listeningInterface(host), port, backlog: LISTEN_BACKLOG }, () => {
-      server.off('error', refuse)
+      server.off('error', fail)
       server.on('error', () => {})
       resolve()
     })
@@ -199,7 +200,7 @@ async function listen(
     host,
     port: address.port,
     async close() {
-      // The port is free at once; connections, which live on, are no longer the server's.
+      // The port is released at once. Do not wait for the open connections to close.
       server.close()
     },
   }
@@ -211,7 +212,7 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
     socket.pause()
     const expire = setTimeout(() => {
       socket.destroy(
-        Object.assign(new Error(`no answer from ${host}:${port} within ${timeoutMs} ms`), {
+        Object.assign(new Error(`connecting to ${host}:${port} timed out after ${timeoutMs} ms`), {
           code: 'ETIMEDOUT',
         }),
       )
@@ -230,14 +231,14 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
   })
 }
 
-/** Node's HTTP takes longer to load than all of ours, and few need it. */
+/** Loaded on demand, because `node:http` takes longer to load than the broker itself. */
 async function serveHttp(
   host: string,
   port: number,
-  answer: (path: string) => HttpAnswer,
+  handle: (path: string) => HttpAnswer,
 ): Promise<Listener> {
   const http = await import('./http.ts')
-  return http.serveHttp(host, port, answer)
+  return http.serveHttp(host, port, handle)
 }
 
 function localAddresses(): string[] {

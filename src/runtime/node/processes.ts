@@ -1,4 +1,4 @@
-/** This program, started again as a child process. */
+/** `Processes` on `node:child_process`. */
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { Processes } from '../processes.ts'

@@ -1,8 +1,8 @@
 /**
- * A moment after which every promise that could be settled is, with all that followed; what comes from outside is not heard.
+ * Waits until all pending promise callbacks have run, without polling for I/O. For simulated worlds only.
  *
- * Node settles promises between one callback of `setImmediate` and the next, so many of them are asked for at once: a turn of
- * the whole event loop for each would cost a virtual world a third of its time. For worlds that have nothing outside.
+ * Node.js drains the microtask queue between two `setImmediate` callbacks, so they are queued in batches. A
+ * full event loop turn per step would take a third of a simulation's time.
  */
 const BATCH = 256
 

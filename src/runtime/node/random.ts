@@ -1,4 +1,4 @@
-/** The operating system's generator behind the random port. */
+/** `Random` on the operating system's generator. */
 import { randomBytes, randomInt } from 'node:crypto'
 import type { Random } from '../random.ts'
 

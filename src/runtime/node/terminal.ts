@@ -1,4 +1,4 @@
-/** The process's own arguments, streams and signals behind the terminal port. */
+/** `Terminal` on this process's arguments, streams and signals. */
 import { createReadStream } from 'node:fs'
 import type { Terminal } from '../terminal.ts'
 
@@ -11,10 +11,9 @@ function write(text: string | Buffer): Promise<void> {
   })
 }
 
-/** The terminal of this process. */
 export function createNodeTerminal(): Terminal {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // `sluice consume | head` is a fine thing to do.
+    // As in `sluice consume | head`, which is not an error.
     if (error.code === 'EPIPE') process.exit(BROKEN_PIPE_EXIT_CODE)
     throw error
   })

@@ -1,4 +1,4 @@
-/** The real world: files, sockets, wall clock. */
+/** The production `World`: real files, sockets and clocks. */
 import type { Log } from '../log.ts'
 import type { PeerNetwork } from '../peers.ts'
 import type { World } from '../world.ts'
@@ -9,7 +9,7 @@ import { createNodeDisk } from './disk.ts'
 import { nodeNetwork } from './network.ts'
 import { nodeRandom } from './random.ts'
 
-/** `peers` is loaded by those who have some: a node that is alone carries no gRPC. */
+/** The caller supplies `peers`, so that a single node never loads gRPC. */
 export function createNodeWorld(log: Log, peers: PeerNetwork): World {
   const clock = createNodeClock()
   return {

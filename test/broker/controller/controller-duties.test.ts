@@ -1,4 +1,4 @@
-/** Whom the active controller fences, and what becomes of the sessions of those who leave. */
+/** Broker sessions and fencing on the active controller. */
 import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import { ControllerDuties } from '../../../src/broker/controller/controller-duties.ts'
@@ -16,33 +16,33 @@ import { TestClock } from '../../storage/support/world.ts'
 
 const SESSION_MS = 2_500
 
-/** A controller, node 1, of three brokers; its commands fail. */
-class Bench {
+/** Node 1 as the controller of three brokers. Every command that it submits fails. */
+class Fixture {
   readonly clock = new TestClock()
   image: MetadataImage = cluster(null, null, null)
   readonly #listeners: MetadataListener[] = []
   readonly duties: ControllerDuties
   submitted = 0
   leaderContactMs = Number.NEGATIVE_INFINITY
-  readonly dialled: string[] = []
-  /** Where nobody listens; elsewhere nobody answers. */
+  readonly probed: string[] = []
+  /** Addresses that refuse connections. All others time out. */
   readonly refused = new Set<string>()
   readonly #terms: LeadershipListener[] = []
   readonly #leaderListeners: Array<(leaderId: number) => void> = []
 
   constructor(heartbeatIntervalMs = 250) {
-    const bench = this
+    const fixture = this
     const quorum = {
       get image() {
-        return bench.image
+        return fixture.image
       },
       isActive: true,
       get leaderContactMs() {
-        return bench.leaderContactMs
+        return fixture.leaderContactMs
       },
       submit: () => {
         this.submitted++
-        return Promise.reject(new Error('no room'))
+        return Promise.reject(new Error('disk full'))
       },
       listen: (listener: MetadataListener) => this.#listeners.push(listener),
       onLeaderKnown: (listener: (leaderId: number) => void) => this.#leaderListeners.push(listener),
@@ -51,7 +51,7 @@ class Bench {
     const network = {
       connect: (host: string, port: number) => {
         const address = `${host}:${port}`
-        this.dialled.push(address)
+        this.probed.push(address)
         return this.refused.has(address)
           ? Promise.reject(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }))
           : new Promise(() => {})
@@ -77,216 +77,222 @@ class Bench {
     for (const term of this.#terms) term.lead(1)
   }
 
-  /** This node leads no more; then nobody does, or another. */
+  /** Resigns in favour of `leaderId`, or of no known leader for -1. */
   resign(leaderId: number): void {
     for (const term of this.#terms) term.resign()
     for (const listener of this.#leaderListeners) listener(leaderId)
   }
 
-  /** The broker's life as it is registered. */
-  life(brokerId: number): { brokerId: number; brokerEpoch: bigint } {
+  /** The broker's registered incarnation. */
+  incarnation(brokerId: number): { brokerId: number; brokerEpoch: bigint } {
     return { brokerId, brokerEpoch: this.image.brokers.get(brokerId)?.epoch ?? -1n }
   }
 
-  async become(image: MetadataImage): Promise<void> {
+  async applyImage(image: MetadataImage): Promise<void> {
     const delta = deltaBetween(this.image, image)
     this.image = image
     for (const listener of this.#listeners) await listener(image, delta)
   }
 }
 
-describe('the duties of the active controller', () => {
-  it('a broker that could not be fenced is tried again, and bars no other process of its id', async () => {
-    const bench = new Bench()
-    bench.duties.heardOf(bench.life(2))
-    const before = bench.submitted
-    bench.clock.advance(SESSION_MS + 1)
+describe('ControllerDuties', () => {
+  it('retries a failed fencing, and meanwhile lets another process register with that id', async () => {
+    const fixture = new Fixture()
+    fixture.duties.heardOf(fixture.incarnation(2))
+    const before = fixture.submitted
+    fixture.clock.advance(SESSION_MS + 1)
     await Promise.resolve()
-    expect(bench.submitted).toBeGreaterThan(before)
-    expect(bench.duties.hasLiveSession(2)).toBe(false)
-    const after = bench.submitted
-    bench.clock.advance(SESSION_MS + 1)
-    expect(bench.submitted).toBeGreaterThan(after)
+    expect(fixture.submitted).toBeGreaterThan(before)
+    expect(fixture.duties.hasLiveSession(2)).toBe(false)
+    const after = fixture.submitted
+    fixture.clock.advance(SESSION_MS + 1)
+    expect(fixture.submitted).toBeGreaterThan(after)
   })
 
-  it('a new controller knows already that the broker of the one before is gone', async () => {
-    const bench = new Bench()
-    bench.resign(3)
-    const { endPoints } = bench.image.brokers.get(3) ?? { endPoints: [] }
-    for (const { host, port } of endPoints) bench.refused.add(`${host}:${port}`)
-    bench.duties.connectionLost(3)
+  it('fences the previous controller at once if a probe during the election found it dead', async () => {
+    const fixture = new Fixture()
+    fixture.resign(3)
+    const { endPoints } = fixture.image.brokers.get(3) ?? { endPoints: [] }
+    for (const { host, port } of endPoints) fixture.refused.add(`${host}:${port}`)
+    fixture.duties.connectionLost(3)
     await setImmediate()
-    const before = bench.submitted
-    bench.lead()
-    const atOnce = bench.submitted
-    bench.resign(3)
-    bench.clock.advance(1_000)
-    const later = bench.submitted
-    bench.lead()
-    // The broker is fenced with the first decisions, unless it was seen long ago.
-    expect(atOnce - before).toBe(bench.submitted - later + 1)
+    const before = fixture.submitted
+    fixture.lead()
+    const atOnce = fixture.submitted
+    fixture.resign(3)
+    fixture.clock.advance(1_000)
+    const later = fixture.submitted
+    fixture.lead()
+    // The broker is fenced with the first commands, unless the probe result is stale.
+    expect(atOnce - before).toBe(fixture.submitted - later + 1)
   })
 
-  it('a controller that was frozen hears what brokers have said meanwhile before it fences any', async () => {
-    const bench = new Bench()
-    for (const broker of [1, 2, 3]) bench.duties.heardOf(bench.life(broker))
-    const before = bench.submitted
-    // Timers that are overdue run before anything is read.
-    bench.clock.nowMs += SESSION_MS + 200
-    bench.clock.advance(0)
-    bench.duties.heardOf(bench.life(1))
-    bench.clock.advance(10)
-    bench.duties.heardOf(bench.life(2))
-    bench.clock.advance(10)
-    expect(bench.submitted).toBe(before)
-    bench.clock.advance(SESSION_MS / 2)
-    expect(bench.submitted).toBe(before + 1)
+  it('reads pending heartbeats after a pause before it fences a broker', async () => {
+    const fixture = new Fixture()
+    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    const before = fixture.submitted
+    // Overdue timers run before the sockets are read.
+    fixture.clock.nowMs += SESSION_MS + 200
+    fixture.clock.advance(0)
+    fixture.duties.heardOf(fixture.incarnation(1))
+    fixture.clock.advance(10)
+    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.clock.advance(10)
+    expect(fixture.submitted).toBe(before)
+    fixture.clock.advance(SESSION_MS / 2)
+    expect(fixture.submitted).toBe(before + 1)
   })
 
   it.each([
-    ['that ends just as the sessions do', SESSION_MS + 50, []],
-    ['after which one broker is heard of before any timer runs', SESSION_MS + 200, [1]],
-  ])('a freeze %s is noticed too', async (_, frozenMs, heardFirst) => {
-    const bench = new Bench()
-    for (const broker of [1, 2, 3]) bench.duties.heardOf(bench.life(broker))
-    const before = bench.submitted
-    bench.clock.nowMs += frozenMs
-    for (const broker of heardFirst) bench.duties.heardOf(bench.life(broker))
-    bench.clock.advance(10)
-    for (const broker of [1, 2, 3]) bench.duties.heardOf(bench.life(broker))
-    bench.clock.advance(SESSION_MS / 2)
-    expect(bench.submitted).toBe(before)
+    ['that ends just as the sessions expire', SESSION_MS + 50, []],
+    ['after which a heartbeat arrives before any timer runs', SESSION_MS + 200, [1]],
+  ])('detects a pause %s', async (_, frozenMs, heardFirst) => {
+    const fixture = new Fixture()
+    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    const before = fixture.submitted
+    fixture.clock.nowMs += frozenMs
+    for (const broker of heardFirst) fixture.duties.heardOf(fixture.incarnation(broker))
+    fixture.clock.advance(10)
+    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    fixture.clock.advance(SESSION_MS / 2)
+    expect(fixture.submitted).toBe(before)
   })
 
-  it('a controller that was frozen listens for as long as brokers may pause between heartbeats', async () => {
-    const bench = new Bench(1_500)
-    const before = bench.submitted
-    bench.clock.nowMs += SESSION_MS + 200
-    bench.clock.advance(1_500)
-    for (const broker of [1, 2, 3]) bench.duties.heardOf(bench.life(broker))
-    bench.clock.advance(1_500)
-    expect(bench.submitted).toBe(before)
+  it('waits at least one heartbeat interval after a pause', async () => {
+    const fixture = new Fixture(1_500)
+    const before = fixture.submitted
+    fixture.clock.nowMs += SESSION_MS + 200
+    fixture.clock.advance(1_500)
+    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    fixture.clock.advance(1_500)
+    expect(fixture.submitted).toBe(before)
   })
 
-  it('a controller that was frozen lets no other process take the id of a broker that it has not heard out', () => {
-    const bench = new Bench()
-    bench.duties.heardOf(bench.life(2))
-    bench.clock.nowMs += SESSION_MS + 200
-    expect(bench.duties.hasLiveSession(2)).toBe(true)
-    bench.clock.advance(SESSION_MS)
-    expect(bench.duties.hasLiveSession(2)).toBe(false)
+  it('keeps a session live after a pause until the grace period ends', () => {
+    const fixture = new Fixture()
+    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.clock.nowMs += SESSION_MS + 200
+    expect(fixture.duties.hasLiveSession(2)).toBe(true)
+    fixture.clock.advance(SESSION_MS)
+    expect(fixture.duties.hasLiveSession(2)).toBe(false)
   })
 
-  it('a controller that leads again after a freeze fences who is silent', async () => {
-    const bench = new Bench()
-    bench.clock.nowMs += SESSION_MS + 200
-    bench.resign(-1)
-    bench.lead()
-    const before = bench.submitted
-    bench.clock.advance(2 * SESSION_MS)
-    expect(bench.submitted).toBeGreaterThan(before)
+  it('fences unresponsive brokers when re-elected after a pause', async () => {
+    const fixture = new Fixture()
+    fixture.clock.nowMs += SESSION_MS + 200
+    fixture.resign(-1)
+    fixture.lead()
+    const before = fixture.submitted
+    fixture.clock.advance(2 * SESSION_MS)
+    expect(fixture.submitted).toBeGreaterThan(before)
   })
 
-  it('a controller that is always late fences who is silent all the same', async () => {
-    const bench = new Bench()
-    const before = bench.submitted
+  it('fences unresponsive brokers even if every check is late', async () => {
+    const fixture = new Fixture()
+    const before = fixture.submitted
     for (let round = 0; round < 3; round++) {
-      bench.clock.nowMs += SESSION_MS
-      bench.clock.advance(0)
+      fixture.clock.nowMs += SESSION_MS
+      fixture.clock.advance(0)
     }
-    expect(bench.submitted).toBeGreaterThan(before)
+    expect(fixture.submitted).toBeGreaterThan(before)
   })
 
   it.each([
-    ['who led before has been silent already', 2, 1],
-    ['who led before this node did so last has the whole time-out', -1, 0],
+    ['counts the time for which the previous controller has been unresponsive', 2, 1],
+    ['gives a full session timeout to a controller from before its own last term', -1, 0],
   ])('%s', (_, leaderId, fenced) => {
-    const bench = new Bench()
-    bench.resign(2)
-    bench.lead()
-    bench.resign(leaderId)
-    bench.lead()
-    const before = bench.submitted
-    bench.clock.advance(SESSION_MS - 100)
-    expect(bench.submitted - before).toBe(fenced)
+    const fixture = new Fixture()
+    fixture.resign(2)
+    fixture.lead()
+    fixture.resign(leaderId)
+    fixture.lead()
+    const before = fixture.submitted
+    fixture.clock.advance(SESSION_MS - 100)
+    expect(fixture.submitted - before).toBe(fenced)
   })
 
   it.each([
     ['a session timeout after the last contact', 200, SESSION_MS - 200],
     ['no sooner than its lease allows', 60_000, 1_000],
   ])('fences the previous controller %s', (_, silentMs, fencedAfterMs) => {
-    const bench = new Bench()
-    bench.resign(2)
-    bench.leaderContactMs = bench.clock.nowMs - silentMs
-    bench.lead()
-    const before = bench.submitted
-    bench.clock.advance(fencedAfterMs)
-    expect(bench.submitted).toBe(before)
-    bench.clock.advance(2)
-    expect(bench.submitted).toBe(before + 1)
+    const fixture = new Fixture()
+    fixture.resign(2)
+    fixture.leaderContactMs = fixture.clock.nowMs - silentMs
+    fixture.lead()
+    const before = fixture.submitted
+    fixture.clock.advance(fencedAfterMs)
+    expect(fixture.submitted).toBe(before)
+    fixture.clock.advance(2)
+    expect(fixture.submitted).toBe(before + 1)
   })
 
-  it('the session of a broker that is fenced or unregistered is over', async () => {
+  it('ends the session of a fenced or unregistered broker', async () => {
     for (const how of ['fenced', 'unregistered'] as const) {
-      const bench = new Bench()
-      const broker = bench.image.brokers.get(2)
+      const fixture = new Fixture()
+      const broker = fixture.image.brokers.get(2)
       if (broker === undefined) throw new Error('no broker 2')
-      bench.duties.heardOf(bench.life(2))
-      expect(bench.duties.hasLiveSession(2)).toBe(true)
-      const { brokers: all } = bench.image
+      fixture.duties.heardOf(fixture.incarnation(2))
+      expect(fixture.duties.hasLiveSession(2)).toBe(true)
+      const { brokers: all } = fixture.image
       const brokers = how === 'fenced' ? all.with(2, { ...broker, fenced: true }) : all.without(2)
-      await bench.become({ ...bench.image, brokers })
-      expect(bench.duties.hasLiveSession(2)).toBe(false)
+      await fixture.applyImage({ ...fixture.image, brokers })
+      expect(fixture.duties.hasLiveSession(2)).toBe(false)
     }
   })
 
-  it('a broker that is unfenced by a heartbeat from before its fencing was known is watched, though it says no more', async () => {
-    const bench = new Bench()
-    const unfenced = bench.image
+  it('starts a session for a broker that is unfenced without a new heartbeat', async () => {
+    const fixture = new Fixture()
+    const unfenced = fixture.image
     const broker = unfenced.brokers.get(2)
     if (broker === undefined) throw new Error('no broker 2')
-    bench.duties.heardOf(bench.life(2))
-    await bench.become({ ...unfenced, brokers: unfenced.brokers.with(2, { ...broker, fenced: true }) })
-    await bench.become(unfenced)
-    expect(bench.duties.hasLiveSession(2)).toBe(false)
-    bench.clock.advance(SESSION_MS / 2)
-    for (const other of [1, 3]) bench.duties.heardOf(bench.life(other))
-    const before = bench.submitted
-    bench.clock.advance(SESSION_MS / 2 + 1)
-    expect(bench.submitted).toBe(before + 1)
+    fixture.duties.heardOf(fixture.incarnation(2))
+    await fixture.applyImage({ ...unfenced, brokers: unfenced.brokers.with(2, { ...broker, fenced: true }) })
+    await fixture.applyImage(unfenced)
+    expect(fixture.duties.hasLiveSession(2)).toBe(false)
+    fixture.clock.advance(SESSION_MS / 2)
+    for (const other of [1, 3]) fixture.duties.heardOf(fixture.incarnation(other))
+    const before = fixture.submitted
+    fixture.clock.advance(SESSION_MS / 2 + 1)
+    expect(fixture.submitted).toBe(before + 1)
   })
 
-  it('a broker is looked for where other brokers reach it, not where clients from outside do', async () => {
-    const bench = new Bench()
-    const broker = bench.image.brokers.get(2)
+  it('probes the inter-broker listener, not an external one', async () => {
+    const fixture = new Fixture()
+    const broker = fixture.image.brokers.get(2)
     if (broker === undefined) throw new Error('no broker 2')
     const endPoints = [
       { name: 'OUTSIDE', host: 'localhost', port: 29_092, securityProtocol: 0 },
       { name: 'INTERNAL', host: 'host-2', port: 9_092, securityProtocol: 0 },
     ]
-    await bench.become({ ...bench.image, brokers: bench.image.brokers.with(2, { ...broker, endPoints }) })
-    bench.dialled.length = 0
-    bench.duties.connectionLost(2)
-    expect(bench.dialled).toEqual(['host-2:9092'])
+    await fixture.applyImage({
+      ...fixture.image,
+      brokers: fixture.image.brokers.with(2, { ...broker, endPoints }),
+    })
+    fixture.probed.length = 0
+    fixture.duties.connectionLost(2)
+    expect(fixture.probed).toEqual(['host-2:9092'])
   })
 
-  it('a broker is not given up for one address, where this controller does not know which is between brokers', async () => {
-    const bench = new Bench()
-    const broker = bench.image.brokers.get(2)
+  it('requires every listener to refuse if the inter-broker listener is unknown', async () => {
+    const fixture = new Fixture()
+    const broker = fixture.image.brokers.get(2)
     if (broker === undefined) throw new Error('no broker 2')
     const endPoints = [
       { name: 'OUTSIDE', host: 'localhost', port: 29_092, securityProtocol: 0 },
       { name: 'INSIDE', host: 'host-2', port: 9_092, securityProtocol: 0 },
     ]
-    await bench.become({ ...bench.image, brokers: bench.image.brokers.with(2, { ...broker, endPoints }) })
-    const before = bench.submitted
-    bench.refused.add('localhost:29092')
-    bench.duties.connectionLost(2)
+    await fixture.applyImage({
+      ...fixture.image,
+      brokers: fixture.image.brokers.with(2, { ...broker, endPoints }),
+    })
+    const before = fixture.submitted
+    fixture.refused.add('localhost:29092')
+    fixture.duties.connectionLost(2)
     await setImmediate()
-    expect(bench.submitted).toBe(before)
-    bench.refused.add('host-2:9092')
-    bench.duties.connectionLost(2)
+    expect(fixture.submitted).toBe(before)
+    fixture.refused.add('host-2:9092')
+    fixture.duties.connectionLost(2)
     await setImmediate()
-    expect(bench.submitted).toBe(before + 1)
+    expect(fixture.submitted).toBe(before + 1)
   })
 })

@@ -31,21 +31,21 @@ function outcome(before: Partial<PartitionImage> | null, after: Partial<Partitio
 }
 
 describe('controller metrics', () => {
-  it('tells elections apart by where the new leader came from', () => {
+  it('classifies elections by the origin of the new leader', () => {
     expect(outcome({}, { leader: 2 })).toBe('in-sync')
     expect(outcome({}, { leader: 3 })).toBe('eligible')
     expect(outcome({ eligibleLeaderReplicas: [] }, { leader: 3, leaderRecoveryState: 1 })).toBe('unclean')
     expect(outcome({ leader: -1, isr: [2] }, { leader: 2 })).toBe('in-sync')
   })
 
-  it('counts no election where no leader was elected', () => {
+  it('counts no election if the leader did not change', () => {
     expect(outcome({}, { isr: [1] })).toBeNull()
     expect(outcome({}, { leader: -1 })).toBeNull()
     expect(outcome(null, {})).toBeNull()
     expect(outcome({}, null)).toBeNull()
   })
 
-  it('counts an image once, and another one anew', () => {
+  it('caches the counts per image', () => {
     let image = withTopic(cluster(null, null, null), 'a', {
       assignments: [
         [1, 2, 3],
@@ -57,7 +57,7 @@ describe('controller metrics', () => {
     expect(first).toEqual({
       activeBrokers: 3,
       fencedBrokers: 0,
-      leavingBrokers: 0,
+      shuttingDownBrokers: 0,
       partitions: 2,
       offline: 0,
       imbalanced: 0,

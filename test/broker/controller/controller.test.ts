@@ -1,4 +1,4 @@
-/** A request on its way to the active controller, wherever that is. */
+/** Routing of a command to the active controller. */
 import { describe, expect, it } from 'vitest'
 import { brokerHeartbeatCommand } from '../../../src/broker/controller/broker-life-commands.ts'
 import { untyped } from '../../../src/broker/controller/command.ts'
@@ -13,7 +13,7 @@ import { cluster, heartbeat } from '../../coordination/metadata/support.ts'
 
 const VERSION = brokerHeartbeat.versions.max
 
-/** A controller that leads until it decides; `next` answers for the one after it. */
+/** A controller that loses leadership during a command. `next` responds for its successor. */
 function open(next: () => Promise<Buffer>, failure: Error | null = null): Controller {
   const lost = new NotController(2, 'leadership was lost before the change was committed')
   const quorum = {
@@ -34,24 +34,24 @@ function open(next: () => Promise<Buffer>, failure: Error | null = null): Contro
 const answer = { throttleTimeMs: 0, errorCode: 0, isCaughtUp: true, isFenced: false, shouldShutDown: false }
 
 describe('a request to the active controller', () => {
-  it('goes to the next one when this one leads no more while it decides', async () => {
+  it('is retried on the next controller if this one resigns', async () => {
     const controller = open(async () => encodeToBuffer(brokerHeartbeat.response, VERSION, answer))
     expect(await controller.call(brokerHeartbeatCommand, VERSION, heartbeat(2, 1n))).toMatchObject(answer)
   })
 
-  it('goes to the next one when the log of this one fails while it decides', async () => {
+  it('is retried on the next controller if the metadata log fails', async () => {
     const failure = new Error('the metadata log cannot be written any more: EIO')
     const controller = open(async () => encodeToBuffer(brokerHeartbeat.response, VERSION, answer), failure)
     expect(await controller.call(brokerHeartbeatCommand, VERSION, heartbeat(2, 1n))).toMatchObject(answer)
   })
 
-  it('tells that nobody has answered, where nobody has', async () => {
+  it('times out if no controller responds', async () => {
     const controller = open(() => Promise.reject(new NotController(-1, 'no controller answered')))
     const refused = await controller.call(brokerHeartbeatCommand, VERSION, heartbeat(2, 1n))
     expect(refused.errorCode).toBe(errorCode.REQUEST_TIMED_OUT)
   })
 
-  it('tells that the controller failed, here or elsewhere, and brings nobody down by it', async () => {
+  it('returns an error instead of throwing if the local or remote controller fails', async () => {
     const controller = open(() => Promise.reject(new Error('the controller failed: EIO on its metadata log')))
     const refused = await controller.call(brokerHeartbeatCommand, VERSION, heartbeat(2, 1n))
     expect(refused.errorCode).toBe(errorCode.UNKNOWN_SERVER_ERROR)

@@ -1,4 +1,4 @@
-/** Commands that a client gives a node which does not lead, over the quorum's own connections. */
+/** Commands that a follower forwards to the active controller. */
 import { describe, expect, it } from 'vitest'
 import { untyped } from '../../../src/broker/controller/command.ts'
 import { Controller } from '../../../src/broker/controller/controller.ts'
@@ -16,7 +16,9 @@ function controllerOf({ id, quorum, cluster }: QuorumNode): Controller {
   return new Controller(facts, [untyped(createTopicsCommand)], silentLog)
 }
 
-/** Has a follower create a topic on broker 9, which lives and never serves what is new; gives the error code. */
+/**
+ * Creates a topic through a follower, on a live broker 9 that never applies metadata. Returns the error code.
+ */
 async function createThroughFollower(timeoutMs: number): Promise<number | undefined> {
   const cluster = await QuorumCluster.started()
   const { theLeader, others } = cluster
@@ -41,12 +43,12 @@ async function createThroughFollower(timeoutMs: number): Promise<number | undefi
   return (await cluster.settled(answer)).topics[0]?.errorCode
 }
 
-describe('a command that goes to the controller by another node', () => {
-  it('is carried out also where its client does not want to wait', async () => {
+describe('a forwarded command', () => {
+  it('is executed even with a timeout of 0', async () => {
     expect(await createThroughFollower(0)).toBe(errorCode.NONE)
   })
 
-  it('is answered in time where a broker does not serve it within that', async () => {
+  it('gets a response within its timeout if a broker does not apply the change', async () => {
     expect(await createThroughFollower(4_000)).toBe(errorCode.NONE)
   })
 })

@@ -1,4 +1,4 @@
-/** In-sync sets on their way to the controller: together, one request at a time, asked again until their fate is known. */
+/** Batching and retrying of AlterPartition requests. */
 import { describe, expect, it } from 'vitest'
 import type { alterPartitionCommand } from '../../../src/broker/controller/alter-partition-command.ts'
 import type { Controller } from '../../../src/broker/controller/controller.ts'
@@ -50,7 +50,7 @@ class Bench {
     }
   }
 
-  /** Answers the request under way with one code for each of its partitions. */
+  /** Responds to the request in flight with `code` for each partition. */
   async answer(code: number, topLevel = 0): Promise<void> {
     const request = this.asked.at(-1)
     this.answers.shift()?.({
@@ -78,8 +78,8 @@ class Bench {
   }
 }
 
-describe('proposals of in-sync sets', () => {
-  it('leave together at the end of a turn, the next ones after the answer', async () => {
+describe('ISR proposals', () => {
+  it('are batched per turn, with one request in flight', async () => {
     const bench = new Bench()
     bench.proposals.proposeIsr(bench.proposal(0))
     bench.proposals.proposeIsr(bench.proposal(1))
@@ -93,7 +93,7 @@ describe('proposals of in-sync sets', () => {
     expect(bench.partitions(1)).toEqual([2])
   })
 
-  it('tell a leader what was refused for good, and nothing else', async () => {
+  it('report only definite rejections to the leader', async () => {
     const bench = new Bench()
     const codes: number[] = []
     bench.proposals.proposeIsr(bench.proposal(0, (code) => codes.push(code)))
@@ -106,7 +106,7 @@ describe('proposals of in-sync sets', () => {
     expect(codes).toEqual([REFUSED])
   })
 
-  it('are asked again at once of another controller; what the one before still says is heard no more', async () => {
+  it("are resent to a new controller at once, and the old one's response is ignored", async () => {
     const bench = new Bench()
     const codes: number[] = []
     bench.proposals.proposeIsr(bench.proposal(0, (code) => codes.push(code)))
@@ -126,7 +126,7 @@ describe('proposals of in-sync sets', () => {
     expect(bench.asked).toHaveLength(3)
   })
 
-  it('trap 13: are asked again where nobody knows what became of them', async () => {
+  it('are retried if their outcome is unknown', async () => {
     const bench = new Bench()
     const codes: number[] = []
     bench.proposals.proposeIsr(bench.proposal(0, (code) => codes.push(code)))
@@ -140,7 +140,7 @@ describe('proposals of in-sync sets', () => {
     expect(codes).toEqual([])
   })
 
-  it('trap 13: are not refused by a newer partition epoch, which the lost answer to them may have made', async () => {
+  it('are not rejected for a newer partition epoch, which an earlier attempt may have caused', async () => {
     const bench = new Bench()
     const codes: number[] = []
     bench.proposals.proposeIsr(bench.proposal(0, (code) => codes.push(code)))
@@ -153,7 +153,7 @@ describe('proposals of in-sync sets', () => {
     expect(bench.asked).toHaveLength(2)
   })
 
-  it('trap 13: are not forgotten for a leader that gives up while one is under way, and whose fate is not known', async () => {
+  it('are not dropped when the leader resigns while their outcome is unknown', async () => {
     const bench = new Bench()
     const codes: number[] = []
     const proposal = bench.proposal(0, (code) => codes.push(code))
@@ -164,11 +164,11 @@ describe('proposals of in-sync sets', () => {
     await bench.answer(0, 7)
     bench.clock.advance(1_000)
     await bench.answer(REFUSED)
-    // Its leader lets nobody in before it knows.
+    // The leader adds no replica until it knows the outcome.
     expect(codes).toEqual([REFUSED])
   })
 
-  it('leave a leader out that must not lead', () => {
+  it('remove a leader that cannot serve its partition', () => {
     const bench = new Bench()
     const { topicId } = bench.proposal(0)
     bench.proposals.giveUp({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
@@ -186,7 +186,7 @@ describe('proposals of in-sync sets', () => {
     expect(bench.asked).toHaveLength(1)
   })
 
-  it('leave a follower out that has nothing to copy to', () => {
+  it('remove a follower that has no log', () => {
     const bench = new Bench()
     const { topicId } = bench.proposal(0)
     const topic = topicByName(bench.image, 't')
@@ -200,7 +200,7 @@ describe('proposals of in-sync sets', () => {
     expect(asked?.newIsrWithEpochs.map(({ brokerId }) => brokerId)).toEqual([2, 3])
   })
 
-  it('leave a leader that was in sync alone to those who are eligible, and alive', () => {
+  it("hand a sole in-sync leader's partition to the live eligible replicas", () => {
     const bench = new Bench()
     const { topicId } = bench.proposal(0)
     const topic = topicByName(bench.image, 't')

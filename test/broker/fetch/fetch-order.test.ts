@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { orderOf, tellOrder } from '../../../src/broker/fetch/fetch-order.ts'
+import { readFetchSequence, tellOrder } from '../../../src/broker/fetch/fetch-order.ts'
 
-it('tells what it was told', () => {
-  expect(orderOf(tellOrder(1))).toBe(1)
-  expect(orderOf(tellOrder(2 ** 40))).toBe(2 ** 40)
+it('round-trips the sequence number', () => {
+  expect(readFetchSequence(tellOrder(1))).toBe(1)
+  expect(readFetchSequence(tellOrder(2 ** 40))).toBe(2 ** 40)
 })
 
-it('takes a request without it, or with something else in its place, for one that does not say', () => {
-  expect(orderOf(undefined)).toBe(0)
-  expect(orderOf([])).toBe(0)
-  expect(orderOf([{ tag: 10_001, data: Buffer.alloc(3) }])).toBe(0)
-  expect(orderOf([{ tag: 7, data: Buffer.alloc(8, 1) }])).toBe(0)
+it('reads 0 if the field is missing or malformed', () => {
+  expect(readFetchSequence(undefined)).toBe(0)
+  expect(readFetchSequence([])).toBe(0)
+  expect(readFetchSequence([{ tag: 10_001, data: Buffer.alloc(3) }])).toBe(0)
+  expect(readFetchSequence([{ tag: 7, data: Buffer.alloc(8, 1) }])).toBe(0)
 })

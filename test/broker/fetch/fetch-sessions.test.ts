@@ -40,7 +40,7 @@ function counting(): Random {
 }
 
 describe('FetchSessions (KIP-227)', () => {
-  it('remembers what is wanted, changes it, and forgets what is named', () => {
+  it('adds, updates and forgets partitions', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     const first = sessions.open(request(0, 0, { 0: 5, 1: 6 }), VERSION, 0)
     expect(first).toMatchObject({ kind: 'full', session: { id: 1, epoch: 1 } })
@@ -52,7 +52,7 @@ describe('FetchSessions (KIP-227)', () => {
     ])
   })
 
-  it('wants nothing of what a request names and forgets at once', () => {
+  it('forgets a partition that a request both lists and forgets', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     sessions.open(request(0, 0, { 0: 5, 1: 6 }), VERSION, 0)
     const second = sessions.open(request(1, 1, { 0: 9, 1: 7 }, [0]), VERSION, 1)
@@ -76,7 +76,7 @@ describe('FetchSessions (KIP-227)', () => {
     expect([wanted.lastHighWatermark, wanted.lastLogStartOffset]).toEqual([-1n, -1n])
   })
 
-  it('refuses an unknown session with 70, a wrong epoch with 71, another way to name topics with 106', () => {
+  it('rejects an unknown session with 70, a wrong epoch with 71, and a switch between topic names and ids with 106', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     sessions.open(request(0, 0, { 0: 5 }), VERSION, 0)
     const codeOf = (context: ReturnType<FetchSessions['open']>): number =>
@@ -86,7 +86,7 @@ describe('FetchSessions (KIP-227)', () => {
     expect(codeOf(sessions.open(request(1, 1, {}), 13, 0))).toBe(errorCode.FETCH_SESSION_TOPIC_ID_ERROR)
   })
 
-  it('gives no session when the client wants none, and ends one that it closes', () => {
+  it('creates no session for the final epoch, and closes an existing one', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     expect(sessions.open(request(0, -1, { 0: 0 }), VERSION, 0)).toMatchObject({ kind: 'full', session: null })
     sessions.open(request(0, 0, { 0: 5 }), VERSION, 0)
@@ -94,7 +94,7 @@ describe('FetchSessions (KIP-227)', () => {
     expect(sessions.size).toBe(0)
   })
 
-  it('serves without a session when all places are in use, and gives idle ones away', () => {
+  it('serves without a session when the cache is full, and evicts idle sessions', () => {
     const sessions = new FetchSessions(counting(), () => 1)
     sessions.open(request(0, 0, { 0: 5 }), VERSION, 0)
     expect(sessions.open(request(0, 0, { 0: 5 }), VERSION, 1_000)).toMatchObject({
@@ -108,7 +108,7 @@ describe('FetchSessions (KIP-227)', () => {
     expect(sessions.size).toBe(1)
   })
 
-  it('serves last next time what got data this time', () => {
+  it('moves a partition that returned data to the end', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     const opened = sessions.open(request(0, 0, { 0: 1, 1: 1, 2: 1 }), VERSION, 0)
     if (opened.kind !== 'full' || opened.session === null) return expect.unreachable()
@@ -117,18 +117,15 @@ describe('FetchSessions (KIP-227)', () => {
     expect([...opened.session.wanted.values()].map(({ index }) => index)).toEqual([1, 2, 0])
   })
 
-  it.each([0, -1])(
-    'reads a partition once that is named twice, from where it was named last (epoch %i)',
-    (epoch) => {
-      const sessions = new FetchSessions(counting(), () => 10)
-      const once = request(0, epoch, { 0: 5, 1: 6 })
-      const again = request(0, epoch, { 0: 7 })
-      const opened = sessions.open({ ...once, topics: [...once.topics, ...again.topics] }, VERSION, 0)
-      if (opened.kind !== 'full') return expect.unreachable(opened.kind)
-      expect(opened.wanted.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
-        [0, 7n],
-        [1, 6n],
-      ])
-    },
-  )
+  it.each([0, -1])('reads a duplicate partition once, from its last fetch offset (epoch %i)', (epoch) => {
+    const sessions = new FetchSessions(counting(), () => 10)
+    const once = request(0, epoch, { 0: 5, 1: 6 })
+    const again = request(0, epoch, { 0: 7 })
+    const opened = sessions.open({ ...once, topics: [...once.topics, ...again.topics] }, VERSION, 0)
+    if (opened.kind !== 'full') return expect.unreachable(opened.kind)
+    expect(opened.wanted.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
+      [0, 7n],
+      [1, 6n],
+    ])
+  })
 })

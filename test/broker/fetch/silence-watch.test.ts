@@ -1,87 +1,87 @@
-/** When a follower that owes its next fetch is taken for silent. */
+/** Detection of a follower that stops fetching. */
 import { expect, it } from 'vitest'
 import { SilenceWatch } from '../../../src/broker/fetch/silence-watch.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-function scene(floorMs: number | null = limits.followerSilenceMsMin) {
+function setUp(floorMs: number | null = limits.followerSilenceMsMin) {
   const clock = new TestClock()
-  const told: boolean[] = []
-  const watch = new SilenceWatch(clock, floorMs, (isSilent) => told.push(isSilent))
-  /** It asks `tookMs` after each of `times` answers. */
-  const asks = (tookMs: number, times = 1, sizeBytes = 0): void => {
+  const reports: boolean[] = []
+  const watch = new SilenceWatch(clock, floorMs, (isSilent) => reports.push(isSilent))
+  /** The follower fetches `tookMs` after each of `times` responses. */
+  const fetchAfter = (tookMs: number, times = 1, sizeBytes = 0): void => {
     for (let i = 0; i < times; i++) {
       watch.onResponse(sizeBytes)
       clock.advance(tookMs)
       watch.onFetch()
     }
   }
-  return { clock, told, watch, asks }
+  return { clock, reports, watch, fetchAfter }
 }
 
 const SILENT_MS = limits.followerSilenceMsMin + limits.followerSilenceGraceMs
 
-it('is one that does not ask again in time, until it does', () => {
-  const { clock, told, watch, asks } = scene()
-  asks(2, 1_000)
+it('reports a follower that does not fetch in time, and its return', () => {
+  const { clock, reports, watch, fetchAfter } = setUp()
+  fetchAfter(2, 1_000)
   watch.onResponse(0)
   clock.advance(SILENT_MS - 1)
-  expect([told, watch.isSilent]).toEqual([[], false])
+  expect([reports, watch.isSilent]).toEqual([[], false])
   clock.advance(1)
-  expect([told, watch.isSilent]).toEqual([[true], true])
+  expect([reports, watch.isSilent]).toEqual([[true], true])
   clock.advance(60_000)
   watch.onFetch()
-  expect([told, watch.isSilent]).toEqual([[true, false], false])
+  expect([reports, watch.isSilent]).toEqual([[true, false], false])
 })
 
 it('never reports silence when it is disabled', () => {
-  const { clock, told, watch } = scene(null)
+  const { clock, reports, watch } = setUp(null)
   watch.onResponse(0)
   clock.advance(60_000)
-  expect(told).toEqual([])
+  expect(reports).toEqual([])
 })
 
-it('is not one whose fetch is parked here, nor one whose session is over', () => {
-  const { clock, told, watch, asks } = scene()
-  asks(2)
+it('ignores a follower whose fetch is parked or whose session is closed', () => {
+  const { clock, reports, watch, fetchAfter } = setUp()
+  fetchAfter(2)
   clock.advance(60_000)
   watch.onResponse(0)
   watch.close()
   clock.advance(60_000)
-  expect(told).toEqual([])
+  expect(reports).toEqual([])
 })
 
-it('is not one whose fetch came while this process stood still', () => {
-  const { clock, told, watch } = scene()
+it('ignores a delay caused by a pause of the leader', () => {
+  const { clock, reports, watch } = setUp()
   watch.onResponse(0)
-  // The timer of a process that wakes up comes before what is to be read.
+  // After a pause, timers run before the sockets are read.
   clock.nowMs += 5_000
   clock.advance(0)
   watch.onFetch()
   clock.advance(60_000)
-  expect(told).toEqual([])
+  expect(reports).toEqual([])
 })
 
 it('waits for a configured floor', () => {
-  const { told, asks } = scene(5_000)
-  asks(5_000)
-  expect(told).toEqual([])
+  const { reports, fetchAfter } = setUp(5_000)
+  fetchAfter(5_000)
+  expect(reports).toEqual([])
 })
 
-it('is not one that always takes long, after it was mistaken once; and it may become quick again', () => {
-  const { clock, told, watch, asks } = scene()
-  asks(2_000, 1_000)
-  expect(told).toEqual([true, false])
-  asks(2, 1_000)
+it('adapts to a slow follower, and back when it speeds up', () => {
+  const { clock, reports, watch, fetchAfter } = setUp()
+  fetchAfter(2_000, 1_000)
+  expect(reports).toEqual([true, false])
+  fetchAfter(2, 1_000)
   watch.onResponse(0)
   clock.advance(SILENT_MS)
-  expect(told).toEqual([true, false, true])
+  expect(reports).toEqual([true, false, true])
 })
 
-it('is not one that still takes in what it was sent', () => {
-  const { told, asks } = scene()
+it('allows time to receive a large response', () => {
+  const { reports, fetchAfter } = setUp()
   const sizeBytes = 8 * 1024 * 1024
-  asks(2, 1_000)
-  asks(sizeBytes / limits.followerBytesPerMsMin + limits.followerSilenceMsMin - 1, 1, sizeBytes)
-  expect(told).toEqual([])
+  fetchAfter(2, 1_000)
+  fetchAfter(sizeBytes / limits.followerBytesPerMsMin + limits.followerSilenceMsMin - 1, 1, sizeBytes)
+  expect(reports).toEqual([])
 })

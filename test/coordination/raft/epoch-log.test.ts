@@ -1,4 +1,4 @@
-/** What Raft knows of a log, by tables; figure 7 of the Raft paper gives the logs. */
+/** Table tests of `EpochLog`, with the logs from figure 7 of the Raft paper. */
 import { describe, expect, it } from 'vitest'
 import { EpochLog } from '../../../src/coordination/raft/epoch-log.ts'
 import type { EntrySpan } from '../../../src/coordination/raft/message.ts'
@@ -17,8 +17,8 @@ function logOf(epochs: readonly number[]): EpochLog {
 
 const LEADER = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
 
-describe('an epoch log', () => {
-  it('that is empty ends at 0 in epoch 0', () => {
+describe('EpochLog', () => {
+  it('ends at offset 0 in epoch 0 when empty', () => {
     expect(logOf([]).end).toEqual({ endOffset: 0, epoch: 0 })
     expect(logOf([]).pointAt(0)).toEqual({ endOffset: 0, epoch: 0 })
   })
@@ -33,13 +33,13 @@ describe('an epoch log', () => {
     [10, 6],
   ])('knows the epoch before offset %i: %i', (endOffset, epoch) => {
     expect(logOf(LEADER).pointAt(endOffset)).toEqual({ endOffset, epoch })
-    expect(logOf(LEADER).holds({ endOffset, epoch })).toBe(true)
-    expect(logOf(LEADER).holds({ endOffset, epoch: epoch + 1 })).toBe(false)
+    expect(logOf(LEADER).matches({ endOffset, epoch })).toBe(true)
+    expect(logOf(LEADER).matches({ endOffset, epoch: epoch + 1 })).toBe(false)
   })
 
-  it('knows no point beyond its end', () => {
+  it('has no point beyond its end', () => {
     expect(logOf(LEADER).pointAt(11)).toBeNull()
-    expect(logOf(LEADER).holds({ endOffset: 11, epoch: 6 })).toBe(false)
+    expect(logOf(LEADER).matches({ endOffset: 11, epoch: 6 })).toBe(false)
   })
 
   it.each([
@@ -58,16 +58,16 @@ describe('an epoch log', () => {
     ['(b)', [1, 1, 1, 4], 4],
     ['(e)', [1, 1, 1, 4, 4, 4, 4], 5],
     ['(f)', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], 3],
-  ])('of figure 7 %s can agree up to one point', (_name, epochs, agreement) => {
+  ])('finds the highest possible match with figure 7 %s', (_name, epochs, agreement) => {
     const end = logOf(epochs).endOfEpoch(6)
     if (end === null) expect.unreachable()
-    expect(logOf(LEADER).lastAgreement(end)).toBe(agreement)
+    expect(logOf(LEADER).highestPossibleMatch(end)).toBe(agreement)
   })
 
-  it('is not asked about the middle of an epoch that the other one lacks the end of', () => {
-    // The other log has epoch 3 up to 2, where this one is in the middle of a batch of epoch 1, perhaps.
-    expect(logOf([1, 1, 1, 1, 4]).lastAgreement({ endOffset: 2, epoch: 3 })).toBe(4)
-    expect(logOf([1, 1, 1, 1, 4]).lastAgreement({ endOffset: 2, epoch: 1 })).toBe(2)
+  it('never matches in the middle of an epoch that the other log lacks', () => {
+    // The other log has epoch 3 up to offset 2, which may be inside a batch of epoch 1 here.
+    expect(logOf([1, 1, 1, 1, 4]).highestPossibleMatch({ endOffset: 2, epoch: 3 })).toBe(4)
+    expect(logOf([1, 1, 1, 1, 4]).highestPossibleMatch({ endOffset: 2, epoch: 1 })).toBe(2)
   })
 
   it.each([
@@ -77,36 +77,36 @@ describe('an epoch log', () => {
     [LEADER, 10],
     [[...LEADER, 7], 10],
     [[], 0],
-  ])('agrees with entries %j up to %i', (epochs, agreed) => {
-    expect(logOf(LEADER).agreedEnd(0, spans(epochs))).toBe(agreed)
+  ])('matches the entries %j up to %i', (epochs, agreed) => {
+    expect(logOf(LEADER).matchingEndOffset(0, spans(epochs))).toBe(agreed)
   })
 
-  it('keeps the epoch of what it dropped last', () => {
+  it('keeps the epoch of the last deleted entry', () => {
     const log = logOf(LEADER)
-    log.dropBefore(5)
+    log.advanceStartOffset(5)
     expect(log.startOffset).toBe(5)
     expect(log.pointAt(5)).toEqual({ endOffset: 5, epoch: 4 })
     expect(log.pointAt(4)).toBeNull()
-    expect(log.holds({ endOffset: 4, epoch: 99 })).toBe(true)
+    expect(log.matches({ endOffset: 4, epoch: 99 })).toBe(true)
     expect(log.endOfEpoch(4)).toEqual({ endOffset: 5, epoch: 4 })
     expect(log.endOfEpoch(3)).toBeNull()
-    expect(log.lastAgreement({ endOffset: 7, epoch: 3 })).toBe(-1)
-    expect(log.agreedEnd(2, spans([1, 4, 4, 5, 9], 2))).toBe(6)
-    log.dropBefore(3)
+    expect(log.highestPossibleMatch({ endOffset: 7, epoch: 3 })).toBe(-1)
+    expect(log.matchingEndOffset(2, spans([1, 4, 4, 5, 9], 2))).toBe(6)
+    log.advanceStartOffset(3)
     expect(log.startOffset).toBe(5)
-    log.dropBefore(10)
+    log.advanceStartOffset(10)
     expect(log.end).toEqual({ endOffset: 10, epoch: 6 })
   })
 
-  it('does not know the epoch before its beginning unless it is told', () => {
+  it('does not know the epoch before its start offset unless given it', () => {
     const log = new EpochLog(5, null, spans([4, 6], 5))
     expect(log.pointAt(5)).toBeNull()
-    expect(log.holds({ endOffset: 5, epoch: 3 })).toBe(true)
+    expect(log.matches({ endOffset: 5, epoch: 3 })).toBe(true)
     expect(log.endOfEpoch(3)).toBeNull()
     expect(log.end).toEqual({ endOffset: 7, epoch: 6 })
   })
 
-  it('forgets what is cut, and grows again', () => {
+  it('truncates and appends again', () => {
     const log = logOf(LEADER)
     log.truncate(4)
     expect(log.end).toEqual({ endOffset: 4, epoch: 4 })
@@ -118,19 +118,23 @@ describe('an epoch log', () => {
     expect(log.end).toEqual({ endOffset: 0, epoch: 0 })
   })
 
-  it('is nothing but a snapshot after one has replaced it', () => {
+  it('is empty after a snapshot replaces it', () => {
     const log = logOf([1, 1])
     log.reset({ endOffset: 9, epoch: 3 })
     expect(log.end).toEqual({ endOffset: 9, epoch: 3 })
-    expect(log.holds({ endOffset: 9, epoch: 3 })).toBe(true)
-    expect(log.holds({ endOffset: 9, epoch: 2 })).toBe(false)
+    expect(log.matches({ endOffset: 9, epoch: 3 })).toBe(true)
+    expect(log.matches({ endOffset: 9, epoch: 2 })).toBe(false)
   })
 
-  it('refuses what a host cannot mean', () => {
-    expect(() => logOf([1]).append({ epoch: 1, baseOffset: 2, endOffset: 3 })).toThrow('follow the end')
-    expect(() => logOf([2]).append({ epoch: 1, baseOffset: 1, endOffset: 2 })).toThrow('never fall')
-    expect(() => logOf([1]).append({ epoch: 1, baseOffset: 1, endOffset: 1 })).toThrow('follow the end')
-    expect(() => logOf([1]).dropBefore(2)).toThrow('after its end')
-    expect(() => new EpochLog(5, 1, []).truncate(4)).toThrow('never cut')
+  it('throws on operations that break its invariants', () => {
+    expect(() => logOf([1]).append({ epoch: 1, baseOffset: 2, endOffset: 3 })).toThrow(
+      'start at the log end offset',
+    )
+    expect(() => logOf([2]).append({ epoch: 1, baseOffset: 1, endOffset: 2 })).toThrow('never decrease')
+    expect(() => logOf([1]).append({ epoch: 1, baseOffset: 1, endOffset: 1 })).toThrow(
+      'start at the log end offset',
+    )
+    expect(() => logOf([1]).advanceStartOffset(2)).toThrow('within the log')
+    expect(() => new EpochLog(5, 1, []).truncate(4)).toThrow('above the log start offset')
   })
 })

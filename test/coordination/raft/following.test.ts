@@ -1,4 +1,4 @@
-/** A follower by itself: what it takes of what a leader sends, and what it says then. */
+/** How a single follower handles the leader's entries and snapshots. */
 import { expect, it } from 'vitest'
 import type { RaftEffect } from '../../../src/coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../src/coordination/raft/event.ts'
@@ -7,7 +7,7 @@ import { createRaftNode } from '../../../src/coordination/raft/raft-node.ts'
 
 const voters = [1, 2, 3].map((id) => ({ id, directoryId: `d${id}`, endpoints: [] }))
 
-/** Node 2, new; node 1 leads epoch 1. */
+/** A new node 2, with node 1 as the leader of epoch 1. */
 class Follower {
   readonly machine = createRaftNode({
     self: { id: 2, directoryId: 'd2' },
@@ -22,7 +22,7 @@ class Follower {
     this.machine.start()
   }
 
-  /** All that follows, states synced at once. */
+  /** Returns all resulting effects. State writes complete at once. */
   receive(event: RaftEvent): readonly RaftEffect[] {
     const effects = this.machine.receive(event)
     return effects.flatMap((effect) =>
@@ -45,7 +45,7 @@ function accepted(effects: readonly RaftEffect[]): readonly number[] {
   })
 }
 
-it('keeps entries on their way to its disk when a snapshot of some of them comes, for it will accept them', () => {
+it('keeps unsynced entries when a snapshot that they cover arrives', () => {
   const follower = new Follower()
   follower.hear({
     type: 'append-request',
@@ -71,7 +71,7 @@ it('keeps entries on their way to its disk when a snapshot of some of them comes
   expect(follower.machine.status.log).toEqual({ endOffset: 10, epoch: 1 })
 })
 
-it('goes on with a snapshot after a silence, for what has come is kept', () => {
+it('resumes a partly received snapshot after an election timeout', () => {
   const follower = new Follower()
   const piece = (position: number): readonly RaftEffect[] =>
     follower.hear({

@@ -1,7 +1,7 @@
-/** What a Raft node reads at all: messages that can be what they say. What cannot be is ignored and never throws. */
+/** Validation of Raft messages. An invalid message is ignored and never throws. */
 import { describe, expect, it } from 'vitest'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
-import { isCredible } from '../../../src/coordination/raft/message-check.ts'
+import { isValidMessage } from '../../../src/coordination/raft/message-check.ts'
 import { emptyDisk, RaftHost } from './raft-host.ts'
 
 const replica = { id: 2, directoryId: 'd2' }
@@ -68,25 +68,28 @@ const good: readonly RaftMessage[] = [
 
 const bad: readonly [string, RaftMessage][] = [
   ['a negative epoch', { ...append, epoch: -1 }],
-  ['an epoch that is no int32', { ...append, epoch: 2 ** 31 }],
-  ['an epoch of half', { type: 'leader-hint', epoch: 1.5, leaderId: null }],
+  ['an epoch above int32', { ...append, epoch: 2 ** 31 }],
+  ['a fractional epoch', { type: 'leader-hint', epoch: 1.5, leaderId: null }],
   [
     'a point of a later epoch than the message',
     { ...append, previous: { endOffset: 3, epoch: 5 }, spans: [] },
   ],
   ['a gap before the entries', { ...append, previous: { endOffset: 2, epoch: 1 } }],
   ['an empty span', { ...append, spans: [{ epoch: 1, baseOffset: 3, endOffset: 3 }] }],
-  ['epochs that fall', { ...append, previous: { endOffset: 3, epoch: 2 } }],
-  ['entries of an epoch that has not begun', { ...append, epoch: 3 }],
-  ['an offset beyond exact numbers', { ...append, spans: [{ epoch: 1, baseOffset: 3, endOffset: 2 ** 53 }] }],
+  ['decreasing epochs', { ...append, previous: { endOffset: 3, epoch: 2 } }],
+  ['entries of a future epoch', { ...append, epoch: 3 }],
+  [
+    'an offset above the safe integers',
+    { ...append, spans: [{ epoch: 1, baseOffset: 3, endOffset: 2 ** 53 }] },
+  ],
   ['a round below 0', { ...append, round: -1 }],
   ['a high watermark below 0', { ...append, highWatermark: -1 }],
   ['a log of a later epoch', { type: 'attach', epoch: 0, replica, log }],
 ]
 
-describe('a credible message', () => {
+describe('a valid message', () => {
   it.each(good.map((message): [string, RaftMessage] => [message.type, message]))('%s', (_type, message) => {
-    expect(isCredible(1, 2, message)).toBe(true)
+    expect(isValidMessage(1, 2, message)).toBe(true)
   })
 
   it.each(
@@ -94,18 +97,18 @@ describe('a credible message', () => {
       .filter(({ type }) => type !== 'leader-hint')
       .map((message): [string, RaftMessage] => [message.type, message]),
   )('names its sender: %s', (_type, message) => {
-    expect(isCredible(1, 3, message)).toBe(false)
+    expect(isValidMessage(1, 3, message)).toBe(false)
   })
 
   it('does not come from the node itself', () => {
-    for (const message of good) expect(isCredible(2, 2, message)).toBe(false)
+    for (const message of good) expect(isValidMessage(2, 2, message)).toBe(false)
   })
 
-  it.each(bad)('has not %s', (_what, message) => {
-    expect(isCredible(1, 2, message)).toBe(false)
+  it.each(bad)('does not have %s', (_what, message) => {
+    expect(isValidMessage(1, 2, message)).toBe(false)
   })
 
-  it('or else changes nothing, and throws nothing', () => {
+  it('is the only kind that changes state, and an invalid one does not throw', () => {
     const host = new RaftHost(
       { id: 1, directoryId: 'd1' },
       [1, 2, 3].map((id) => ({ id, directoryId: `d${id}`, endpoints: [] })),

@@ -1,4 +1,4 @@
-/** Quorum arithmetic by tables, and against slow references. */
+/** Quorum arithmetic, checked against tables and naive implementations. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { majorityOffset } from '../../../src/coordination/raft/quorum/majority-offset.ts'
@@ -18,7 +18,7 @@ describe('majority', () => {
     expect(majorityOf(count)).toBe(majority)
   })
 
-  it('meets every other one', () => {
+  it('overlaps every other majority', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (count) => {
         expect(2 * majorityOf(count)).toBeGreaterThan(count)
@@ -27,7 +27,7 @@ describe('majority', () => {
     )
   })
 
-  it('meets every one of a set that has one member more', () => {
+  it('overlaps every majority of a set with one more member', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (count) => {
         expect(majorityOf(count) + majorityOf(count + 1)).toBeGreaterThan(count + 1)
@@ -69,7 +69,7 @@ describe('tally', () => {
     expect(tally(answers(text))).toBe(outcome)
   })
 
-  it('is settled for good once it is settled', () => {
+  it('never changes once it is won or lost', () => {
     const answer = fc.constantFrom(true, false, null)
     fc.assert(
       fc.property(fc.array(answer, { minLength: 1, maxLength: 9 }), fc.boolean(), (given, late) => {
@@ -100,7 +100,7 @@ describe('majority offset', () => {
     expect(majorityOffset(offsets)).toBe(expected)
   })
 
-  it('is the largest that enough have', () => {
+  it('is the largest offset that a majority has reached', () => {
     const offsets = fc.array(fc.integer({ min: -1, max: 20 }), { minLength: 1, maxLength: 9 })
     fc.assert(
       fc.property(offsets, (given) => {

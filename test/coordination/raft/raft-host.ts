@@ -1,6 +1,6 @@
 /**
- * A host for one Raft machine, in memory: a disk that is written only when somebody says so, a network that is a callback,
- * timers that ring only by hand. Stories and the simulation drive the same one.
+ * An in-memory host for one Raft state machine, shared by the stories and the simulation. The test drives its
+ * disk, network and timers.
  */
 import assert from 'node:assert'
 import type { RaftEffect, TimerWait } from '../../../src/coordination/raft/effect.ts'
@@ -14,19 +14,19 @@ import type {
 } from '../../../src/coordination/raft/message.ts'
 import { createRaftNode, type RaftMachine } from '../../../src/coordination/raft/raft-node.ts'
 
-/** What stands at one offset. A batch may have several: it is read, sent and cut as a whole. */
+/** The entry at one offset. A batch may span several, and is read, sent and truncated as a whole. */
 export interface Entry {
   readonly epoch: number
   readonly value: string
   readonly voters?: readonly Voter[]
-  /** It is in the batch of the offset before. */
-  readonly goesOn?: boolean
+  /** The entry belongs to the same batch as the previous one. */
+  readonly continuesBatch?: boolean
 }
 
 export interface Snapshot {
   readonly id: SnapshotId
   readonly voters: readonly Voter[]
-  /** Everything from offset 0 on. */
+  /** All entries from offset 0. */
   readonly entries: readonly Entry[]
 }
 
@@ -35,23 +35,23 @@ interface Log {
   entries: Entry[]
 }
 
-/** What a crash leaves. */
+/** The state that survives a crash. */
 export interface Disk {
   state: DurableState
   log: Log
   snapshot: Snapshot | null
 }
 
-/** Something slow that the host does: first what is seen on the disk, then what is told to the machine. */
+/** An asynchronous operation: it changes the disk, then reports to the state machine. */
 export interface Work {
   readonly what: string
-  /** The part of it that a crash may leave alone. */
+  /** The part that may survive a crash. */
   readonly begin?: () => void
   readonly toDisk: () => void
   readonly event: () => RaftEvent | null
 }
 
-/** `own`: entries of a leader on their way to the file, of which Raft does not know yet. */
+/** `own`: a leader's entries that are being written and that Raft does not know yet. */
 export type Queue = 'state' | 'log' | 'reads' | 'applies' | 'own'
 export const QUEUES: readonly Queue[] = ['state', 'log', 'reads', 'applies', 'own']
 
@@ -63,7 +63,7 @@ export interface Outside {
 export interface HostLimits {
   readonly entriesPerRead: number
   readonly chunkBytes: number
-  /** A leader's entries are told to Raft only when their turn comes, and dropped when it resigns before. */
+  /** A leader's entries are reported to Raft asynchronously, and dropped if it resigns first. */
   readonly writesLate?: boolean
 }
 
@@ -88,7 +88,7 @@ function dropBefore(log: Log, offset: number): void {
   log.startOffset = Math.max(log.startOffset, offset)
 }
 
-/** Whether the log goes on behind the snapshot; if not, the snapshot was about to replace it. */
+/** Whether the log continues after the snapshot. If not, the snapshot was about to replace it. */
 function holds(log: Log, { endOffset, epoch }: SnapshotId): boolean {
   if (endOffset > endOf(log)) return false
   return endOffset <= log.startOffset || log.entries[endOffset - 1 - log.startOffset]?.epoch === epoch
@@ -108,9 +108,9 @@ export class RaftHost {
   readonly machine: RaftMachine
   readonly timers = new Map<RaftTimer, TimerWait>()
   readonly work: Record<Queue, Work[]> = { state: [], log: [], reads: [], applies: [], own: [] }
-  /** The log as it is in memory, part of it perhaps not on the disk. */
+  /** Includes unsynced entries. */
   readonly log: Log
-  /** The pieces of a snapshot that are coming in. */
+  /** The snapshot chunks received so far. */
   #incoming: Buffer = Buffer.alloc(0)
   tearsNextSnapshot = false
   #snapshot: Snapshot | null
@@ -181,7 +181,7 @@ export class RaftHost {
     this.#drain()
   }
 
-  /** Does the next piece of work of a queue; false when there is none. */
+  /** Runs the next operation of a queue. Returns false if it is empty. */
   step(queue: Queue): boolean {
     const next = this.work[queue].shift()
     if (next === undefined) return false
@@ -192,12 +192,12 @@ export class RaftHost {
     return true
   }
 
-  /** What is left after a crash: everything synced, and of the rest what `luck` lets reach the disk, in order. */
-  crash(luck: (queue: Queue, waiting: number) => number = () => 0): Disk {
+  /** Returns the synced state, plus the prefix of each queue that `luck` selects. */
+  crash(survivors: (queue: Queue, waiting: number) => number = () => 0): Disk {
     for (const queue of ['state', 'log'] as const) {
-      const kept = luck(queue, this.work[queue].length)
+      const kept = survivors(queue, this.work[queue].length)
       for (const { toDisk } of this.work[queue].slice(0, kept)) toDisk()
-      if (luck(queue, 1) > 0) this.work[queue][kept]?.begin?.()
+      if (survivors(queue, 1) > 0) this.work[queue][kept]?.begin?.()
     }
     return this.disk
   }
@@ -208,17 +208,17 @@ export class RaftHost {
     this.tell({ type: 'timer', timer })
   }
 
-  /** A leader's client wants an entry; false where this node does not lead. */
+  /** Returns false if this node is not the leader. */
   propose(value: string, size = 1): boolean {
     const { role, epoch } = this.machine.status
     if (role !== 'leader') return false
-    const rest = Array.from({ length: size - 1 }, () => ({ epoch, value, goesOn: true }))
+    const rest = Array.from({ length: size - 1 }, () => ({ epoch, value, continuesBatch: true }))
     this.#appendOwn([{ epoch, value }, ...rest])
     this.#drain()
     return true
   }
 
-  /** Writes a snapshot of what is applied, once the disk gets to it, and keeps `kept` entries before its end. */
+  /** Queues a snapshot of the applied entries, and keeps the last `kept` of them in the log. */
   writeSnapshot(kept: number): void {
     const endOffset = this.#appliedOffset
     if (endOffset <= (this.#snapshot?.id.endOffset ?? 0)) return
@@ -249,13 +249,13 @@ export class RaftHost {
     })
   }
 
-  /** Every entry of this node before `offset`, those in its snapshot included. */
+  /** Includes the entries in the snapshot. */
   entriesBefore(offset: number): Entry[] {
     const early = this.#snapshot?.entries.slice(0, this.log.startOffset) ?? []
     return [...early, ...this.log.entries.slice(0, Math.max(0, offset - this.log.startOffset))]
   }
 
-  /** The entry at `offset`, in the snapshot where the log begins later. */
+  /** Reads from the snapshot if `offset` is before the log start. */
   committedAt(offset: number): Entry | undefined {
     return offset < this.log.startOffset ? this.#snapshot?.entries[offset] : this.entryAt(offset)
   }
@@ -299,7 +299,7 @@ export class RaftHost {
         return
       case 'keep-chunk':
         if (effect.position === 0) this.#incoming = Buffer.alloc(0)
-        assert(effect.position === this.#incoming.length, 'pieces come in order')
+        assert(effect.position === this.#incoming.length, 'chunks arrive in order')
         this.#incoming = Buffer.concat([this.#incoming, effect.bytes])
         return
       case 'install-snapshot':
@@ -342,7 +342,7 @@ export class RaftHost {
     })
   }
 
-  /** One batch, now or when its turn comes. */
+  /** Appends one batch, at once or through the `own` queue. */
   #appendOwn(batch: readonly [Entry, ...Entry[]]): void {
     const write = (): void => {
       const baseOffset = this.endOffset
@@ -383,9 +383,9 @@ export class RaftHost {
     })
   }
 
-  /** Batches are whole: what is read, cut or put into a snapshot begins and ends with one. */
+  /** Reads, truncations and snapshots must not split a batch. */
   #assertBoundary(offset: number): void {
-    assert(this.entryAt(offset)?.goesOn !== true, `${offset} lies within a batch`)
+    assert(this.entryAt(offset)?.continuesBatch !== true, `${offset} lies within a batch`)
   }
 
   #truncate(offset: number): void {
@@ -411,7 +411,7 @@ export class RaftHost {
     }
     const snapshot = read()
     const begin = (): void => {
-      // A crash may leave it beside the log that it was to replace.
+      // A crash may leave the snapshot next to the log that it was about to replace.
       if (snapshot !== null) this.disk.snapshot = snapshot
     }
     this.work.log.push({
@@ -454,7 +454,7 @@ export class RaftHost {
       }
       this.#assertBoundary(previous.endOffset)
       let endOffset = Math.min(status.log.endOffset, previous.endOffset + this.#limits.entriesPerRead)
-      while (this.entryAt(endOffset)?.goesOn === true) endOffset++
+      while (this.entryAt(endOffset)?.continuesBatch === true) endOffset++
       const { startOffset } = this.log
       const entries = this.log.entries.slice(previous.endOffset - startOffset, endOffset - startOffset)
       this.#outside.send(this.id, to, {

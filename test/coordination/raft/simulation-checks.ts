@@ -1,7 +1,6 @@
 /**
- * What must hold after every step of a Raft simulation, whatever went wrong (invariant 20 of the house).
- *
- * It sees what nodes send, append, cut and commit, over all their lives, and throws at the first thing that cannot be.
+ * Raft's safety invariants, checked after every simulation step. It observes what nodes send, append,
+ * truncate and commit across restarts, and throws at the first violation.
  */
 import assert from 'node:assert'
 import type { RaftEffect } from '../../../src/coordination/raft/effect.ts'
@@ -10,7 +9,7 @@ import type { Entry, RaftHost } from './raft-host.ts'
 
 interface Committed {
   readonly entry: Entry
-  /** The epoch in which the first node learned of it. */
+  /** The epoch in which a node first saw the commit. */
   readonly epoch: number
 }
 
@@ -26,7 +25,7 @@ export class SimulationChecks {
   readonly committed: Committed[] = []
   readonly #leaders = new Map<number, string>()
   readonly #votes = new Map<string, string>()
-  /** (epoch, offset) → the entry there and the epoch of the one before: the same everywhere is log matching. */
+  /** Log matching: each (epoch, offset) has the same entry and previous epoch on every node. */
   readonly #entries = new Map<string, string>()
   readonly #checkedUpTo = new WeakMap<RaftHost, number>()
   readonly #committedUpTo = new WeakMap<RaftHost, number>()
@@ -34,10 +33,7 @@ export class SimulationChecks {
   sent(host: RaftHost, to: number, message: RaftMessage): void {
     const { state, log } = host.disk
     if (!(message.type === 'vote-response' && message.isPreVote)) {
-      assert(
-        state.epoch >= message.epoch,
-        `${host.id} tells epoch ${message.epoch}, which is not on its disk`,
-      )
+      assert(state.epoch >= message.epoch, `${host.id} sends epoch ${message.epoch} before syncing it`)
     }
     if (message.type === 'vote-response' && message.granted && !message.isPreVote) {
       this.#voted(host, message.epoch, to)
@@ -45,7 +41,7 @@ export class SimulationChecks {
     if (message.type === 'vote-request' && !message.isPreVote) this.#voted(host, message.epoch, host.id)
     if (message.type === 'append-response' && message.outcome.kind === 'accepted') {
       const endOffset = log.startOffset + log.entries.length
-      assert(message.outcome.endOffset <= endOffset, `${host.id} accepts what is not on its disk`)
+      assert(message.outcome.endOffset <= endOffset, `${host.id} acknowledges unsynced entries`)
     }
   }
 
@@ -58,7 +54,7 @@ export class SimulationChecks {
     }
   }
 
-  /** The log of a node has changed, or may have. */
+  /** Call whenever a node's log may have changed. */
   logMatches(host: RaftHost): void {
     const { startOffset, entries } = host.log
     const from = Math.max(
@@ -81,7 +77,7 @@ export class SimulationChecks {
     this.#checkedUpTo.set(host, startOffset + entries.length)
   }
 
-  /** Everything that a node holds and takes for committed is what was committed. */
+  /** Every entry below a node's high watermark is the committed one. */
   prefixHolds(host: RaftHost): void {
     const entries = host.entriesBefore(host.machine.status.highWatermark)
     for (const [offset, entry] of entries.entries()) {
@@ -92,7 +88,7 @@ export class SimulationChecks {
   #voted(host: RaftHost, epoch: number, candidate: number): void {
     const { state } = host.disk
     const isOnDisk = state.epoch > epoch || state.votedFor?.id === candidate
-    assert(isOnDisk, `${host.id} tells a vote in ${epoch} that is not on its disk`)
+    assert(isOnDisk, `${host.id} sends a vote in epoch ${epoch} before syncing it`)
     const vote = `${nameOf(host.key)} in ${epoch}`
     const known = this.#votes.get(vote)
     assert(known === undefined || known === String(candidate), `two votes of ${vote}`)
@@ -113,26 +109,26 @@ export class SimulationChecks {
     for (let at = offset; at < host.endOffset; at++) {
       const committed = this.committed[at]
       if (committed === undefined) return
-      assert(!isSame(committed.entry, host.entryAt(at)), `${host.id} cuts ${at}, which is committed`)
+      assert(!isSame(committed.entry, host.entryAt(at)), `${host.id} truncates the committed offset ${at}`)
     }
   }
 
-  /** What a node has, and may have accepted, is never replaced by less. */
+  /** A snapshot must not replace a log that already covers it, whose entries may be acknowledged. */
   #installs(host: RaftHost, { endOffset, epoch }: SnapshotId): void {
     assert(
       host.entryAt(endOffset - 1)?.epoch !== epoch,
-      `${host.id} has all that the snapshot ${endOffset} has`,
+      `${host.id} installs snapshot ${endOffset}, which its log already covers`,
     )
   }
 
   #commits(host: RaftHost, endOffset: number): void {
     const from = this.#committedUpTo.get(host) ?? 0
-    // A snapshot that has just come is not in the host's log yet.
+    // A snapshot that was just received is not in the host's log yet.
     const isThere = host.endOffset >= endOffset
     if (isThere) this.#committedUpTo.set(host, endOffset)
     for (let offset = from; isThere && offset < endOffset; offset++) {
       const entry = host.committedAt(offset)
-      assert(entry !== undefined, 'it has what it commits')
+      assert(entry !== undefined, 'committed entries are in the log')
       const known = this.committed[offset]
       if (known === undefined) this.committed.push({ entry, epoch: host.machine.status.epoch })
       else assert(isSame(known.entry, entry), `${host.id} commits another entry at ${offset}`)

@@ -1,7 +1,6 @@
 /**
- * Raft under random faults: hundreds of seeds, every invariant after every step, progress at the end.
- *
- * `SEED=n` runs one of them alone.
+ * Raft under random faults, with safety checked after every step and liveness at the end. `SEED=n` runs a
+ * single seed.
  */
 import { describe, expect, it } from 'vitest'
 import { Simulation, type SimulationCounts } from './simulation.ts'
@@ -30,7 +29,7 @@ describe('raft simulation', () => {
       for (const [name, count] of Object.entries(run(seed))) total[name] = (total[name] ?? 0) + count
     }
     console.log(JSON.stringify(total))
-    // Faults that never happen prove nothing.
+    // Make sure that the faults actually occurred.
     if (only === undefined)
       for (const [name, count] of Object.entries(total))
         expect([name, count > SEEDS / 8]).toEqual([name, true])

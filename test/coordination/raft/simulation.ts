@@ -1,9 +1,10 @@
 /**
- * A quorum under a seed's faults: loss, duplication, reordering, one-way cuts, crashes that lose what was not synced, lost
- * disks, false hints and even false proofs, snapshots, voter changes, transfers, messages of long ago, leaders that doubt
- * themselves and hear late of what they wrote. Each seed leaves some kinds of faults out.
+ * Runs a quorum under seeded faults: lost, duplicated, reordered and delayed messages, one-way partitions,
+ * crashes that lose unsynced data, lost disks, false disconnects and probe results, snapshots, voter changes,
+ * transfers, spurious quorum checks and late append notifications.
  *
- * At the end everything heals, and the quorum must commit again and reach every node.
+ * Each seed disables some kinds of fault. At the end all faults are healed, and the quorum must commit again
+ * on every node.
  */
 import assert from 'node:assert'
 import type { RaftEffect } from '../../../src/coordination/raft/effect.ts'
@@ -32,7 +33,7 @@ interface Place {
 
 const FLIGHTS_MAX = 300
 const ECHOES_MAX = 40
-/** What may happen in a step, and how often beside the others; each seed draws its own factor for each. */
+/** The actions of a step and their relative weights. Each seed scales every weight. */
 const ACTIONS = [
   ['deliver', 560],
   ['work', 350],
@@ -55,7 +56,7 @@ const ACTIONS = [
 ] as const
 type Action = (typeof ACTIONS)[number][0]
 
-/** What a seed leaves out with even odds: some actions, and some things that happen to messages and disks. */
+/** Each seed disables each of these with probability 1/2. */
 const FAULTS = [
   'loss',
   'duplicates',
@@ -86,7 +87,7 @@ export interface SimulationCounts {
   transfers: number
 }
 
-/** Whether the voters that count here are committed, and no others are on their way. */
+/** Whether the node's voter set is committed and no change is pending. */
 function areVotersSettled(host: RaftHost): boolean {
   const { highWatermark, voters } = host.machine.status
   const named = host.entriesBefore(highWatermark).findLast((entry) => entry.voters !== undefined)
@@ -108,15 +109,15 @@ export class Simulation {
   readonly #faults: ReadonlySet<Fault>
   readonly #weights: readonly (readonly [Action, number])[]
   readonly #places = new Map<number, Place>()
-  /** Of the nodes that are up. */
+  /** The running nodes. */
   #hosts: readonly RaftHost[] = []
   readonly #configured: readonly Voter[]
   readonly #limits: HostLimits
   readonly #checks = new SimulationChecks()
   readonly #cuts = new Set<string>()
   #flights: Flight[] = []
-  /** Some messages of all times, which may come once more. */
-  readonly #echoes: Flight[] = []
+  /** A sample of past messages that may be delivered again. */
+  readonly #pastMessages: Flight[] = []
   #wiped: ReplicaKey | null = null
   #values = 0
   #tokens = 0
@@ -236,13 +237,14 @@ export class Simulation {
     if (flight === undefined || this.#cuts.has(`${flight.from}>${flight.to}`)) return
     if (this.#faults.has('loss') && random.chance(0.08)) return
     if (this.#faults.has('duplicates') && random.chance(0.08)) this.#flights.push(flight)
-    if (this.#faults.has('echoes') && random.chance(0.1)) this.#echoes[random.below(ECHOES_MAX)] = flight
+    if (this.#faults.has('echoes') && random.chance(0.1))
+      this.#pastMessages[random.below(ECHOES_MAX)] = flight
     const { from, message } = flight
     this.#places.get(flight.to)?.host?.tell({ type: 'message', from, message })
   }
 
   #echo(): void {
-    const flight = this.#random.pick(this.#echoes)
+    const flight = this.#random.pick(this.#pastMessages)
     if (flight === undefined) return
     const { from, message } = flight
     this.#places.get(flight.to)?.host?.tell({ type: 'message', from, message })
@@ -263,7 +265,7 @@ export class Simulation {
     host?.ring(timer)
   }
 
-  /** A leader doubts itself, or somebody stands for election. */
+  /** Fires a leader's quorum check or another node's election timer. */
   #disturb(): void {
     const leader = this.#random.pick(this.#hosts.filter(({ machine }) => machine.status.role === 'leader'))
     if (leader !== undefined && this.#random.chance(0.5)) {
@@ -362,7 +364,7 @@ export class Simulation {
         leader,
         voters.filter(({ directoryId }) => directoryId !== lost.directoryId),
       )
-    else if (this.#random.chance(0.2)) this.#askTooMuch(leader, voters)
+    else if (this.#random.chance(0.2)) this.#proposeInvalidChange(leader, voters)
     else if (voters.length > 3 || this.#random.chance(0.3)) {
       if (voters.length <= 2) return
       const gone = this.#random.pick(voters)
@@ -377,8 +379,8 @@ export class Simulation {
     }
   }
 
-  /** Two changes at once, which must be refused. */
-  #askTooMuch(leader: RaftHost, voters: readonly Voter[]): void {
+  /** Proposes two changes at once, which must be rejected. */
+  #proposeInvalidChange(leader: RaftHost, voters: readonly Voter[]): void {
     const others = this.#hosts.filter(({ id }) => !voters.some((voter) => voter.id === id))
     const added = others.slice(0, 2).map(({ key }): Voter => ({ ...key, endpoints: [] }))
     if (added.length === 2) this.#ask(leader, [...voters, ...added])
@@ -389,7 +391,7 @@ export class Simulation {
     leader.tell({ type: 'change-voters', token: ++this.#tokens, voters })
   }
 
-  /** One disk is lost; the next only when no set of voters names the lost one, and every set names disks. */
+  /** Wipes one disk, but only when every voter set names directories and none names the last lost one. */
   #wipe(): void {
     const all = [...this.#places.values()]
     const place = this.#random.pick(all)
@@ -416,7 +418,7 @@ export class Simulation {
     }
   }
 
-  /** Everything works again: the quorum must find a leader, commit, and bring everybody up to it. */
+  /** Heals all faults. The quorum must then elect a leader, commit, and replicate to every node. */
   #heal(): void {
     this.#cuts.clear()
     this.#flights = []
@@ -446,7 +448,7 @@ export class Simulation {
     assert.fail(`no progress after healing: ${JSON.stringify(state, null, 1)}`)
   }
 
-  /** Time passes for a healthy quorum: the leader's timers ring, and those of nodes that have not heard of it. */
+  /** Fires the leader's timers, and the election timers of the nodes that do not know it. */
   #pass(leader: RaftHost): void {
     for (const host of this.#hosts) {
       if (host.timers.has('heartbeat')) host.ring('heartbeat')
@@ -480,6 +482,6 @@ export class Simulation {
         return
       }
     }
-    assert.fail('a healthy quorum comes to rest')
+    assert.fail('a healthy quorum becomes idle')
   }
 }

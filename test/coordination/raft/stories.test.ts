@@ -1,8 +1,8 @@
 /**
- * Raft stories: `test/stories/raft/*.txt`. A line, a divider, and everything that happened; `== name` begins a scenario
- * of its own, in a new world.
+ * Runs the scripted scenarios in `test/stories/raft/*.txt`. Each block has steps, a divider and the expected
+ * transcript. `== name` starts a new scenario.
  *
- * `REWRITE_STORIES=1` writes the transcripts anew; the reviewer reads the difference.
+ * `REWRITE_STORIES=1` regenerates the transcripts. Review the diff.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ const folder = join(import.meta.dirname, '../../stories/raft')
 const rewrites = process.env.REWRITE_STORIES === '1'
 const SCENARIO = '== '
 
-/** The story told again: names and comments stay, every step gets its transcript. */
+/** Runs the steps and returns the file with fresh transcripts. */
 function retold(text: string): { told: string; scenarios: string[] } {
   let story = new Story()
   const scenarios: string[] = []
@@ -33,7 +33,7 @@ function retold(text: string): { told: string; scenarios: string[] } {
 describe('raft stories', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'))
 
-  it('are there', () => {
+  it('exist and have unique names', () => {
     const scenarios = files.flatMap((name) =>
       readFileSync(join(folder, name), 'utf8')
         .split('\n')

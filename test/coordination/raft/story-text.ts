@@ -1,4 +1,4 @@
-/** How Raft stories write messages, events and effects: one line each, only what matters. */
+/** Formats messages, events and effects as the one-line entries of a transcript. */
 import type { RaftEffect } from '../../../src/coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../src/coordination/raft/event.ts'
 import type {
@@ -23,7 +23,7 @@ export function votersText(voters: readonly Voter[]): string {
   return `{${voters.map(keyText).join(' ')}}`
 }
 
-/** Entries by their epochs, `first:1 1 2`. */
+/** Lists entries by epoch, as in `[1 1 2]`. */
 function entriesText(spans: readonly EntrySpan[]): string {
   const epochs = spans.flatMap(({ epoch, baseOffset, endOffset }) =>
     Array.from({ length: endOffset - baseOffset }, () => epoch),
@@ -88,7 +88,7 @@ export function eventText(event: RaftEvent | 'start'): string {
     case 'log-persisted':
       return `has log ${event.endOffset} on disk`
     case 'truncated':
-      return `has cut ${event.endOffset} on disk`
+      return `has truncated to ${event.endOffset} on disk`
     case 'applied':
       return `applied ${event.offset}`
     case 'entries-sent':
@@ -108,7 +108,7 @@ export function eventText(event: RaftEvent | 'start'): string {
     case 'probed':
       return `found ${event.peer} ${event.isListening ? 'listening' : 'gone'}`
     case 'transfer-leadership':
-      return `is to hand over to ${event.to ?? 'the furthest'}`
+      return `is to transfer to ${event.to ?? 'any voter'}`
     case 'change-voters':
       return `is to change voters to ${votersText(event.voters)}`
   }
@@ -131,7 +131,7 @@ export function effectText(effect: RaftEffect): string {
     case 'append':
       return `append to ${effect.endOffset}`
     case 'truncate':
-      return `CUT to ${effect.offset}`
+      return `TRUNCATE to ${effect.offset}`
     case 'keep-chunk':
       return `keep ${effect.position}+${effect.bytes.length}`
     case 'install-snapshot':
@@ -159,7 +159,7 @@ export function effectText(effect: RaftEffect): string {
   }
 }
 
-/** A node in one line: its log as the epochs of its entries, `|` where the disk ends. */
+/** A node in one line. The log is shown as its entries' epochs, with `|` at the synced offset. */
 export function hostText(host: RaftHost): string {
   const { role, epoch, leaderId, highWatermark, voters, progress } = host.machine.status
   const { startOffset, entries } = host.log

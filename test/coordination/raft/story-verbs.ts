@@ -1,12 +1,21 @@
 /**
- * The verbs of Raft stories: each line does one thing, its transcript says all that follows.
+ * The commands of Raft stories, one per line.
  *
- * `voters 1 2 3 [directories=unknown]` names the configuration; `limits entries=1 chunk=50` what the host reads at once; `log N 1 1 2` and `state N epoch [vote]` lay out a disk;
- * `start N…`; `ring N timer`; `settle [quietly]`; `deliver FROM>TO`, `drop`, `shelve`, `copy`, `unshelve`; `hold N`,
- * `release N`; `sync N state|log|reads [once]` does held work; `propose N value…`; `crash`, `restart`, `wipe`; `cut 1|2 3`,
- * `cut 1>2`, `heal`; `connect 1 2`, `disconnect 1 2` (both hear of it), `hint 1 2` (only the first hears);
- * `probed 1 2 gone|listening` (what 1 found); `silent 1 2` (2 owes 1 an answer);
- * `snapshot N [keep=K]`, `tear N`; `transfer N [to]`; `change N 1 2 4`; `show`, `pending`.
+ * Setup: `voters 1 2 3 [directories=unknown]`, `limits entries=1 chunk=50` (size of the host's reads), `log N
+ * 1 1 2`, `state N epoch [vote]`.
+ *
+ * Nodes: `start N…`, `crash`, `restart`, `wipe`, `ring N timer`, `propose N value…`, `snapshot N [keep=K]`,
+ * `tear N`, `transfer N [to]`, `change N 1 2 4`.
+ *
+ * Disks: `hold N`, `release N`, `sync N state|log|reads [once]` (runs held operations).
+ *
+ * Messages: `settle [quietly]`, `deliver FROM>TO`, `drop`, `shelve`, `copy`, `unshelve`, `offer FROM TO
+ * EPOCH`.
+ *
+ * Network: `cut 1|2,3`, `cut 1>2`, `heal`, `connect 1 2`, `disconnect 1 2` (both notice), `hint 1 2` (only 1
+ * notices), `probed 1 2 gone|listening`.
+ *
+ * Output: `show`, `pending`.
  */
 import type { RaftTimer } from '../../../src/coordination/raft/event.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../../src/coordination/raft/message.ts'
@@ -27,7 +36,7 @@ class Step extends StepWords {
   }
 }
 
-/** `1>2`, or `1>` for everything from 1, or `>2`; with a second word only messages that begin so. */
+/** Matches `1>2`, `1>` or `>2`. A second word restricts it to messages with that prefix. */
 function picks(step: Step): (flight: Flight) => boolean {
   const [link = '', ...kind] = step.words
   const [from = '', to = ''] = link.split('>')
@@ -52,7 +61,7 @@ export class Story {
     },
   })
 
-  /** Runs one line and gives its transcript. */
+  /** Runs one line and returns its transcript. */
   step(line: string): string {
     this.#lines = []
     const step = new Step(line)
@@ -97,7 +106,7 @@ export class Story {
       disconnect: () => this.#stream('disconnected', numbers, true),
       hint: () => this.#stream('disconnected', numbers, false),
       probed: () => this.#probed(step),
-      // The unsolicited pre-vote grant of earlier releases: `offer FROM TO EPOCH`.
+      // The unsolicited pre-vote grant that earlier releases send.
       offer: () => {
         const [, to = 0, epoch = 0] = numbers
         const voter = { id: node, directoryId: `d${node}` }
@@ -185,7 +194,7 @@ export class Story {
     }
   }
 
-  /** `cut 1>2`: one way; `cut 1|2,3`: both ways between two sides. */
+  /** `cut 1>2` partitions one direction, `cut 1|2,3` both directions between two sides. */
   #cut(step: Step): void {
     const [link = ''] = step.words
     const isOneWay = link.includes('>')
@@ -216,7 +225,10 @@ export class Story {
     this.#world.hostOf(id).writeSnapshot(kept)
   }
 
-  /** `change 1 1 2 4` by the disks that the nodes have now; `4/d4.2` names a disk, `4/?` none. */
+  /**
+   * `change 1 1 2 4` uses the nodes' current directories. `4/d4.2` names a directory and `4/?` an unknown
+   * one.
+   */
   #change(id: number, names: readonly string[]): void {
     const voters = names.map((name): Voter => {
       const [node = '', directory] = name.split('/')

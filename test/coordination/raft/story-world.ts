@@ -1,6 +1,6 @@
 /**
- * The world of Raft stories: nodes by name, a network in which messages wait until they are delivered, cuts in it, and
- * disks that can be held.
+ * The cluster of a Raft story. Messages wait until a step delivers them, links can be partitioned, and disks
+ * can be held.
  */
 import type { RaftEffect } from '../../../src/coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../src/coordination/raft/event.ts'
@@ -24,7 +24,7 @@ export class StoryWorld {
   configured: readonly Voter[] = []
   readonly limits = { entriesPerRead: 100, chunkBytes: 150 }
   flights: Flight[] = []
-  /** Messages put aside, to come back later. */
+  /** Messages set aside for later delivery. */
   shelf: Flight[] = []
   readonly hosts = new Map<number, RaftHost>()
   readonly held = new Set<number>()
@@ -52,7 +52,7 @@ export class StoryWorld {
 
   hostOf(id: number): RaftHost {
     const host = this.hosts.get(id)
-    if (host === undefined) throw new Error(`node ${id} is not there`)
+    if (host === undefined) throw new Error(`there is no node ${id}`)
     return host
   }
 
@@ -65,14 +65,14 @@ export class StoryWorld {
     host.start()
   }
 
-  /** What was not synced is lost; messages to it and from it are under way still. */
+  /** Loses unsynced state. Messages to and from the node stay in flight. */
   crash(id: number): void {
     this.#disks.set(id, this.hostOf(id).crash())
     this.hosts.delete(id)
     this.held.delete(id)
   }
 
-  /** The disk is lost with all that was on it. */
+  /** Replaces the disk with an empty one. */
   wipe(id: number): void {
     const life = (this.#lives.get(id) ?? 1) + 1
     this.#lives.set(id, life)
@@ -95,22 +95,22 @@ export class StoryWorld {
     else host.tell({ type: 'message', from, message })
   }
 
-  /** Everything that is under way on a link, taken off it. */
+  /** Removes and returns the matching messages in flight. */
   take(isTaken: (flight: Flight) => boolean): Flight[] {
     const taken = this.flights.filter(isTaken)
     this.flights = this.flights.filter((flight) => !isTaken(flight))
     return taken
   }
 
-  /** Disks, reads and messages, in a fixed order, until nothing is left to do. */
+  /** Runs disk operations, reads and deliveries in a fixed order until none is left. */
   settle(): void {
     for (let left = STEPS_MAX; left > 0; left--) {
       if (!this.#doOne()) return
     }
-    throw new Error('this comes to no rest')
+    throw new Error('the cluster does not become idle')
   }
 
-  /** Work of one node's queue until there is none, or one piece of it. */
+  /** Drains one queue of a node, or runs a single operation. */
   work(id: number, queue: Queue, isOnce: boolean): void {
     const host = this.hostOf(id)
     while (host.step(queue) && !isOnce);

@@ -1,9 +1,12 @@
-/** Which sets of voters may follow which: one voter at a time (KIP-853). */
+/** Validation of voter changes (KIP-853). */
 import { describe, expect, it } from 'vitest'
-import { type ChangeFacts, refuseVoterChange } from '../../../src/coordination/raft/leader/voter-change.ts'
+import {
+  type VoterChangeContext,
+  validateVoterChange,
+} from '../../../src/coordination/raft/leader/voter-change.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../../src/coordination/raft/message.ts'
 
-/** `1a 2b:9` is voter 1 on disk a, and voter 2 on disk b at port 9; `?` an unknown disk. */
+/** `1a 2b:9` is voter 1 on directory a, and voter 2 on directory b at port 9. `?` is an unknown directory. */
 function voters(text: string): Voter[] {
   return text
     .split(' ')
@@ -18,18 +21,18 @@ function voters(text: string): Voter[] {
     })
 }
 
-function facts(before: string, after: string, caughtUp: string, heard = after): ChangeFacts {
+function facts(before: string, after: string, caughtUp: string, heard = after): VoterChangeContext {
   return {
     voters: voters(before),
     proposed: voters(after),
     hasCommitted: true,
     isChanging: false,
     caughtUp: voters(caughtUp),
-    heard: voters(heard),
+    active: voters(heard),
   }
 }
 
-describe('a change of voters', () => {
+describe('a voter change', () => {
   it.each([
     ['1a 2b 3c', '1a 2b 3c 4d', '4d', null],
     ['1a 2b 3c', '1a 2b', '', null],
@@ -52,7 +55,7 @@ describe('a change of voters', () => {
     ['1a 2b 3c', '1a 2b 3c 3c', '', 'not-one-change'],
     ['1a', '', '', 'not-one-change'],
   ] as const)('from %s to %s, caught up %s: %s', (before, after, caughtUp, refusal) => {
-    expect(refuseVoterChange(facts(before, after, caughtUp))).toBe(refusal)
+    expect(validateVoterChange(facts(before, after, caughtUp))).toBe(refusal)
   })
 
   it.each([
@@ -62,19 +65,19 @@ describe('a change of voters', () => {
     ['1a 2b 3c 4d', '1a 2b 3c', '1a 2b 4d', null],
     ['1a 2b', '1a', '1a', null],
     ['1a 2b 3c', '1a 3c', '1a 3d', 'no-majority-left'],
-  ] as const)('from %s to %s, of which %s are heard: %s', (before, after, heard, refusal) => {
-    expect(refuseVoterChange(facts(before, after, '', heard))).toBe(refusal)
+  ] as const)('from %s to %s, with %s active: %s', (before, after, heard, refusal) => {
+    expect(validateVoterChange(facts(before, after, '', heard))).toBe(refusal)
   })
 
-  it('waits for an entry of the epoch, and for the one before', () => {
+  it('waits for a commit in the epoch and for the previous change', () => {
     const good = facts('1a 2b', '1a', '')
-    expect(refuseVoterChange({ ...good, hasCommitted: false })).toBe('not-leader')
-    expect(refuseVoterChange({ ...good, isChanging: true })).toBe('change-in-progress')
+    expect(validateVoterChange({ ...good, hasCommitted: false })).toBe('not-leader')
+    expect(validateVoterChange({ ...good, isChanging: true })).toBe('change-in-progress')
   })
 
-  it('has a bound', () => {
+  it('is limited in the number of voters', () => {
     const many = Array.from({ length: 32 }, (_, index) => `${index}a`)
     const change = facts(many.slice(1).join(' '), many.join(' '), '0a')
-    expect(refuseVoterChange(change)).toBe('not-one-change')
+    expect(validateVoterChange(change)).toBe('not-one-change')
   })
 })

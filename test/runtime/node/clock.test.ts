@@ -1,9 +1,9 @@
-/** The machine's timers keep the port's promises: never early, never after they were cancelled. */
+/** Real timers never fire early or after cancellation. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 
-test('no timer fires before its time, though those of Node may', async () => {
+test('never fires early, although Node.js timers may', async () => {
   const clock = createNodeClock({ keepsAlive: true })
   const early: number[] = []
   for (let round = 0; round < 40; round++) {
@@ -20,7 +20,7 @@ test('no timer fires before its time, though those of Node may', async () => {
   expect(early).toEqual([])
 })
 
-test('a cancelled timer stays silent', async () => {
+test('does not fire a cancelled timer', async () => {
   const clock = createNodeClock({ keepsAlive: true })
   let fired = false
   clock.schedule(1, () => (fired = true)).cancel()
@@ -28,7 +28,7 @@ test('a cancelled timer stays silent', async () => {
   expect(fired).toBe(false)
 })
 
-test('an earlier timer does not wait for a later one that was asked for first', async () => {
+test('fires an earlier timer before a later one that was scheduled first', async () => {
   const clock = createNodeClock({ keepsAlive: true })
   const ran: string[] = []
   await new Promise<void>((resolve) => {
@@ -45,7 +45,7 @@ test('an earlier timer does not wait for a later one that was asked for first', 
   expect(ran).toEqual(['early', 'asked for by the early one', 'late'])
 })
 
-test('timers that were all cancelled keep no process alive, and one that waits does', () => {
+test('keeps the process alive only while a timer is pending', () => {
   const url = new URL('../../../src/runtime/node/clock.ts', import.meta.url).href
   const run = (code: string): { status: number | null; stdout: string } =>
     spawnSync(
@@ -61,14 +61,14 @@ test('timers that were all cancelled keep no process alive, and one that waits d
   expect(run("clock.schedule(5, () => console.log('ran'))").stdout).toBe('ran\n')
 })
 
-test('Node is asked for no time that is past', async () => {
+test('never passes a negative delay to Node.js', async () => {
   const clock = createNodeClock({ keepsAlive: true })
   const warnings: string[] = []
   const listen = (warning: Error): void => void warnings.push(warning.name)
   process.on('warning', listen)
   await new Promise<void>((resolve) => {
     clock.schedule(1, () => {
-      // Due before this turn is over.
+      // Becomes due within this turn.
       clock.schedule(1, resolve)
       const untilMs = clock.monotonicMs() + 4
       while (clock.monotonicMs() < untilMs) {}

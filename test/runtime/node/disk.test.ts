@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Disk, DiskError } from '../../../src/runtime/disk.ts'
 import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
 
-describe('the disk of the machine', () => {
+describe('the Node.js disk', () => {
   let folder: string
   let disk: Disk
 
@@ -17,7 +17,7 @@ describe('the disk of the machine', () => {
   })
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-  it('writes many buffers in order, more than one system call takes, and reads them back', async () => {
+  it('writes more buffers than one system call takes, in order', async () => {
     const file = disk.open(`${folder}/a`, 'create-exclusive')
     const buffers = Array.from({ length: 3_000 }, (_, i) => Buffer.from(`${i},`))
     file.writeSync(buffers, 0)
@@ -39,7 +39,7 @@ describe('the disk of the machine', () => {
     file.close()
   })
 
-  it('names the system code of a failure', () => {
+  it("reports the system's error code", () => {
     expect(() => disk.open(`${folder}/missing`, 'read')).toThrowError(DiskError)
     try {
       disk.open(`${folder}/missing`, 'read')
@@ -52,7 +52,7 @@ describe('the disk of the machine', () => {
     )
   })
 
-  it('lists, tells status, renames, removes and syncs directories', async () => {
+  it('lists, stats, renames, removes and syncs directories', async () => {
     disk.makeDirectory(`${folder}/x/y`)
     disk.open(`${folder}/x/f`, 'create').close()
     expect(disk.list(`${folder}/x`).sort((a, b) => a.name.localeCompare(b.name))).toEqual([
@@ -73,11 +73,11 @@ describe('the disk of the machine', () => {
     expect(disk.space(folder)?.totalBytes).toBeGreaterThan(0)
   })
 
-  it('gives up on a folder that the file system lets nobody make', () => {
+  it('fails instead of looping when the file system refuses to create a directory', () => {
     expect(() => disk.makeDirectory('/proc/nobody/makes/this')).toThrow(DiskError)
   })
 
-  it('trap 20: one claim on a directory at a time, and a dead holder is no holder', () => {
+  it("allows one lock per directory, and takes over a dead holder's", () => {
     const lock = disk.lock(folder)
     expect(lock).not.toBeNull()
     expect(createNodeDisk().lock(folder)).toBeNull()
@@ -93,7 +93,7 @@ describe('the disk of the machine', () => {
     afterDeath?.release()
   })
 
-  it('trap 20: a holder in another container is alive, whatever its pid means here', async () => {
+  it('respects a holder in another container, whatever its pid means here', async () => {
     const source = new URL('../../../src/runtime/node/directory-lock.ts', import.meta.url).href
     const program = `const { lockDirectory } = await import('${source}')
       console.log(lockDirectory(process.argv[1]) !== null)
@@ -105,7 +105,7 @@ describe('the disk of the machine', () => {
     })
     const hasEnded = once(holder, 'exit')
     expect(String(await once(holder.stdout, 'data'))).toBe('true\n')
-    // Every container counts its processes from 1: the other broker has our own number there.
+    // Each container numbers its processes from 1, so the other broker may have this pid.
     const [, ...rest] = readFileSync(`${folder}/.lock`, 'utf8').split(' ')
     writeFileSync(`${folder}/.lock`, [process.pid, ...rest].join(' '))
     expect(disk.lock(folder)).toBeNull()
@@ -116,13 +116,13 @@ describe('the disk of the machine', () => {
     afterDeath?.release()
   })
 
-  it('takes over the empty lock file that a Kafka which is gone left behind', () => {
+  it('takes over the empty lock file of a stopped Kafka', () => {
     disk.open(`${folder}/.lock`, 'create').close()
     expect(disk.lock(folder)).not.toBeNull()
   })
 
-  it('trap 1: a full file system fails the write', () => {
-    // /dev/full answers every write with ENOSPC.
+  it('fails a write to a full file system', () => {
+    // /dev/full fails every write with ENOSPC.
     const file = disk.open('/dev/full', 'read-write')
     expect(() => file.writeSync([Buffer.alloc(10)], 0)).toThrowError(
       expect.objectContaining({ code: 'ENOSPC' }),
@@ -130,8 +130,8 @@ describe('the disk of the machine', () => {
     file.close()
   })
 
-  it('gives up on a lock file that it can neither read nor replace', () => {
+  it('fails on a lock file that it can neither read nor replace', () => {
     disk.makeDirectory(`${folder}/.lock`)
-    expect(() => disk.lock(folder)).toThrow(/\.lock can be neither read nor replaced/)
+    expect(() => disk.lock(folder)).toThrow(/cannot read or replace .*\.lock/)
   })
 })

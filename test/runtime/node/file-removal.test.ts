@@ -22,7 +22,7 @@ function write(name: string, sizeBytes: number): string {
   return path
 }
 
-/** Files without a name that this process keeps from being freed. */
+/** The sizes of the unlinked files that this process holds open. */
 function heldBytes(): number[] {
   return fs
     .readdirSync('/proc/self/fd')
@@ -31,7 +31,7 @@ function heldBytes(): number[] {
     .map((status) => status?.size ?? 0)
 }
 
-it('frees files outside the event loop, whose names are gone at once', async () => {
+it('unlinks at once and frees the space off the event loop', async () => {
   const disk = createNodeDisk()
   disk.makeDirectory(`${folder}/t-0/inside`)
   write('t-0/a.log', 2 * MIB)
@@ -45,10 +45,10 @@ it('frees files outside the event loop, whose names are gone at once', async () 
   while (heldBytes().length > before.length) await nextTurn()
 })
 
-it('frees what a renamed file replaces outside the event loop', async () => {
+it('frees a file replaced by a rename off the event loop', async () => {
   const disk = createNodeDisk()
   const before = heldBytes()
-  // One after the other: while this one is freed, the next ones wait.
+  // Files are freed one at a time, so the next ones wait behind this one.
   disk.remove(write('b', 10))
   disk.rename(write('a.tmp', 20), write('a', 30))
   expect(fs.readdirSync(folder)).toEqual(['a'])
@@ -57,7 +57,7 @@ it('frees what a renamed file replaces outside the event loop', async () => {
   while (heldBytes().length > before.length) await nextTurn()
 })
 
-it('removes a link, and not what it leads to', () => {
+it('removes a symbolic link, not its target', () => {
   const disk = createNodeDisk()
   disk.makeDirectory(`${folder}/kept`)
   write('kept/a.log', MIB)
@@ -67,7 +67,7 @@ it('removes a link, and not what it leads to', () => {
   expect(fs.readdirSync(`${folder}/kept`)).toEqual(['a.log'])
 })
 
-it('removes a file also where no descriptor is free', () => {
+it('removes a file when no descriptor is available', () => {
   const disk = createNodeDisk()
   disk.makeDirectory(`${folder}/t-0`)
   write('t-0/a.log', MIB)

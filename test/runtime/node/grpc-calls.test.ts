@@ -14,13 +14,13 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close()
 })
 
-interface Called {
+interface ConnectedPair {
   readonly server: PeerServer
   readonly call: (request: string | Buffer, deadlineMs?: number) => Promise<string>
 }
 
-/** A node that answers, and another that calls it. */
-async function called(answer: PeerHandlers['answer']): Promise<Called> {
+/** A server and a client connected to it. */
+async function connectedPair(answer: PeerHandlers['answer']): Promise<ConnectedPair> {
   const [near, far] = [createGrpcPeers(), createGrpcPeers()]
   const accept = (): never => expect.unreachable('nobody opens a stream')
   const server = await far.serve(HOST, 0, { accept, answer }, null)
@@ -34,8 +34,8 @@ async function called(answer: PeerHandlers['answer']): Promise<Called> {
   }
 }
 
-/** Answers with what it was asked, once somebody says so. */
-class Patient {
+/** Echoes each request when the test releases it. */
+class ManualResponder {
   readonly #waiting = new Map<string, () => void>()
   #heard: () => void = () => {}
 
@@ -55,9 +55,9 @@ class Patient {
 }
 
 describe('calls on one stream', () => {
-  it('are answered in any order', async () => {
-    const patient = new Patient()
-    const { call } = await called(patient.answer)
+  it('get their responses in any order', async () => {
+    const patient = new ManualResponder()
+    const { call } = await connectedPair(patient.answer)
     const order: string[] = []
     const calls = ['a', 'b', 'c'].map((request) =>
       call(request).then((answer) => {
@@ -75,9 +75,9 @@ describe('calls on one stream', () => {
     expect(order).toEqual(['c', 'a', 'b'])
   })
 
-  it('do not get the answer of one that was given up', async () => {
-    const patient = new Patient()
-    const { call } = await called(patient.answer)
+  it('do not receive the response to a call that timed out', async () => {
+    const patient = new ManualResponder()
+    const { call } = await connectedPair(patient.answer)
     await expect(call('late', 200)).rejects.toMatchObject({ mayHaveArrived: true })
     patient.release('late')
     const next = call('next')
@@ -86,10 +86,10 @@ describe('calls on one stream', () => {
     expect(await next).toBe('next')
   })
 
-  it('fail alone when the request or its answer is too large for a message', async () => {
+  it('fail individually if the request or response is too large', async () => {
     const tooLarge = Buffer.alloc(limits.peerMessageBytesMax)
-    const patient = new Patient()
-    const { call } = await called((request) =>
+    const patient = new ManualResponder()
+    const { call } = await connectedPair((request) =>
       String(request) === 'much' ? Promise.resolve(tooLarge) : patient.answer(request),
     )
     const other = call('other')
@@ -100,9 +100,9 @@ describe('calls on one stream', () => {
     expect(await other).toBe('other')
   })
 
-  it('may all have arrived when the connection breaks', async () => {
-    const patient = new Patient()
-    const { server, call } = await called(patient.answer)
+  it('are all reported as possibly sent when the connection breaks', async () => {
+    const patient = new ManualResponder()
+    const { server, call } = await connectedPair(patient.answer)
     const failures = ['a', 'b'].map((request) =>
       call(request).then(
         () => 'answered',
@@ -114,8 +114,8 @@ describe('calls on one stream', () => {
     for (const failure of failures) expect(await failure).toMatchObject({ mayHaveArrived: true })
   })
 
-  it('are refused when they do not say which they are', async () => {
-    const { server, call } = await called((request) => Promise.resolve(request))
+  it('are rejected without a correlation id', async () => {
+    const { server, call } = await connectedPair((request) => Promise.resolve(request))
     const client = new Client(`${HOST}:${server.port}`, credentials.createInsecure())
     open.push(() => client.close())
     const asIs = (bytes: Buffer): Buffer => bytes

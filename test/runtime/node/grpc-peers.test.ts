@@ -16,7 +16,7 @@ import { Authority, type Certificate } from '../../cluster/certificates.ts'
 
 const HOST = '127.0.0.1'
 
-/** Keeps what comes, and lets a test wait for it. */
+/** Collects frames and lets a test wait for them. */
 class Collector implements PeerReceiver {
   readonly frames: Buffer[] = []
   closedWith: Array<Error | null> = []
@@ -108,7 +108,7 @@ async function listening(server: NetServer): Promise<number> {
   return address.port
 }
 
-/** A port on which nobody listens. */
+/** A port that refuses connections. */
 async function deadPort(): Promise<number> {
   const server = createServer()
   const port = await listening(server)
@@ -139,7 +139,7 @@ describe('peers over gRPC', () => {
     expect(collector.frames.slice(1).map(String)).toEqual(Array.from({ length: 1_000 }, (_, i) => `${i}`))
   })
 
-  it('tell each side once that the other hung up', async () => {
+  it('notify each side once when the other closes', async () => {
     const { server, accepted } = await serve(echo)
     const first = dial(server.port)
     await first.collector.untilFrames(1)
@@ -157,7 +157,7 @@ describe('peers over gRPC', () => {
     expect(accepted[1]?.collector.closedWith).toEqual([null])
   })
 
-  it('tell that a server is gone, and that nobody listens', async () => {
+  it('report a stopped server and a refused connection', async () => {
     const { server } = await serve(echo)
     const { collector } = dial(server.port)
     await collector.untilFrames(1)
@@ -169,7 +169,7 @@ describe('peers over gRPC', () => {
     expect(nobody.collector.closedWith[0]).toBeInstanceOf(Error)
   })
 
-  it('count what a peer does not read, and lose nothing of it', async () => {
+  it('count unsent bytes for a slow peer and lose none', async () => {
     const { server, accepted } = await serve(echo)
     const { stream } = dial(server.port)
     const frame = Buffer.alloc(1024 * 1024)
@@ -180,7 +180,7 @@ describe('peers over gRPC', () => {
     await accepted[0]?.collector.untilFrames(64)
   })
 
-  it('break a stream whose frame is larger than any may be', async () => {
+  it('close a stream after an oversized frame', async () => {
     const { server } = await serve(echo)
     const { stream, collector } = dial(server.port)
     await collector.untilFrames(1)
@@ -189,7 +189,7 @@ describe('peers over gRPC', () => {
     expect(collector.closedWith[0]).toBeInstanceOf(Error)
   })
 
-  it('answer calls, on one connection', async () => {
+  it('serve calls over one connection', async () => {
     const { server } = await serve(echo)
     const network = peers()
     const address = { host: HOST, port: server.port }
@@ -199,7 +199,7 @@ describe('peers over gRPC', () => {
     expect(answers.map(String)).toEqual(Array.from({ length: 100 }, (_, i) => `re: ${i}`))
   })
 
-  it('tell whether a call that failed can have arrived', async () => {
+  it('report whether a failed call may have arrived', async () => {
     const never = new Promise<Buffer>(() => {})
     const { server } = await serve((request) =>
       request.toString() === 'wait' ? never : Promise.reject(new Error('secret')),
@@ -226,7 +226,7 @@ describe('peers over gRPC', () => {
     }
   })
 
-  it('give up a call as soon as its connection fails: another node may answer it', async () => {
+  it('fail a call as soon as its connection fails, so that it can go to another node', async () => {
     let dials = 0
     const server = createServer((socket) => {
       dials++
@@ -239,7 +239,7 @@ describe('peers over gRPC', () => {
     expect(dials).toBe(1)
   })
 
-  it('reach a server that came back on its port', async () => {
+  it('reconnect to a restarted server', async () => {
     const { server } = await serve(echo)
     const network = peers()
     const address = { host: HOST, port: server.port }
@@ -253,18 +253,18 @@ describe('peers over gRPC', () => {
     )
     open.push(() => again.close())
     const ask = (): Promise<Buffer> => network.call(address, null, Buffer.from('b'), 5_000)
-    // The first may still meet the connection that broke.
+    // The first call may still use the broken connection.
     expect(String(await ask().catch(ask))).toBe('re: b')
   })
 
-  it('listen on every interface when none is named', async () => {
+  it('listen on all interfaces for an empty host', async () => {
     const server = await peers().serve('', 0, { accept: () => new Collector(), answer: echo }, null)
     open.push(() => server.close())
     const answer = await peers().call({ host: HOST, port: server.port }, null, Buffer.from('a'), 5_000)
     expect(String(answer)).toBe('re: a')
   })
 
-  it('say why they cannot listen', async () => {
+  it('report why they cannot listen', async () => {
     const { server } = await serve(echo)
     const handlers = { accept: () => new Collector(), answer: echo }
     await expect(peers().serve(HOST, server.port, handlers, null)).rejects.toThrow(
@@ -272,7 +272,7 @@ describe('peers over gRPC', () => {
     )
   })
 
-  it('speak TLS with those that the authority has signed', async () => {
+  it('use TLS with peers that the authority has signed', async () => {
     const authority = trusted()
     const one = authority.tlsOf(authority.issue('one'))
     const { server } = await serve(echo, one)
@@ -285,7 +285,7 @@ describe('peers over gRPC', () => {
     }
   })
 
-  it('take a key that is encrypted, and say so when they cannot', async () => {
+  it('accept an encrypted key, and report an unusable one', async () => {
     const authority = trusted()
     const issued = authority.issue('locked')
     const locked = {
@@ -299,23 +299,23 @@ describe('peers over gRPC', () => {
       'the key of ssl.keystore cannot be used',
     )
     const foreign = { ...locked, privateKey: readFileSync(authority.issue('foreign').key) }
-    await expect(serve(echo, foreign)).rejects.toThrow('it does not fit the first certificate')
+    await expect(serve(echo, foreign)).rejects.toThrow('it does not match the first certificate')
   })
 
-  it('refuse a stranger and one that speaks no TLS, and each is told what to look at', async () => {
+  it('reject untrusted and plaintext peers with a hint for the operator', async () => {
     const authority = trusted()
     const ours = authority.tlsOf(authority.issue('ours'))
     const strangers = trusted()
-    // It trusts us, we do not trust it.
+    // The client trusts the server, but not the reverse.
     const stranger = { ...strangers.tlsOf(strangers.issue('stranger')), authorities: ours.authorities }
     const secure = await serve(echo, ours)
     const plain = await serve(echo)
     const fooled = await serve(echo, stranger)
     const cases: [PeerServer, PeerTls | null, RegExp][] = [
-      [secure.server, null, /it hung up at once: if it speaks TLS, so must this node/],
-      [secure.server, stranger, /it refused the handshake: does it trust this node's certificate/],
-      [plain.server, ours, /it does not speak TLS, and this node does/],
-      [fooled.server, ours, /its certificate is not to be trusted/],
+      [secure.server, null, /closed the connection at once. If it uses TLS, enable TLS on this node/],
+      [secure.server, stranger, /rejected the TLS handshake. Check that it trusts this node's certificate/],
+      [plain.server, ours, /this node uses TLS and the peer does not/],
+      [fooled.server, ours, /certificate is not trusted/],
     ]
     for (const [server, tls, words] of cases) {
       const { collector } = dial(server.port, tls, 'localhost')
@@ -327,18 +327,18 @@ describe('peers over gRPC', () => {
     }
   })
 
-  it('refuse a certificate of another host, unless names are not to be checked', async () => {
+  it('reject a certificate for another host, unless host name verification is off', async () => {
     const authority = trusted()
     const tls = authority.tlsOf(authority.issue('elsewhere', 'DNS:elsewhere.example'))
     const { server } = await serve(echo, tls)
     const { collector } = dial(server.port, tls)
     await collector.untilClosed()
-    expect(collector.closedWith[0]?.message).toContain('its certificate is not to be trusted')
+    expect(collector.closedWith[0]?.message).toContain('certificate is not trusted')
     const { collector: careless } = dial(server.port, { ...tls, verifiesHostName: false })
     await careless.untilFrames(1)
   })
 
-  it('tell whether somebody listens, also one that never answers', async () => {
+  it('probe a listener, also one that never responds', async () => {
     const peers = createGrpcPeers()
     open.push(() => peers.close())
     const silent = createServer()
@@ -350,7 +350,7 @@ describe('peers over gRPC', () => {
   })
 })
 
-/** An authority whose files go with the test. */
+/** A certificate authority whose files are removed after the test. */
 class TestAuthority extends Authority {
   tlsOf({ key, certificate }: Certificate): PeerTls {
     return {

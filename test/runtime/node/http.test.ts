@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
 import { serveHttp } from '../../../src/runtime/node/http.ts'
 
-it('answers a path that is no address, and goes on', async () => {
+it('responds to an invalid URL and keeps serving', async () => {
   const listener = await serveHttp('127.0.0.1', 0, (path) => ({
     status: 404,
     contentType: 'text/plain',

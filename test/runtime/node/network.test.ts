@@ -5,7 +5,7 @@ import { nodeNetwork } from '../../../src/runtime/node/network.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-/** A kernel that was started with `ipv6.disable=1`. */
+/** Simulates a kernel booted with `ipv6.disable=1`. */
 function withoutIpv6(): void {
   const listen = Server.prototype.listen
   vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server, ...given: unknown[]) {
@@ -17,7 +17,7 @@ function withoutIpv6(): void {
   })
 }
 
-it('listens on every interface also where there is no IPv6', async () => {
+it('listens on all interfaces without IPv6', async () => {
   withoutIpv6()
   const clients = await nodeNetwork.listen('::', 0, (connection) => connection.destroy())
   const page = await nodeNetwork.serveHttp('', 0, () => ({
@@ -30,9 +30,9 @@ it('listens on every interface also where there is no IPv6', async () => {
   await Promise.all([clients.close(), page.close()])
 })
 
-it('does not call sent what its peer never took before it has told that the peer is gone', async () => {
+it('calls `sent` for a dropped write only after `closed`', async () => {
   const server = await nodeNetwork.listen('127.0.0.1', 0, (connection) => {
-    // It reads nothing, and goes when the system takes no more for it.
+    // The peer reads nothing, and disconnects once the kernel buffers are full.
     setImmediate(() => connection.destroy())
   })
   const connection = await nodeNetwork.connect('127.0.0.1', server.port, 1_000)
@@ -56,7 +56,7 @@ it('does not call sent what its peer never took before it has told that the peer
   expect(told).toEqual(['closed', 'too late', 'sent'])
 })
 
-it('counts what the system has taken of a write before it has taken all of it', async () => {
+it('counts the partial progress of a large write', async () => {
   const server = await nodeNetwork.listen('127.0.0.1', 0, () => {})
   const connection = await nodeNetwork.connect('127.0.0.1', server.port, 1_000)
   const sizeBytes = 64 * 1024 * 1024
@@ -67,7 +67,7 @@ it('counts what the system has taken of a write before it has taken all of it', 
   await server.close()
 })
 
-it('has the system discard what the peer does not have yet when it aborts', async () => {
+it('discards undelivered bytes on abort', async () => {
   const accepted = Promise.withResolvers<Connection>()
   const server = await nodeNetwork.listen('127.0.0.1', 0, accepted.resolve)
   const connection = await nodeNetwork.connect('127.0.0.1', server.port, 1_000)

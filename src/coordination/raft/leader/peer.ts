@@ -1,53 +1,52 @@
 /**
- * What a leader believes of another node: how far its log agrees, and how it is being brought further.
+ * The leader's replication progress for one peer. Each new leader starts from scratch.
  *
- * Mutable, and only the leader's own; a new leader believes nothing. `matchedOffset` is what the node has promised to
- * have on its disk; only another disk takes it back.
+ * The peer has acknowledged `matchedOffset` as synced, so it decreases only when the peer returns with
+ * another directory id.
  */
 import type { LogEnd, ReplicaKey, SnapshotId } from '../message.ts'
 
 export type PeerMode =
-  /** Where do the logs agree? One question at a time. */
+  /** The leader searches for the offset where the logs match, one request at a time. */
   | { readonly kind: 'probe' }
-  /** They agree up to `nextOffset` once all that was sent has arrived: entries go out without waiting. */
+  /** The leader pipelines entries without waiting for responses. */
   | { readonly kind: 'replicate' }
-  /** What it lacks is only in a snapshot. */
+  /** The peer needs entries before the leader's log start offset. */
   | { readonly kind: 'snapshot'; readonly snapshot: SnapshotId; readonly position: number }
 
 export interface Peer {
   readonly id: number
-  /** Its disk, as far as it is known. */
+  /** The directory id is `UNKNOWN_DIRECTORY` until the peer reveals it. */
   replica: ReplicaKey
   mode: PeerMode
-  /** Everything before was sent, or is asked for. */
+  /** The first offset that has not been sent. */
   nextOffset: number
   matchedOffset: number
   appliedOffset: number
-  /** Of the newest message to it. */
+  /** Sequence number of the latest request to the peer. */
   round: number
-  /** The newest that it has answered. */
-  answeredRound: number
-  /** Answers to older rounds speak of what was thought before the last change of mode. */
+  /** Latest round that the peer has responded to. */
+  ackedRound: number
+  /** Responses to earlier rounds predate the last mode change and are stale. */
   firstRoundOfMode: number
-  /** The host reads entries for it, in this round; null when it does not. */
+  /** The round for which the host is reading entries; null if no read is in flight. */
   readingRound: number | null
-  /** Ends of what was sent and not answered, oldest first. */
-  unanswered: number[]
-  toldHighWatermark: number
-  /** Heard since the last check of the quorum. */
-  isHeard: boolean
-  /** Heard between the last check of the quorum and the one before. */
-  wasHeard: boolean
-  /** Heartbeats since the last answer about a snapshot. */
-  silentHeartbeats: number
-  /** The newest message to it when the last piece of a snapshot was asked for. */
+  /** End offsets of the unacknowledged requests, oldest first. */
+  inFlightEndOffsets: number[]
+  sentHighWatermark: number
+  /** Has responded since the last quorum check. */
+  isActive: boolean
+  /** Responded in the check interval before that. */
+  wasActive: boolean
+  /** Heartbeats since the last snapshot response. */
+  heartbeatsSinceChunk: number
+  /** The value of `round` when the latest snapshot chunk was requested from the host. */
   chunkRound: number
-  /** An observer whose stream has gone while the host was reading for it. */
-  isGone: boolean
+  /** An observer that disconnected while the host was reading entries for it. */
+  isDisconnected: boolean
 }
 
-/** A node of which nothing is known but its id. */
-export function unknownPeer(replica: ReplicaKey, log: LogEnd): Peer {
+export function newPeer(replica: ReplicaKey, log: LogEnd): Peer {
   return {
     id: replica.id,
     replica,
@@ -56,15 +55,15 @@ export function unknownPeer(replica: ReplicaKey, log: LogEnd): Peer {
     matchedOffset: -1,
     appliedOffset: -1,
     round: 0,
-    answeredRound: 0,
+    ackedRound: 0,
     firstRoundOfMode: 1,
     readingRound: null,
-    unanswered: [],
-    toldHighWatermark: -1,
-    isHeard: false,
-    wasHeard: false,
-    silentHeartbeats: 0,
+    inFlightEndOffsets: [],
+    sentHighWatermark: -1,
+    isActive: false,
+    wasActive: false,
+    heartbeatsSinceChunk: 0,
     chunkRound: 0,
-    isGone: false,
+    isDisconnected: false,
   }
 }

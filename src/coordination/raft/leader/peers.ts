@@ -1,14 +1,14 @@
 /**
- * The nodes that a leader brings up to its log: every voter, and observers that have attached.
+ * Tracks the peers that a leader replicates to: all voters and the attached observers.
  *
- * A node is known by its disk: one that comes back with another is a stranger under an old id, and nothing that the
- * former promised counts for it.
+ * A peer is identified by id and directory id. If it returns with another directory, its earlier
+ * acknowledgements no longer count.
  */
 import { raftLimits } from '../limits.ts'
 import { type ReplicaKey, UNKNOWN_DIRECTORY } from '../message.ts'
 import type { NodeState } from '../node-state.ts'
 import { isSameVoter, isVoter } from '../voter-set.ts'
-import { type Peer, unknownPeer } from './peer.ts'
+import { newPeer, type Peer } from './peer.ts'
 
 export class Peers {
   readonly #node: NodeState
@@ -20,14 +20,14 @@ export class Peers {
   }
 
   get all(): readonly Peer[] {
-    return [...this.#peers.values()].filter(({ isGone }) => !isGone)
+    return [...this.#peers.values()].filter(({ isDisconnected }) => !isDisconnected)
   }
 
   get voters(): readonly Peer[] {
     return this.all.filter((peer) => this.isVoter(peer))
   }
 
-  /** Disks that have spoken, this node's own included. */
+  /** The replicas whose directory id is known, including this node. */
   get knownReplicas(): readonly ReplicaKey[] {
     const others = this.all.map(({ replica }) => replica)
     return [this.#node.self, ...others].filter(({ directoryId }) => directoryId !== UNKNOWN_DIRECTORY)
@@ -41,47 +41,50 @@ export class Peers {
     return this.#peers.get(id)
   }
 
-  /** Voters of the set that counts now; gives those that are new here. */
+  /** Starts tracking every current voter, and returns those that were new. */
   addVoters(): readonly Peer[] {
     const added = this.#node.voters.current
       .filter(({ id }) => id !== this.#node.self.id && !this.#peers.has(id))
-      .map(({ id, directoryId }) => unknownPeer({ id, directoryId }, this.#node.log.end))
+      .map(({ id, directoryId }) => newPeer({ id, directoryId }, this.#node.log.end))
     for (const peer of added) this.#peers.set(peer.id, peer)
     return added
   }
 
-  /** The node that speaks; undefined when it is unknown, or another disk than the one that is known. */
-  speaking(replica: ReplicaKey): Peer | undefined {
+  /** Finds the sender of a message. Returns undefined for an unknown id or a different directory id. */
+  findSender(replica: ReplicaKey): Peer | undefined {
     const peer = this.#peers.get(replica.id)
     if (peer?.replica.directoryId === UNKNOWN_DIRECTORY) peer.replica = replica
     return peer?.replica.directoryId === replica.directoryId ? peer : undefined
   }
 
-  /** Takes a node in, or in anew with another disk; undefined when there are too many. */
+  /** Adds a peer, or resets it if its directory id changed. Returns undefined if there are too many peers. */
   admit(replica: ReplicaKey): Peer | undefined {
     const before = this.#peers.get(replica.id)
     if (before === undefined && this.#peers.size >= raftLimits.observersMax) return undefined
-    const peer = this.speaking(replica) ?? this.#renew(before, replica)
-    peer.isGone = false
+    const peer = this.findSender(replica) ?? this.#resetPeer(before, replica)
+    peer.isDisconnected = false
     this.#peers.set(replica.id, peer)
     return peer
   }
 
-  /** An observer whose stream is gone is forgotten, once the host no longer reads for it. */
-  forget(peer: Peer): void {
+  /** Removes a disconnected observer, but not before the host's read for it has completed. */
+  remove(peer: Peer): void {
     if (peer.readingRound === null) this.#peers.delete(peer.id)
-    else peer.isGone = true
+    else peer.isDisconnected = true
   }
 
-  /** After a check of the quorum: who was a voter when its stream went, and is none any more, was forgotten by nobody. */
-  forgetFormerVoters(): void {
+  /**
+   * Removes the peers that disconnected as voters and have since left the voter set. No further disconnect
+   * will do so.
+   */
+  removeFormerVoters(): void {
     for (const peer of this.all) {
-      if (!this.isVoter(peer) && !peer.wasHeard && !this.#node.streams.has(peer.id)) this.forget(peer)
+      if (!this.isVoter(peer) && !peer.wasActive && !this.#node.connectedPeers.has(peer.id)) this.remove(peer)
     }
   }
 
-  /** What each voter has on its disk; -1 where another disk speaks under its id. */
-  get votersOffsets(): readonly number[] {
+  /** The synced offset of each voter; -1 if another directory is using its id. */
+  get voterOffsets(): readonly number[] {
     return this.#node.voters.current.map((voter) => {
       if (isSameVoter(voter, this.#node.self)) return this.#node.persistedOffset
       const peer = this.#peers.get(voter.id)
@@ -89,28 +92,30 @@ export class Peers {
     })
   }
 
-  /** These have just spoken: they voted for this node. */
-  heard(voters: readonly ReplicaKey[]): void {
-    for (const peer of this.all) peer.isHeard ||= voters.some(({ id }) => id === peer.id)
+  markActive(voters: readonly ReplicaKey[]): void {
+    for (const peer of this.all) peer.isActive ||= voters.some(({ id }) => id === peer.id)
   }
 
-  /** Which voters have been heard since it was last asked; this node hears itself. */
-  takeHeard(): readonly boolean[] {
-    const heard = this.#node.voters.current.map((voter) => {
+  /**
+   * Returns which voters have responded since the last call, and starts a new interval. This node always
+   * counts.
+   */
+  takeActiveVoters(): readonly boolean[] {
+    const active = this.#node.voters.current.map((voter) => {
       if (isSameVoter(voter, this.#node.self)) return true
       const peer = this.#peers.get(voter.id)
-      return peer !== undefined && isSameVoter(voter, peer.replica) && peer.isHeard
+      return peer !== undefined && isSameVoter(voter, peer.replica) && peer.isActive
     })
     for (const peer of this.#peers.values()) {
-      peer.wasHeard = peer.isHeard
-      peer.isHeard = false
+      peer.wasActive = peer.isActive
+      peer.isActive = false
     }
-    return heard
+    return active
   }
 
-  /** Rounds go on, so that no answer to the former disk is taken for one of this. */
-  #renew(before: Peer | undefined, replica: ReplicaKey): Peer {
-    const peer = unknownPeer(replica, this.#node.log.end)
+  /** Rounds continue from the old directory's, so that a late response from it is recognized as stale. */
+  #resetPeer(before: Peer | undefined, replica: ReplicaKey): Peer {
+    const peer = newPeer(replica, this.#node.log.end)
     if (before !== undefined) {
       peer.round = before.round
       peer.firstRoundOfMode = before.round + 1

@@ -1,43 +1,43 @@
 /**
- * The hand-over of leadership (Ongaro 2014, §3.10): to whom, and when it may stand for election.
+ * Leadership transfer (Ongaro 2014, §3.10).
  *
- * The target is told once it has all that the leader had when it was asked; a target that does not come that far, or does
- * not win, is given up after some heartbeats, and this node leads on.
+ * The target starts an election once it has replicated the log as it was when the transfer began. If it does
+ * not catch up or win in time, the leader aborts the transfer and keeps leading.
  */
 import { raftLimits } from '../limits.ts'
 import type { Peer } from './peer.ts'
 
-export class Transfer {
+export class LeadershipTransfer {
   readonly target: number
   readonly #endOffset: number
   #heartbeats = 0
-  #isTold = false
+  #isStarted = false
 
-  /** `endOffset`: the end of the leader's log when it was asked. */
+  /** `endOffset` is the leader's log end offset when the transfer begins. */
   constructor(target: number, endOffset: number) {
     this.target = target
     this.#endOffset = endOffset
   }
 
-  /** Whether the target is to be told now; true once. */
-  takesOver(peer: Peer): boolean {
-    if (this.#isTold || peer.matchedOffset < this.#endOffset) return false
-    this.#isTold = true
+  /** Returns true once, when the target has caught up. */
+  maybeStart(peer: Peer): boolean {
+    if (this.#isStarted || peer.matchedOffset < this.#endOffset) return false
+    this.#isStarted = true
     return true
   }
 
-  /** A heartbeat has passed; true when it has been tried for long enough. */
-  isOver(): boolean {
+  /** Counts a heartbeat, and returns true when the transfer has timed out. */
+  tick(): boolean {
     return ++this.#heartbeats >= raftLimits.transferHeartbeatsMax
   }
 }
 
-/** The voter whose log is furthest, one that was heard of late before one that was not; null when there is none. */
-export function furthest(voters: readonly Peer[]): Peer | null {
+/** The most up-to-date voter, preferring those that responded recently; null if there is none. */
+export function mostUpToDate(voters: readonly Peer[]): Peer | null {
   let best: Peer | null = null
   for (const peer of voters) {
-    if (best === null || Number(peer.isHeard) > Number(best.isHeard)) best = peer
-    else if (peer.isHeard === best.isHeard && peer.matchedOffset > best.matchedOffset) best = peer
+    if (best === null || Number(peer.isActive) > Number(best.isActive)) best = peer
+    else if (peer.isActive === best.isActive && peer.matchedOffset > best.matchedOffset) best = peer
   }
   return best
 }

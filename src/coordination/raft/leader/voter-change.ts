@@ -1,8 +1,8 @@
 /**
- * Whether a new set of voters may be appended (Ongaro 2014, §4.1 and the correction of 2015; KIP-853).
+ * Validates a change of the voter set (Ongaro 2014, §4.1 with the 2015 correction; KIP-853).
  *
- * One voter at a time, so that every majority of the old set meets every one of the new. Another disk under an old id is
- * a voter that goes and one that comes, so it takes two steps. A majority of the new set must be there. It changes nothing.
+ * Only one voter changes at a time, so that every old majority overlaps every new one. Replacing a voter's
+ * directory is a removal and an addition, and takes two changes. A majority of the new set must be reachable.
  */
 import type { VoterChangeRefusal } from '../effect.ts'
 import { raftLimits } from '../limits.ts'
@@ -10,51 +10,50 @@ import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../message.ts'
 import { tally } from '../quorum/tally.ts'
 import { isSameVoter } from '../voter-set.ts'
 
-export interface ChangeFacts {
+export interface VoterChangeContext {
   readonly voters: readonly Voter[]
   readonly proposed: readonly Voter[]
   /** The leader has committed an entry of its own epoch. */
   readonly hasCommitted: boolean
-  /** The set that counts is not committed yet, or is being appended. */
+  /** An earlier change is being appended or is not committed yet. */
   readonly isChanging: boolean
-  /** Nodes that have everything that is committed, the leader itself included. */
+  /** Replicas that have reached the high watermark, including the leader. */
   readonly caughtUp: readonly ReplicaKey[]
-  /** Nodes that have spoken of late, the leader itself included. */
-  readonly heard: readonly ReplicaKey[]
+  /** Replicas that responded recently, including the leader. */
+  readonly active: readonly ReplicaKey[]
 }
 
 function areSameEndpoints(a: Voter, b: Voter): boolean {
   if (a.endpoints.length !== b.endpoints.length) return false
-  return a.endpoints.every((one, index) => {
+  return a.endpoints.every((endpoint, index) => {
     const other = b.endpoints[index]
-    return one.name === other?.name && one.host === other.host && one.port === other.port
+    return endpoint.name === other?.name && endpoint.host === other.host && endpoint.port === other.port
   })
 }
 
-/** Whether two sets say the same of every voter. */
 export function areSameVoters(a: readonly Voter[], b: readonly Voter[]): boolean {
-  return a.length === b.length && a.every((voter) => b.some((other) => stepsOf(voter, other) === 0))
+  return a.length === b.length && a.every((voter) => b.some((other) => changeCount(voter, other) === 0))
 }
 
-/** How many single changes make one entry the other. */
-function stepsOf(before: Voter, after: Voter): number {
+/** The number of single changes that turn `before` into `after`. */
+function changeCount(before: Voter, after: Voter): number {
   if (before.id !== after.id) return 2
   if (before.directoryId === after.directoryId) return areSameEndpoints(before, after) ? 0 : 1
   return before.directoryId === UNKNOWN_DIRECTORY ? 1 : 2
 }
 
-/** Voters whose disk is a new one to the set. */
-function newcomers(voters: readonly Voter[], proposed: readonly Voter[]): Voter[] {
+/** The proposed voters whose id and directory id are not in the current set. */
+function addedVoters(voters: readonly Voter[], proposed: readonly Voter[]): Voter[] {
   return proposed.filter(
     (after) => !voters.some(({ id, directoryId }) => id === after.id && directoryId === after.directoryId),
   )
 }
 
-/** Why the change is refused; null when it may be made. */
-export function refuseVoterChange(facts: ChangeFacts): VoterChangeRefusal | null {
-  const { voters, proposed, caughtUp } = facts
-  if (!facts.hasCommitted) return 'not-leader'
-  if (facts.isChanging) return 'change-in-progress'
+/** Returns why the change is rejected, or null if it is valid. */
+export function validateVoterChange(context: VoterChangeContext): VoterChangeRefusal | null {
+  const { voters, proposed, caughtUp } = context
+  if (!context.hasCommitted) return 'not-leader'
+  if (context.isChanging) return 'change-in-progress'
   const ids = new Set(proposed.map(({ id }) => id))
   if (proposed.length === 0 || proposed.length > raftLimits.votersMax || ids.size < proposed.length) {
     return 'not-one-change'
@@ -62,13 +61,13 @@ export function refuseVoterChange(facts: ChangeFacts): VoterChangeRefusal | null
   const removed = voters.filter(({ id }) => !ids.has(id)).length
   const steps = proposed.reduce((sum, after) => {
     const before = voters.find(({ id }) => id === after.id)
-    return sum + (before === undefined ? 1 : stepsOf(before, after))
+    return sum + (before === undefined ? 1 : changeCount(before, after))
   }, removed)
   if (steps > 1) return 'not-one-change'
-  const isThere = (voter: Voter) =>
+  const isCaughtUp = (voter: Voter) =>
     caughtUp.some(({ id, directoryId }) => id === voter.id && directoryId === voter.directoryId)
-  if (!newcomers(voters, proposed).every(isThere)) return 'not-caught-up'
-  // The set counts from its append on: one that cannot commit it could not be changed any more either.
-  const present = proposed.map((voter) => facts.heard.some((replica) => isSameVoter(voter, replica)))
+  if (!addedVoters(voters, proposed).every(isCaughtUp)) return 'not-caught-up'
+  // A voter set takes effect when it is appended. One that cannot commit itself could never be changed again.
+  const present = proposed.map((voter) => context.active.some((replica) => isSameVoter(voter, replica)))
   return tally(present) === 'won' ? null : 'no-majority-left'
 }

@@ -1,8 +1,9 @@
 /**
- * The change of voters that a leader is making: asked, appended, committed (KIP-853).
+ * Drives the leader's pending voter change from request to commit (KIP-853).
  *
- * A set counts from its append on, and the next may come only when it is committed. Beside what the operator asks, it
- * writes down by itself which disk a voter has that was only configured: from then on another disk cannot vote for it.
+ * A voter set takes effect when it is appended, and the next change must wait for its commit. The leader also
+ * records the directory ids of statically configured voters, after which a replaced disk cannot vote under
+ * their id.
  */
 import { NO_TOKEN } from '../effect.ts'
 import type { Voter } from '../message.ts'
@@ -10,57 +11,57 @@ import type { NodeState } from '../node-state.ts'
 import { withDirectories } from '../voter-set.ts'
 import type { Peer } from './peer.ts'
 import type { Peers } from './peers.ts'
-import { areSameVoters, refuseVoterChange } from './voter-change.ts'
+import { areSameVoters, validateVoterChange } from './voter-change.ts'
 
 export class VoterChanges {
   readonly #node: NodeState
   readonly #peers: Peers
-  /** `offset`: of its entry; null until the host has appended it. */
-  #change: { readonly token: number; readonly offset: number | null } | null = null
+  /** `offset` is null until the host has appended the entry. */
+  #pending: { readonly token: number; readonly offset: number | null } | null = null
 
   constructor(node: NodeState, peers: Peers) {
     this.#node = node
     this.#peers = peers
   }
 
-  /** Nothing is being appended, and the set that counts is committed. */
+  /** No change is pending, and the current voter set is committed. */
   get isSettled(): boolean {
-    return this.#change === null && this.#node.voters.currentOffset < this.#node.highWatermark
+    return this.#pending === null && this.#node.voters.currentOffset < this.#node.highWatermark
   }
 
-  ask(token: number, proposed: readonly Voter[], hasCommitted: boolean): void {
+  propose(token: number, proposed: readonly Voter[], hasCommitted: boolean): void {
     const voters = this.#node.voters.current
     const { highWatermark, self } = this.#node
     const replicasOf = (peers: readonly Peer[]) => [self, ...peers.map(({ replica }) => replica)]
     const peers = this.#peers.all
-    const reason = refuseVoterChange({
+    const reason = validateVoterChange({
       voters,
       proposed,
       hasCommitted,
       isChanging: !this.isSettled,
       caughtUp: replicasOf(peers.filter(({ matchedOffset }) => matchedOffset >= highWatermark)),
-      heard: replicasOf(peers.filter(({ isHeard, wasHeard }) => isHeard || wasHeard)),
+      active: replicasOf(peers.filter(({ isActive, wasActive }) => isActive || wasActive)),
     })
     if (reason !== null) this.#node.emit({ type: 'voters-refused', token, reason })
     else if (areSameVoters(voters, proposed)) this.#node.emit({ type: 'voters-committed', token })
     else this.#append(token, proposed)
   }
 
-  appended(offset: number): void {
-    if (this.#change?.offset === null) this.#change = { ...this.#change, offset }
+  onAppended(offset: number): void {
+    if (this.#pending?.offset === null) this.#pending = { ...this.#pending, offset }
   }
 
-  /** The high watermark may have passed the change. */
-  committed(): void {
-    const offset = this.#change?.offset ?? null
-    if (this.#change === null || offset === null || offset >= this.#node.highWatermark) return
-    const { token } = this.#change
-    this.#change = null
+  /** Completes the pending change if the high watermark has passed it. */
+  maybeComplete(): void {
+    const offset = this.#pending?.offset ?? null
+    if (this.#pending === null || offset === null || offset >= this.#node.highWatermark) return
+    const { token } = this.#pending
+    this.#pending = null
     if (token !== NO_TOKEN) this.#node.emit({ type: 'voters-committed', token })
   }
 
-  /** Writes down the disks of voters that were only configured, once they have spoken. */
-  fillDirectories(): void {
+  /** Records the directory ids of statically configured voters once they are known. */
+  recordDirectoryIds(): void {
     const { current, currentOffset } = this.#node.voters
     if (!this.isSettled || currentOffset < 0) return
     const filled = withDirectories(current, this.#peers.knownReplicas)
@@ -68,7 +69,7 @@ export class VoterChanges {
   }
 
   #append(token: number, voters: readonly Voter[]): void {
-    this.#change = { token, offset: null }
+    this.#pending = { token, offset: null }
     this.#node.emit({ type: 'append-voters', token, voters })
   }
 }

@@ -1,8 +1,8 @@
 /**
- * A voter that stands for election in an epoch of its own (Raft §5.2).
+ * A voter that runs for election in a new epoch (Raft §5.2).
  *
- * It votes for itself first; that vote counts, and the question goes out, once epoch and vote are on the disk. When it
- * cannot win any more it asks again soon, with a pre-vote: the votes were split.
+ * Its own vote counts, and its vote requests go out, only after the epoch and vote are synced. After a split
+ * vote it returns to pre-vote with a short back-off.
  */
 import { Ballot } from '../ballot.ts'
 import { raftLimits } from '../limits.ts'
@@ -11,7 +11,7 @@ import type { Role, RoleEvent, Transition } from '../role.ts'
 
 export class CandidateRole implements Role {
   readonly name = 'candidate'
-  readonly hearsLeader = false
+  readonly hasLeaderContact = false
   readonly #node: NodeState
   readonly #isTransfer: boolean
   readonly #ballot: Ballot
@@ -25,23 +25,23 @@ export class CandidateRole implements Role {
 
   begin(): Transition | null {
     this.#node.enterEpoch(this.#node.epoch + 1, this.#node.self, null)
-    this.#node.knowLeader(null, true)
+    this.#node.setLeader(null, true)
     this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'whole' })
-    this.#ballot.ask(false, this.#isTransfer)
+    this.#ballot.requestVotes(false, this.#isTransfer)
     return null
   }
 
   receive(event: RoleEvent): Transition | null {
     switch (event.type) {
       case 'state-persisted':
-        if (this.#node.isStateDurable) this.#ballot.count(this.#node.self, true)
-        return this.#next()
+        if (this.#node.isStateDurable) this.#ballot.record(this.#node.self, true)
+        return this.#maybeBecomeLeader()
       case 'message':
         if (event.message.type !== 'vote-response' || event.message.isPreVote) return null
-        this.#ballot.count(event.message.voter, event.message.granted)
-        return this.#next()
+        this.#ballot.record(event.message.voter, event.message.granted)
+        return this.#maybeBecomeLeader()
       case 'timer':
-        return event.timer === 'election' ? this.#askAgain() : null
+        return event.timer === 'election' ? this.#retry() : null
       default:
         return null
     }
@@ -49,7 +49,7 @@ export class CandidateRole implements Role {
 
   end(): void {}
 
-  #next(): Transition | null {
+  #maybeBecomeLeader(): Transition | null {
     if (this.#ballot.tally === 'won') return { to: 'leader', granted: this.#ballot.granted }
     if (this.#ballot.isLost && !this.#isLost) {
       this.#isLost = true
@@ -58,7 +58,7 @@ export class CandidateRole implements Role {
     return null
   }
 
-  #askAgain(): Transition {
-    return { to: 'pre-candidate', hastyElections: this.#isLost ? raftLimits.hastyElectionsMax : 0 }
+  #retry(): Transition {
+    return { to: 'pre-candidate', fastRetries: this.#isLost ? raftLimits.fastRetriesMax : 0 }
   }
 }

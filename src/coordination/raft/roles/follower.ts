@@ -1,36 +1,38 @@
 /**
- * A voter that follows a leader, or waits for one (Raft §5.2).
+ * A voter that follows a leader or waits for one (Raft §5.2).
  *
- * It stands for election when its timer rings. A leader whose stream is gone may be dead: then it is looked for, and only
- * when nobody listens there any more is the timer short, and a pre-vote not refused on its account. One that is frozen
- * or slow still listens; a false hint costs a connection.
+ * It starts a pre-vote when its election timer expires. If the leader disconnects, the follower probes its
+ * address, and skips the timeout only if the connection is refused. A frozen or slow leader still accepts
+ * connections and gets the full timeout.
  */
-import type { Following } from '../following.ts'
+import type { LogReceiver } from '../following.ts'
 import { raftLimits } from '../limits.ts'
 import type { NodeState } from '../node-state.ts'
-import type { FirstWait, Role, RoleEvent, Transition } from '../role.ts'
-import { answerPreVote, type VoteRequest } from '../voting.ts'
+import type { InitialTimer, Role, RoleEvent, Transition } from '../role.ts'
+import { handlePreVote, type VoteRequest } from '../voting.ts'
 import { LeaderWatch } from './leader-watch.ts'
 
 export class FollowerRole implements Role {
   readonly name = 'follower'
   readonly #node: NodeState
   readonly #watch: LeaderWatch
-  #hastyElections = 0
-  /** A pre-vote that was refused because of the leader, who has not been heard since. */
-  #refused: VoteRequest | null = null
+  #fastRetries = 0
+  /**
+   * The last pre-vote that was rejected while the leader seemed alive. The leader's next message clears it.
+   */
+  #rejectedPreVote: VoteRequest | null = null
 
-  constructor(node: NodeState, following: Following, firstWait: FirstWait) {
+  constructor(node: NodeState, receiver: LogReceiver, initialTimer: InitialTimer) {
     this.#node = node
-    this.#watch = new LeaderWatch(node, following, firstWait)
+    this.#watch = new LeaderWatch(node, receiver, initialTimer)
   }
 
-  get hearsLeader(): boolean {
-    return this.#watch.hearsLeader
+  get hasLeaderContact(): boolean {
+    return this.#watch.hasLeaderContact
   }
 
-  get following(): Following {
-    return this.#watch.following
+  get receiver(): LogReceiver {
+    return this.#watch.receiver
   }
 
   begin(): Transition | null {
@@ -39,31 +41,31 @@ export class FollowerRole implements Role {
   }
 
   receive(event: RoleEvent): Transition | null {
-    if (this.#watch.take(event)) {
-      this.#hastyElections = 0
-      this.#refused = null
+    if (this.#watch.handle(event)) {
+      this.#fastRetries = 0
+      this.#rejectedPreVote = null
       return null
     }
     switch (event.type) {
       case 'message':
-        return this.#message(event)
+        return this.#onMessage(event)
       case 'timer':
-        return event.timer === 'election' ? this.#ring() : null
+        return event.timer === 'election' ? this.#onElectionTimeout() : null
       case 'connected':
-        if (this.following.leaderId === null) this.following.attach(event.peer)
-        if (this.#node.isNewAndWhole) this.#waitForTurn()
+        if (this.receiver.leaderId === null) this.receiver.attach(event.peer)
+        if (this.#node.isNewAndConnected) this.#scheduleElection()
         return null
       case 'disconnected':
-        if (event.peer === this.following.leaderId) this.#node.emit({ type: 'probe', peer: event.peer })
+        if (event.peer === this.receiver.leaderId) this.#node.emit({ type: 'probe', peer: event.peer })
         return null
       case 'probed':
-        if (event.peer === this.following.leaderId && !event.isListening) this.#loseLeader()
+        if (event.peer === this.receiver.leaderId && !event.isListening) this.#onLeaderDead()
         return null
       case 'pre-vote-refused':
-        if (this.hearsLeader) this.#refused = event.request
+        if (this.hasLeaderContact) this.#rejectedPreVote = event.request
         return null
       case 'pre-vote-granted':
-        if (this.#hastyElections > 0) this.#watch.wait('soon')
+        if (this.#fastRetries > 0) this.#watch.wait('soon')
         return null
       default:
         return null
@@ -72,37 +74,37 @@ export class FollowerRole implements Role {
 
   end(): void {}
 
-  #message({ message }: Extract<RoleEvent, { type: 'message' }>): Transition | null {
+  #onMessage({ message }: Extract<RoleEvent, { type: 'message' }>): Transition | null {
     if (message.type === 'take-over') {
       return { to: 'candidate', isTransfer: true }
     }
-    if (message.type === 'leader-hint' && this.following.leaderId === null && message.leaderId !== null) {
-      this.following.attach(message.leaderId)
+    if (message.type === 'leader-hint' && this.receiver.leaderId === null && message.leaderId !== null) {
+      this.receiver.attach(message.leaderId)
     }
     return null
   }
 
-  #ring(): Transition | null {
-    this.#watch.lose()
+  #onElectionTimeout(): Transition | null {
+    this.#watch.loseContact()
     if (this.#node.installing === null) {
-      return { to: 'pre-candidate', hastyElections: this.#hastyElections }
+      return { to: 'pre-candidate', fastRetries: this.#fastRetries }
     }
-    // Its log is about to be another one.
+    // The snapshot is about to replace the log.
     this.#watch.wait('whole')
     return null
   }
 
-  #loseLeader(): void {
-    this.#watch.lose()
-    this.#hastyElections = raftLimits.hastyElectionsMax
-    // Who saw it first and asked need not ask again.
-    const refused = this.#refused
-    this.#refused = null
-    if (refused !== null && answerPreVote(this.#node, refused, false)) this.#watch.wait('soon')
-    else this.#waitForTurn()
+  #onLeaderDead(): void {
+    this.#watch.loseContact()
+    this.#fastRetries = raftLimits.fastRetriesMax
+    // A candidate that detected the death first gets a new response, so it need not retry.
+    const rejected = this.#rejectedPreVote
+    this.#rejectedPreVote = null
+    if (rejected !== null && handlePreVote(this.#node, rejected, false)) this.#watch.wait('soon')
+    else this.#scheduleElection()
   }
 
-  #waitForTurn(): void {
-    this.#watch.wait(this.#node.asksFirst(this.following.leaderId) ? 'at-once' : 'soon')
+  #scheduleElection(): void {
+    this.#watch.wait(this.#node.campaignsFirst(this.receiver.leaderId) ? 'at-once' : 'soon')
   }
 }

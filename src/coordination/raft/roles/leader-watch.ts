@@ -1,65 +1,64 @@
 /**
- * What follower and observer do alike: they take what the leader sends, tell what has become of it, and wait for the next
- * word. What a silence or a loss means is each role's own to say.
+ * Passes the leader's messages to the log and resets the election timer, for followers and observers. Each
+ * role handles a timeout itself.
  */
 import type { TimerWait } from '../effect.ts'
-import type { Following } from '../following.ts'
+import type { LogReceiver } from '../following.ts'
 import type { NodeState } from '../node-state.ts'
-import type { FirstWait, RoleEvent } from '../role.ts'
+import type { InitialTimer, RoleEvent } from '../role.ts'
 
 export class LeaderWatch {
-  readonly following: Following
+  readonly receiver: LogReceiver
   readonly #node: NodeState
-  readonly #firstWait: FirstWait
-  #hearsLeader = false
+  readonly #initialTimer: InitialTimer
+  #hasLeaderContact = false
 
-  constructor(node: NodeState, following: Following, firstWait: FirstWait) {
+  constructor(node: NodeState, receiver: LogReceiver, initialTimer: InitialTimer) {
     this.#node = node
-    this.following = following
-    this.#firstWait = firstWait
+    this.receiver = receiver
+    this.#initialTimer = initialTimer
   }
 
-  /** Word of the leader came, and its time is not over. */
-  get hearsLeader(): boolean {
-    return this.#hearsLeader
+  /** The leader has sent a message and has not timed out since. */
+  get hasLeaderContact(): boolean {
+    return this.#hasLeaderContact
   }
 
   begin(): void {
-    if (this.#firstWait !== 'as-is') this.wait(this.#firstWait)
+    if (this.#initialTimer !== 'as-is') this.wait(this.#initialTimer)
   }
 
-  /** Whether the event was word of the leader; then the wait begins anew. */
-  take(event: RoleEvent): boolean {
-    if (!this.#isWord(event)) return false
-    this.#hearsLeader = true
+  /** Returns whether the event was a message from the leader, which resets the election timer. */
+  handle(event: RoleEvent): boolean {
+    if (!this.#dispatch(event)) return false
+    this.#hasLeaderContact = true
     this.wait('whole')
     return true
   }
 
-  /** The leader is silent, or gone. */
-  lose(): void {
-    this.#hearsLeader = false
+  loseContact(): void {
+    this.#hasLeaderContact = false
   }
 
   wait(wait: TimerWait): void {
     this.#node.emit({ type: 'set-timer', timer: 'election', wait })
   }
 
-  #isWord(event: RoleEvent): boolean {
+  #dispatch(event: RoleEvent): boolean {
     switch (event.type) {
       case 'message':
-        if (event.message.type === 'append-request') this.following.append(event.message)
-        else if (event.message.type === 'snapshot-chunk') this.following.chunk(event.message)
+        if (event.message.type === 'append-request') this.receiver.onAppendRequest(event.message)
+        else if (event.message.type === 'snapshot-chunk') this.receiver.onSnapshotChunk(event.message)
         else return false
         return true
       case 'log-persisted':
-        this.following.persisted()
+        this.receiver.onLogPersisted()
         return false
       case 'applied':
-        this.following.applied()
+        this.receiver.onApplied()
         return false
       case 'installation-done':
-        this.following.installed(event.asked, event.isInstalled)
+        this.receiver.onSnapshotInstalled(event.requested, event.isInstalled)
         return false
       default:
         return false

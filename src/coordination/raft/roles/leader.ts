@@ -1,15 +1,15 @@
 /**
  * The leader of an epoch (Raft §5.3, §5.4.2, §6; KIP-595, KIP-853).
  *
- * It commits what a majority has on its disks, but only once an entry of its own epoch is among it; resigns when it hears
- * no majority between two checks; changes voters one at a time; hands over when it is told to. It never cuts its log.
+ * It commits entries that a majority has synced, once they include an entry of its own epoch. It resigns if
+ * no majority responds between two quorum checks. It never truncates its log.
  */
 
-import { Following } from '../following.ts'
+import { LogReceiver } from '../following.ts'
 import type { Peer } from '../leader/peer.ts'
 import { Peers } from '../leader/peers.ts'
 import { Replication } from '../leader/replication.ts'
-import { furthest, Transfer } from '../leader/transfer.ts'
+import { LeadershipTransfer, mostUpToDate } from '../leader/transfer.ts'
 import { VoterChanges } from '../leader/voter-changes.ts'
 import type { RaftMessage, ReplicaKey } from '../message.ts'
 import type { NodeState } from '../node-state.ts'
@@ -21,15 +21,15 @@ import { withDirectories } from '../voter-set.ts'
 
 export class LeaderRole implements Role {
   readonly name = 'leader'
-  readonly hearsLeader = true
+  readonly hasLeaderContact = true
   readonly #node: NodeState
   readonly #granted: readonly ReplicaKey[]
   readonly #peers: Peers
   readonly #replication: Replication
   readonly #changes: VoterChanges
-  /** Where the log ended when it was elected: only what is beyond commits by counting. */
+  /** The log end offset at the election. Only later entries are committed by counting replicas. */
   readonly #epochStartOffset: number
-  #transfer: Transfer | null = null
+  #transfer: LeadershipTransfer | null = null
 
   constructor(node: NodeState, granted: readonly ReplicaKey[]) {
     this.#node = node
@@ -38,11 +38,11 @@ export class LeaderRole implements Role {
     this.#replication = new Replication(node)
     this.#changes = new VoterChanges(node, this.#peers)
     this.#epochStartOffset = node.log.endOffset
-    // What is decided at once may take longer than to the first check, and answers are read only after it.
-    this.#peers.heard(granted)
+    // Votes count as contact. A new controller's first work may block the event loop until the first quorum
+    // check.
+    this.#peers.markActive(granted)
   }
 
-  /** What it believes of the others. */
   get progress(): readonly ReplicaProgress[] {
     return this.#peers.all.map((peer) => ({
       replica: peer.replica,
@@ -50,13 +50,13 @@ export class LeaderRole implements Role {
       matchedOffset: peer.matchedOffset,
       appliedOffset: peer.appliedOffset,
       round: peer.round,
-      answeredRound: peer.answeredRound,
+      answeredRound: peer.ackedRound,
     }))
   }
 
   begin(): Transition | null {
     const node = this.#node
-    // Voters that are only configured become part of the log, with the disks that are known by now.
+    // Write the statically configured voters to the log, with the directory ids known so far.
     const voters =
       node.voters.currentOffset >= 0
         ? []
@@ -65,9 +65,9 @@ export class LeaderRole implements Role {
     node.emit({ type: 'lead', epoch: node.epoch, voters })
     node.emit({ type: 'set-timer', timer: 'heartbeat', wait: 'whole' })
     node.emit({ type: 'set-timer', timer: 'check-quorum', wait: 'whole' })
-    for (const peer of this.#peers.all) this.#replication.begin(peer)
-    // Observers are not known yet: they attach when they hear who leads now.
-    for (const id of node.streams) {
+    for (const peer of this.#peers.all) this.#replication.start(peer)
+    // The leader does not know its observers yet. The hint makes them attach.
+    for (const id of node.connectedPeers) {
       if (this.#peers.get(id) !== undefined) continue
       node.send(id, { type: 'leader-hint', epoch: node.epoch, leaderId: node.self.id })
     }
@@ -77,30 +77,30 @@ export class LeaderRole implements Role {
   receive(event: RoleEvent): Transition | null {
     switch (event.type) {
       case 'message':
-        return this.#message(event.message)
+        return this.#onMessage(event.message)
       case 'timer':
-        return this.#ring(event.timer)
+        return this.#onTimer(event.timer)
       case 'appended':
-        for (const peer of this.#peers.all) this.#replication.pump(peer)
+        for (const peer of this.#peers.all) this.#replication.maybeSendEntries(peer)
         return null
       case 'log-persisted':
-        return this.#commit()
+        return this.#maybeCommit()
       case 'entries-sent':
-        this.#sent(event)
+        this.#onEntriesSent(event)
         return null
       case 'voters-appended':
-        return this.#votersAppended(event.offset)
+        return this.#onVotersAppended(event.offset)
       case 'connected':
-        this.#probe(event.peer)
+        this.#onConnected(event.peer)
         return null
       case 'disconnected':
-        this.#lose(event.peer)
+        this.#onDisconnected(event.peer)
         return null
       case 'transfer-leadership':
         this.#beginTransfer(event.to)
         return null
       case 'change-voters':
-        this.#changes.ask(event.token, event.voters, this.#hasCommitted)
+        this.#changes.propose(event.token, event.voters, this.#hasCommitted)
         return null
       default:
         return null
@@ -118,24 +118,24 @@ export class LeaderRole implements Role {
   }
 
   #resign(): Transition {
-    return { to: 'following', following: new Following(this.#node, null), timer: 'whole' }
+    return { to: 'following', receiver: new LogReceiver(this.#node, null), timer: 'whole' }
   }
 
-  #message(message: RaftMessage): Transition | null {
+  #onMessage(message: RaftMessage): Transition | null {
     switch (message.type) {
       case 'append-response':
-        return this.#appendAnswered(message)
+        return this.#onAppendResponse(message)
       case 'snapshot-response': {
-        const peer = this.#heard(message.replica)
+        const peer = this.#onResponseFrom(message.replica)
         if (peer === undefined) return null
         const { snapshot, nextPosition, installed } = message
         if (snapshot.endOffset > this.#node.log.endOffset) return null
-        this.#replication.chunkAnswered(peer, snapshot, nextPosition, installed)
-        return this.#commit()
+        this.#replication.onSnapshotResponse(peer, snapshot, nextPosition, installed)
+        return this.#maybeCommit()
       }
       case 'attach': {
         const peer = this.#peers.admit(message.replica)
-        if (peer !== undefined) this.#replication.attached(peer, message.log)
+        if (peer !== undefined) this.#replication.onAttach(peer, message.log)
         return null
       }
       default:
@@ -143,13 +143,16 @@ export class LeaderRole implements Role {
     }
   }
 
-  /** Who speaks; a disk that was not known under its id is asked from the beginning, and has said nothing yet. */
-  #heard(replica: ReplicaKey): Peer | undefined {
+  /**
+   * Returns the peer that responded. A new directory under a known id is probed from scratch, and its
+   * response is ignored.
+   */
+  #onResponseFrom(replica: ReplicaKey): Peer | undefined {
     const known = this.#peers.get(replica.id)
     if (known === undefined) return undefined
-    const peer = this.#peers.speaking(replica)
+    const peer = this.#peers.findSender(replica)
     if (peer !== undefined) {
-      peer.isHeard = true
+      peer.isActive = true
       return peer
     }
     const renewed = this.#peers.admit(replica)
@@ -157,99 +160,99 @@ export class LeaderRole implements Role {
     return undefined
   }
 
-  #appendAnswered(message: Extract<RaftMessage, { type: 'append-response' }>): Transition | null {
+  #onAppendResponse(message: Extract<RaftMessage, { type: 'append-response' }>): Transition | null {
     const { round, outcome } = message
-    const peer = this.#heard(message.replica)
+    const peer = this.#onResponseFrom(message.replica)
     if (peer === undefined || round > peer.round) return null
-    peer.answeredRound = Math.max(peer.answeredRound, round)
+    peer.ackedRound = Math.max(peer.ackedRound, round)
     if (outcome.kind === 'diverged') {
-      this.#replication.diverged(peer, round, outcome.log)
+      this.#replication.onDiverged(peer, round, outcome.log)
       return null
     }
     if (outcome.endOffset > this.#node.log.endOffset) return null
     peer.appliedOffset = message.appliedOffset
-    this.#replication.accepted(peer, round, outcome.endOffset)
-    this.#handOver()
-    return this.#commit()
+    this.#replication.onAccepted(peer, round, outcome.endOffset)
+    this.#maybeTransfer()
+    return this.#maybeCommit()
   }
 
-  /** Raft §5.4.2: what a majority has is committed with the first entry of this epoch, never before. */
-  #commit(): Transition | null {
-    const offset = majorityOffset(this.#peers.votersOffsets)
+  /** Entries of earlier epochs are committed only together with an entry of this epoch (Raft §5.4.2). */
+  #maybeCommit(): Transition | null {
+    const offset = majorityOffset(this.#peers.voterOffsets)
     if (offset <= this.#epochStartOffset) return null
     if (this.#node.advanceHighWatermark(offset)) {
-      for (const peer of this.#peers.all) this.#replication.tellHighWatermark(peer)
+      for (const peer of this.#peers.all) this.#replication.maybeSendHighWatermark(peer)
     }
-    this.#changes.committed()
+    this.#changes.maybeComplete()
     if (!this.#node.isVoter && this.#changes.isSettled) return this.#leaveQuorum()
-    this.#changes.fillDirectories()
+    this.#changes.recordDirectoryIds()
     return null
   }
 
-  /** Removed, and it is committed: the others know of it, and the furthest need not wait for its timer. */
+  /** This node's removal is committed. A transfer spares the remaining voters the election timeout. */
   #leaveQuorum(): Transition {
-    const next = furthest(this.#peers.voters)
-    if (next !== null) this.#takeOver(next)
+    const next = mostUpToDate(this.#peers.voters)
+    if (next !== null) this.#sendTakeOver(next)
     return this.#resign()
   }
 
-  #ring(timer: 'election' | 'heartbeat' | 'check-quorum'): Transition | null {
+  #onTimer(timer: 'election' | 'heartbeat' | 'check-quorum'): Transition | null {
     switch (timer) {
       case 'election':
         return null
       case 'heartbeat':
         for (const peer of this.#peers.all) this.#replication.tick(peer)
-        if (this.#transfer?.isOver() === true) this.#transfer = null
+        if (this.#transfer?.tick() === true) this.#transfer = null
         this.#node.emit({ type: 'set-timer', timer: 'heartbeat', wait: 'whole' })
         return null
       case 'check-quorum':
-        if (tally(this.#peers.takeHeard()) !== 'won') return this.#resign()
-        this.#peers.forgetFormerVoters()
+        if (tally(this.#peers.takeActiveVoters()) !== 'won') return this.#resign()
+        this.#peers.removeFormerVoters()
         this.#node.emit({ type: 'set-timer', timer: 'check-quorum', wait: 'whole' })
         return null
     }
   }
 
-  #sent(event: Extract<RoleEvent, { type: 'entries-sent' }>): void {
+  #onEntriesSent(event: Extract<RoleEvent, { type: 'entries-sent' }>): void {
     const peer = this.#peers.get(event.to)
-    // What an earlier leadership of this node asked for is not awaited any more.
+    // Ignore a read that this node requested as leader of an earlier epoch.
     if (peer === undefined || event.epoch !== this.#node.epoch || peer.readingRound === null) return
-    this.#replication.entriesSent(peer, event.endOffset)
-    if (peer.isGone) this.#peers.forget(peer)
+    this.#replication.onEntriesSent(peer, event.endOffset)
+    if (peer.isDisconnected) this.#peers.remove(peer)
   }
 
-  #votersAppended(offset: number): Transition | null {
+  #onVotersAppended(offset: number): Transition | null {
     for (const peer of this.#peers.addVoters()) this.#replication.heartbeat(peer)
-    this.#changes.appended(offset)
-    return this.#commit()
+    this.#changes.onAppended(offset)
+    return this.#maybeCommit()
   }
 
-  #probe(id: number): void {
+  #onConnected(id: number): void {
     const peer = this.#peers.get(id)
     if (peer !== undefined) this.#replication.probe(peer, this.#node.log.endOffset)
   }
 
-  #lose(id: number): void {
+  #onDisconnected(id: number): void {
     const peer = this.#peers.get(id)
     if (peer === undefined) return
     if (this.#peers.isVoter(peer)) this.#replication.stop(peer)
-    else this.#peers.forget(peer)
+    else this.#peers.remove(peer)
   }
 
   #beginTransfer(to: number | null): void {
     const voters = this.#peers.voters
-    const target = to === null ? furthest(voters) : voters.find(({ id }) => id === to)
+    const target = to === null ? mostUpToDate(voters) : voters.find(({ id }) => id === to)
     if (target === undefined || target === null) return
-    this.#transfer = new Transfer(target.id, this.#node.log.endOffset)
-    this.#handOver()
+    this.#transfer = new LeadershipTransfer(target.id, this.#node.log.endOffset)
+    this.#maybeTransfer()
   }
 
-  #handOver(): void {
+  #maybeTransfer(): void {
     const peer = this.#transfer === null ? undefined : this.#peers.get(this.#transfer.target)
-    if (peer !== undefined && this.#transfer?.takesOver(peer) === true) this.#takeOver(peer)
+    if (peer !== undefined && this.#transfer?.maybeStart(peer) === true) this.#sendTakeOver(peer)
   }
 
-  #takeOver(peer: Peer): void {
+  #sendTakeOver(peer: Peer): void {
     const { epoch, self } = this.#node
     this.#node.send(peer.id, { type: 'take-over', epoch, leaderId: self.id })
   }

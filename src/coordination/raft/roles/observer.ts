@@ -1,11 +1,11 @@
 /**
- * A node without a vote: it follows the log, and looks for the leader when it hears none (KIP-595, KIP-853).
+ * A node that replicates the log without voting (KIP-595, KIP-853).
  *
- * It never stands for election. Its `election` timer only makes it ask the voters again who leads.
+ * It never runs for election. When its election timer expires, it queries the voters for the leader.
  */
-import type { Following } from '../following.ts'
+import type { LogReceiver } from '../following.ts'
 import type { NodeState } from '../node-state.ts'
-import type { FirstWait, Role, RoleEvent, Transition } from '../role.ts'
+import type { InitialTimer, Role, RoleEvent, Transition } from '../role.ts'
 import { LeaderWatch } from './leader-watch.ts'
 
 export class ObserverRole implements Role {
@@ -13,17 +13,17 @@ export class ObserverRole implements Role {
   readonly #node: NodeState
   readonly #watch: LeaderWatch
 
-  constructor(node: NodeState, following: Following, firstWait: FirstWait) {
+  constructor(node: NodeState, receiver: LogReceiver, initialTimer: InitialTimer) {
     this.#node = node
-    this.#watch = new LeaderWatch(node, following, firstWait)
+    this.#watch = new LeaderWatch(node, receiver, initialTimer)
   }
 
-  get hearsLeader(): boolean {
-    return this.#watch.hearsLeader
+  get hasLeaderContact(): boolean {
+    return this.#watch.hasLeaderContact
   }
 
-  get following(): Following {
-    return this.#watch.following
+  get receiver(): LogReceiver {
+    return this.#watch.receiver
   }
 
   begin(): Transition | null {
@@ -32,21 +32,21 @@ export class ObserverRole implements Role {
   }
 
   receive(event: RoleEvent): Transition | null {
-    if (this.#watch.take(event)) return null
+    if (this.#watch.handle(event)) return null
     switch (event.type) {
       case 'message':
-        if (event.message.type === 'leader-hint') this.#follow(event.message.leaderId)
+        if (event.message.type === 'leader-hint') this.#onLeaderHint(event.message.leaderId)
         return null
       case 'timer':
-        if (event.timer === 'election') this.#ask()
+        if (event.timer === 'election') this.#discoverLeader()
         return null
       case 'connected':
-        // A leader forgets observers whose stream has gone.
-        if (!this.hearsLeader || event.peer === this.following.leaderId) this.following.attach(event.peer)
+        // A leader drops an observer that disconnects, so attach again.
+        if (!this.hasLeaderContact || event.peer === this.receiver.leaderId) this.receiver.attach(event.peer)
         return null
       case 'disconnected':
-        if (event.peer !== this.following.leaderId) return null
-        this.#watch.lose()
+        if (event.peer !== this.receiver.leaderId) return null
+        this.#watch.loseContact()
         this.#watch.wait('soon')
         return null
       default:
@@ -56,15 +56,15 @@ export class ObserverRole implements Role {
 
   end(): void {}
 
-  #follow(leaderId: number | null): void {
-    if (!this.hearsLeader && leaderId !== null) this.following.attach(leaderId)
+  #onLeaderHint(leaderId: number | null): void {
+    if (!this.hasLeaderContact && leaderId !== null) this.receiver.attach(leaderId)
   }
 
-  /** Whoever leads takes it in; the others say who does. */
-  #ask(): void {
-    this.#watch.lose()
+  /** The leader accepts the attach, and the other voters respond with a hint. */
+  #discoverLeader(): void {
+    this.#watch.loseContact()
     for (const { id } of this.#node.voters.current) {
-      if (id !== this.#node.self.id) this.following.attach(id)
+      if (id !== this.#node.self.id) this.receiver.attach(id)
     }
     this.#watch.wait('whole')
   }

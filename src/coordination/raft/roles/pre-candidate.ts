@@ -1,57 +1,58 @@
 /**
- * A voter that asks whether it could win before it disturbs anybody (Ongaro 2014, §9.6; KIP-996).
+ * A voter that checks whether it could win an election before it increments the epoch (Ongaro 2014, §9.6;
+ * KIP-996).
  *
- * Nothing is promised and no epoch moves. It stays so until a majority would vote for it, or a leader speaks. Of two that
- * ask each other at the same moment the one with the smaller id gives way, or they would split the votes.
+ * If two pre-candidates request each other's vote at the same time, the lower id yields to avoid a split
+ * vote.
  */
 import { Ballot, type VoteResponse } from '../ballot.ts'
-import { Following } from '../following.ts'
+import { LogReceiver } from '../following.ts'
 import type { NodeState } from '../node-state.ts'
 import type { Role, RoleEvent, Transition } from '../role.ts'
 
 export class PreCandidateRole implements Role {
   readonly name = 'pre-candidate'
-  readonly hearsLeader = false
+  readonly hasLeaderContact = false
   readonly #node: NodeState
-  readonly #hastyElections: number
+  readonly #fastRetries: number
   readonly #ballot: Ballot
-  /** Until the timer rings. */
-  #givesWay = false
+  /** Holds until the election timer expires. */
+  #isYielding = false
 
-  constructor(node: NodeState, hastyElections: number) {
+  constructor(node: NodeState, fastRetries: number) {
     this.#node = node
-    this.#hastyElections = hastyElections
+    this.#fastRetries = fastRetries
     this.#ballot = new Ballot(node)
   }
 
   begin(): Transition | null {
-    this.#ballot.count(this.#node.self, true)
-    const next = this.#next()
+    this.#ballot.record(this.#node.self, true)
+    const next = this.#maybeBecomeCandidate()
     if (next !== null) return next
-    // Others may see the leader's death a moment later: asked again soon, they may think otherwise.
+    // Other voters may detect the leader's death slightly later and grant a retry.
     this.#node.emit({
       type: 'set-timer',
       timer: 'election',
-      wait: this.#hastyElections > 0 ? 'soon' : 'whole',
+      wait: this.#fastRetries > 0 ? 'soon' : 'whole',
     })
-    this.#ballot.ask(true, false)
+    this.#ballot.requestVotes(true, false)
     return null
   }
 
   receive(event: RoleEvent): Transition | null {
     switch (event.type) {
       case 'message':
-        if (event.message.type === 'vote-response') return this.#answered(event.message)
+        if (event.message.type === 'vote-response') return this.#onVoteResponse(event.message)
         if (event.message.type === 'leader-hint') this.#attach(event.message.leaderId)
         if (event.message.type === 'take-over') return { to: 'candidate', isTransfer: true }
         return null
       case 'timer':
         if (event.timer !== 'election') return null
-        return { to: 'pre-candidate', hastyElections: Math.max(0, this.#hastyElections - 1) }
+        return { to: 'pre-candidate', fastRetries: Math.max(0, this.#fastRetries - 1) }
       case 'pre-vote-granted':
         if (event.candidateId <= this.#node.self.id) return null
-        this.#givesWay = true
-        if (this.#hastyElections > 0) this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'soon' })
+        this.#isYielding = true
+        if (this.#fastRetries > 0) this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'soon' })
         return null
       case 'connected':
         this.#attach(event.peer)
@@ -63,19 +64,19 @@ export class PreCandidateRole implements Role {
 
   end(): void {}
 
-  #answered(message: VoteResponse): Transition | null {
+  #onVoteResponse(message: VoteResponse): Transition | null {
     if (!message.isPreVote) return null
-    this.#ballot.count(message.voter, message.granted)
-    // Who is refused because a leader lives lets that leader know of it: it may have been forgotten, or removed.
+    this.#ballot.record(message.voter, message.granted)
+    // Attach to the live leader, which may have dropped this node or removed it from the voters.
     if (!message.granted) this.#attach(message.leaderId)
-    return this.#next()
+    return this.#maybeBecomeCandidate()
   }
 
-  #next(): Transition | null {
-    return this.#ballot.tally === 'won' && !this.#givesWay ? { to: 'candidate', isTransfer: false } : null
+  #maybeBecomeCandidate(): Transition | null {
+    return this.#ballot.tally === 'won' && !this.#isYielding ? { to: 'candidate', isTransfer: false } : null
   }
 
   #attach(peer: number | null): void {
-    if (peer !== null && peer !== this.#node.self.id) new Following(this.#node, null).attach(peer)
+    if (peer !== null && peer !== this.#node.self.id) new LogReceiver(this.#node, null).attach(peer)
   }
 }
