@@ -1,6 +1,6 @@
 /**
- * What members of a classic consumer group tell each other inside JoinGroup and SyncGroup: subscription and
- * assignment (KIP-429, KIP-792). Brokers relay them; only tools and our own client look inside.
+ * The subscription and assignment that members of a classic consumer group exchange in JoinGroup and
+ * SyncGroup (KIP-429, KIP-792). Brokers relay them as bytes. Only tools and the client decode them.
  */
 import { array, bytes, type Input, int32, string, struct, type Value } from './schema/field.ts'
 import { message } from './schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * What an error code means, in a sentence for people: the text of an answer whose maker has nothing better to say.
- */
+/** The default message of each error code, for responses that have no more specific one. */
 import { type ErrorName, errorName } from './errors.ts'
 
 const messages: Readonly<Record<ErrorName, string>> = {
@@ -61,7 +59,7 @@ const messages: Readonly<Record<ErrorName, string>> = {
   INVALID_PRODUCER_ID_MAPPING: 'The producer id does not belong to this transactional id.',
   INVALID_TRANSACTION_TIMEOUT:
     'The transaction timeout is larger than the maximum value allowed by the broker.',
-  CONCURRENT_TRANSACTIONS: 'Another operation on this transaction is still under way.',
+  CONCURRENT_TRANSACTIONS: 'Another operation on this transaction is still in progress.',
   TRANSACTION_COORDINATOR_FENCED:
     'The transaction coordinator that sent the marker is no longer the current one.',
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 'Transactional id authorization failed.',
@@ -157,7 +155,7 @@ const messages: Readonly<Record<ErrorName, string>> = {
   CONTROLLER_ID_NOT_REGISTERED: 'The given controller id was not registered.',
 }
 
-/** The sentence of a code; empty for no error. */
+/** Returns an empty string for NONE. */
 export function errorMessage(code: number): string {
   return messages[errorName(code)]
 }

@@ -1,8 +1,7 @@
 /**
- * Every error code of Kafka 4.4: number, name, and whether asking again may help.
+ * The error codes of Kafka 4.4, with their names and whether they are retriable.
  *
- * Codes are for machines; texts for people come from whoever refuses. `fromVersion` mapping (an old request
- * must not be told a code that it cannot know) belongs to the handler that answers.
+ * Each handler must map codes that an older request version does not know.
  */
 
 export const errorCode = {
@@ -187,7 +186,7 @@ const names = new Map<number, ErrorName>(
   Object.entries(errorCode).map(([name, code]) => [code, name as ErrorName]),
 )
 
-/** The name of a code; UNKNOWN_SERVER_ERROR for one that Kafka does not define. */
+/** Returns UNKNOWN_SERVER_ERROR for a code that Kafka does not define. */
 export function errorName(code: number): ErrorName {
   return names.get(code) ?? 'UNKNOWN_SERVER_ERROR'
 }

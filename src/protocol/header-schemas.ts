@@ -1,6 +1,4 @@
-/**
- * Headers of requests and responses. A flexible request header still has a client id of the old form.
- */
+/** The request and response headers. The client id keeps its int16 length in the flexible request header. */
 import { type Input, int16, int32, string, type Value } from './schema/field.ts'
 import { message } from './schema/message.ts'
 

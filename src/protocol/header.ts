@@ -1,9 +1,9 @@
 /**
- * Request and response headers, and whole frames: size, header, body.
+ * Encodes and decodes headers and complete frames (size, header, body).
  *
- * Which header a request has follows from its API and version: 2 when the body is flexible, else 1; a response 1 or
- * 0. ApiVersions answers with header 0 at every version, for its reader may not know ours yet (KIP-511). The client
- * id keeps its int16 length in header 2, so that it can be read before anything else is understood.
+ * A flexible version uses request header 2 and response header 1. Other versions use 1 and 0. ApiVersions
+ * always uses response header 0, because the client does not know the broker's versions yet (KIP-511). The
+ * client id keeps its int16 length in header 2, so that it can be read from any request.
  */
 import { compile } from './codec/compile.ts'
 import { Reader } from './codec/reader.ts'
@@ -23,21 +23,19 @@ export interface RequestHeader {
   readonly clientId: string | null
 }
 
-/** 2 for flexible versions, else 1. */
 export function requestHeaderVersion(api: Api, version: number): 1 | 2 {
   return isFlexible(api, version) ? 2 : 1
 }
 
-/** 1 for flexible versions but those of ApiVersions, else 0. */
 export function responseHeaderVersion(api: Api, version: number): 0 | 1 {
   return isFlexible(api, version) && api.key !== API_VERSIONS_KEY ? 1 : 0
 }
 
 /**
- * Reads the header of a request frame, given without its size; the body begins at the returned `position`.
+ * Decodes the header of a request frame without its size prefix. The body starts at the returned `position`.
  *
- * An unknown API is an error. A version that its API lacks is none: the header is then read as of the nearest version
- * that exists, for ApiVersions must be answered whatever was asked. The caller checks `apiVersion`.
+ * An unknown API key is an error. An unknown version is not, because ApiVersions needs a response at any
+ * version: the header is decoded as for the nearest known version, and the caller must check `apiVersion`.
  */
 export function decodeRequestHeader(frame: Buffer): Decoded<RequestHeader> {
   return catchWireFault(() => {
@@ -46,7 +44,7 @@ export function decodeRequestHeader(frame: Buffer): Decoded<RequestHeader> {
     const apiVersion = reader.int16()
     const correlationId = reader.int32()
     const api = apiByKey(apiKey)
-    if (api === undefined) throw new WireFault('unknown-api', `API key ${apiKey}`, 0)
+    if (api === undefined) throw new WireFault('unknown-api', `unknown API key ${apiKey}`, 0)
     const length = reader.length16()
     const clientId = length < 0 ? null : reader.string(length)
     if (requestHeaderVersion(api, apiVersion) === 2) skipTags(reader)
@@ -54,7 +52,7 @@ export function decodeRequestHeader(frame: Buffer): Decoded<RequestHeader> {
   })
 }
 
-/** No tag of a header is known; they are read over, within the bounds, and forgotten. */
+/** Headers have no known tags, so all are skipped, subject to the limits. */
 function skipTags(reader: Reader): void {
   for (let left = reader.tagCount(); left > 0; left--) {
     reader.uvarint()
@@ -62,7 +60,7 @@ function skipTags(reader: Reader): void {
   }
 }
 
-/** A whole response frame, size first; throws `EncodeError` when the version cannot spell the body. */
+/** Encodes a response frame with its size prefix. Throws `EncodeError`. */
 export function encodeResponse<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
@@ -78,7 +76,7 @@ export function encodeResponse<Q extends Fields, R extends Fields>(
   return writer.finish()
 }
 
-/** A whole request frame, size first. */
+/** Encodes a request frame with its size prefix. */
 export function encodeRequest<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
@@ -99,12 +97,12 @@ export function encodeRequest<Q extends Fields, R extends Fields>(
   return writer.finish()
 }
 
-/** The correlation id of a response frame, given without its size; null when the frame is too short for one. */
+/** Takes a frame without its size prefix. Returns null if the frame is too short. */
 export function responseCorrelationId(frame: Buffer): number | null {
   return frame.length < CORRELATION_ID_OFFSET ? null : frame.readInt32BE(0)
 }
 
-/** A response frame, given without its size, as the answer to a request of that API and version. */
+/** Decodes a response frame without its size prefix. */
 export function decodeResponse<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,

@@ -1,27 +1,24 @@
 /**
- * Bounds on what the bytes of a peer can make this room allocate or walk through.
+ * Limits on the memory and work that a peer's bytes can cause during decoding.
  *
- * A count that a message declares is believed only as far as the bytes that follow can hold it, and
- * never beyond these totals (CVE-2026-111108 and CVE-2026-111115 are what happens without). The frame's own
- * bound belongs to whoever reads the socket.
+ * A declared count is accepted only if the remaining bytes can hold it and it is within these totals (see
+ * CVE-2026-111108 and CVE-2026-111115). The network layer limits the frame size.
  */
 export const protocolLimits = {
-  /** Array elements of one message, over all of its arrays. */
+  /** The total over all arrays of a message. */
   elementsPerMessageMax: 1_000_000,
-  /** Tagged fields of one message, known and unknown, over all of its structs. */
+  /** The total of known and unknown tagged fields over all structs of a message. */
   taggedFieldsPerMessageMax: 10_000,
-  /** Records and headers of one batch that is read as a whole; walking over it has no such bound. */
+  /** Applies when a whole batch is decoded. Scanning a batch has no such limit. */
   recordsAndHeadersPerBatchMax: 1_000_000,
-  /** Bytes of a string, which had an int16 for its length once. */
+  /** Strings in non-flexible versions have an int16 length. */
   stringSizeBytesMax: 0x7fff,
-  /** Bytes of a varint of up to 32 bits. */
   varintSizeBytesMax: 5,
-  /** Bytes of a varint of up to 64 bits. */
   varlongSizeBytesMax: 10,
-  /** Records up to this size are copied behind the fields before them; larger ones stay chunks of their own. */
+  /** Records up to this size are copied into the message. Larger ones stay separate chunks. */
   recordsCopySizeBytesMax: 1_024,
-  /** A message that we write, without the records that it passes on: what a small request may make of our memory. */
+  /** Excludes uncopied records. It bounds the memory that the response to a small request can take. */
   writtenMessageSizeBytesMax: 256 * 1_024 * 1_024,
-  /** Memory from which small messages are cut; a message that outgrows it gets its own. */
+  /** Small messages share a slab of this size. A larger message gets its own buffer. */
   writerSlabSizeBytes: 64 * 1_024,
 } as const

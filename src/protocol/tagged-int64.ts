@@ -1,5 +1,6 @@
 /**
- * A number that our brokers tell each other in a tagged field, of a tag far from Kafka's, which others ignore.
+ * Carries an int64 between Sluice brokers in a tagged field. The tag is far above Kafka's, so other
+ * implementations ignore it.
  */
 import type { UnknownTaggedField } from './schema/field.ts'
 
@@ -12,7 +13,7 @@ export function tellInt64(value: number): readonly UnknownTaggedField[] {
   return [{ tag: TAG, data }]
 }
 
-/** What was told; null where nothing was, or something else. */
+/** Returns null if the field is absent or has the wrong size. */
 export function toldInt64(fields: readonly UnknownTaggedField[] | undefined): bigint | null {
   const field = fields?.find(({ tag, data }) => tag === TAG && data.length === SIZE_BYTES)
   return field === undefined ? null : field.data.readBigInt64BE(0)

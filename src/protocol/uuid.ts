@@ -1,9 +1,9 @@
-/** Topic, directory and member ids as text: 22 characters of base64url, the way Kafka prints them. */
+/** UUIDs in Kafka's text form: 22 characters of base64url. */
 
-/** The id that stands for "none". */
+/** The id that means "none". */
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
-/** Reads the 16 bytes at `position`; the caller has checked that they are there. */
+/** The caller must have checked that 16 bytes are available at `position`. */
 export function readUuid(buffer: Buffer, position: number): string {
   for (let i = position; i < position + 16; i++) {
     if (buffer[i] !== 0) return buffer.toString('base64url', position, position + 16)
@@ -11,7 +11,7 @@ export function readUuid(buffer: Buffer, position: number): string {
   return ZERO_UUID
 }
 
-/** Whether a text is an id in its only spelling: 22 characters of base64url whose last carries no stray bits. */
+/** Accepts only the canonical form, in which the unused bits of the last character are zero. */
 export function isUuid(text: string): boolean {
   return /^[A-Za-z0-9_-]{21}[AQgw]$/.test(text)
 }

@@ -1,8 +1,8 @@
 /**
- * What can be wrong with bytes that a peer sent, as a value.
+ * Decoding errors, as values.
  *
- * Decoders of this room never throw: inside, a `WireFault` unwinds to the entry point, which hands out
- * its `WireError`. Text is for a log line, `reason` is for code.
+ * Decoders never throw. Internally, a `WireFault` unwinds to the entry point, which returns its `WireError`.
+ * `message` is for logs, and `reason` is for code.
  */
 export type WireErrorReason =
   | 'truncated'
@@ -26,16 +26,16 @@ export type WireErrorReason =
 export interface WireError {
   readonly reason: WireErrorReason
   readonly message: string
-  /** Byte offset in the decoded buffer at which reading stopped. */
+  /** The byte position at which decoding stopped. */
   readonly position: number
 }
 
-/** The outcome of decoding: the value and the position behind it, or why there is none. */
+/** The decoded value and its end position, or an error. */
 export type Decoded<T> =
   | { readonly ok: true; readonly value: T; readonly position: number }
   | { readonly ok: false; readonly error: WireError }
 
-/** Unwinds a decoder. No `Error`, for a hostile peer should not buy a stack trace with every frame. */
+/** Unwinds a decoder. It is not an `Error`, so that malformed frames cannot force costly stack traces. */
 export class WireFault {
   readonly error: WireError
   constructor(reason: WireErrorReason, message: string, position: number) {
@@ -43,12 +43,12 @@ export class WireFault {
   }
 }
 
-/** The failed outcome, for entry points that find the fault themselves. */
+/** Creates a failed result without throwing. */
 export function wireError(reason: WireErrorReason, message: string, position = 0): Decoded<never> {
   return { ok: false, error: { reason, message, position } }
 }
 
-/** Runs a decoder and turns its `WireFault` into a value; any other exception is a bug and passes. */
+/** Turns a `WireFault` into a failed result. Any other exception is a bug and propagates. */
 export function catchWireFault<T>(decode: () => Decoded<T>): Decoded<T> {
   try {
     return decode()
@@ -58,7 +58,7 @@ export function catchWireFault<T>(decode: () => Decoded<T>): Decoded<T> {
   }
 }
 
-/** Thrown by encoders: the value cannot be spelled in that version, so its maker has a bug. */
+/** The value cannot be encoded in the requested version, which indicates a bug in the caller. */
 export class EncodeError extends Error {
   override readonly name = 'EncodeError'
 }

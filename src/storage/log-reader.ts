@@ -1,3 +1,10 @@
+/**
+ * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
+ *
+ * The tail is in the page cache and is read synchronously. Older data is read asynchronously, and data from
+ * before startup has its checksums verified on first read. A corrupt batch is never served. Leading batches
+ * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
+ */
 import { errorCode } from '../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'

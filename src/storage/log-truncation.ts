@@ -1,3 +1,13 @@
+/**
+ * Truncates an open log in an order that is safe against a crash at any point:
+ *
+ * 1. Wait for the writes and syncs in flight.
+ * 2. Plan where the log will end, and lower the recovery point on disk to that offset.
+ * 3. Truncate the segments, indexes, leader epochs and producer state.
+ * 4. Sync the truncation. A power loss could otherwise restore a removed segment beside newer appends.
+ *
+ * The caller must not append until then. A transient disk error causes a retry.
+ */
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { nextOffsetOf } from './batch-facts.ts'

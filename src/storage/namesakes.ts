@@ -1,3 +1,4 @@
+/** Resolves duplicate logs of one partition in different log directories. */
 import type { Log } from './log.ts'
 
 /**

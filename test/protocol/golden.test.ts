@@ -24,7 +24,7 @@ import {
   decodeTransactionRecord,
   encodeTransactionRecord,
 } from '../../src/protocol/stored/transaction-log.ts'
-import { spellings } from '../../src/protocol/wire/kinds.ts'
+import { encodings } from '../../src/protocol/wire/kinds.ts'
 import { wireLine } from '../../src/protocol/wire/line.ts'
 import type { Decoded } from '../../src/protocol/wire-error.ts'
 import { type GoldenLine, readGoldenLines } from './golden-files.ts'
@@ -79,7 +79,7 @@ test('all vectors are there', () => {
 describe('bodies: bytes to value to the same bytes', () => {
   test.each(named(linesOf('wire')))('%s', (_, all) => {
     for (const line of all) {
-      const message = spellings.get(line.kind)?.get(line.api)?.message
+      const message = encodings.get(line.kind)?.get(line.api)?.message
       if (message === undefined) throw new Error(`no message for ${line.kind} ${line.api}`)
       const bytes = Buffer.from(line.hex, 'hex')
       // In the middle of a larger buffer, as bodies lie behind their header.

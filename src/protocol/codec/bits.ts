@@ -1,7 +1,7 @@
 /**
- * Eight bytes seen as two words, one int64 or one float64: the quick way between them without a DataView.
+ * Scratch memory that converts between two 32-bit words and an int64 or float64, faster than a DataView.
  *
- * Shared by reader and writer; whoever writes the words reads the result at once.
+ * The reader and the writer share it, so a caller must read the result right after writing the words.
  */
 const memory = new ArrayBuffer(8)
 
@@ -10,7 +10,6 @@ export const int64Bits = new BigInt64Array(memory)
 export const float64Bits = new Float64Array(memory)
 
 int64Bits[0] = 1n
-/** Index of the low word in `wordBits` on this machine. */
+/** The index of the low word in `wordBits`, which depends on the machine's byte order. */
 export const lowWord = wordBits[0] === 1 ? 0 : 1
-/** Index of the high word. */
 export const highWord = 1 - lowWord

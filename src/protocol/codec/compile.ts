@@ -1,8 +1,8 @@
 /**
- * Turns a schema and a version into a codec: straight-line code that asks no version while it runs.
+ * Compiles a schema at one version into a codec with no version checks at run time.
  *
- * Source text is made from the schema's own names, never from anything received, and compiled once per
- * schema and version. Decoding never throws; encoding throws `EncodeError`, which is a bug of the caller.
+ * The source is generated from the schema alone, never from received data, and is compiled once. Decoding
+ * never throws. Encoding throws `EncodeError`, which indicates a bug in the caller.
  */
 import type { Fields, StructInput, StructValue } from '../schema/field.ts'
 import { hasVersion, isFlexible, type Message } from '../schema/message.ts'
@@ -16,9 +16,9 @@ import { Writer } from './writer.ts'
 /** Reads and writes one version of one message. */
 export interface Codec<Value, Input> {
   readonly version: number
-  /** Reads a message that begins at `position`; what follows it is not looked at. */
+  /** Decodes a message at `position`, ignoring any bytes after it. */
   decode(buffer: Buffer, position?: number): Decoded<Value>
-  /** Writes a message; throws `EncodeError` when this version cannot spell it. */
+  /** Throws `EncodeError` if this version cannot represent the value. */
   encode(value: Input, writer: Writer): void
 }
 
@@ -54,7 +54,7 @@ function build(message: Message, version: number): Codec<unknown, unknown> {
   }
 }
 
-/** The codec of a message at a version, made at the first call; throws `EncodeError` for a version it lacks. */
+/** Compiles on first use. Throws `EncodeError` for an unknown version. */
 export function compile<F extends Fields>(
   message: Message<F>,
   version: number,
@@ -66,11 +66,11 @@ export function compile<F extends Fields>(
   }
   const codec = codecs[version] ?? build(message, version)
   codecs[version] = codec
-  // The source was made from this very schema, so the codec has its types.
+  // The source was generated from this schema, so the codec has its types.
   return codec as Codec<StructValue<F>, StructInput<F>>
 }
 
-/** Encodes in one piece, for stored records and tests. */
+/** Encodes into a single buffer, for stored records and tests. */
 export function encodeToBuffer<F extends Fields>(
   message: Message<F>,
   version: number,

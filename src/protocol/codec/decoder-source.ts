@@ -1,6 +1,8 @@
 /**
- * Writes the source of a decoder: one function for each struct and array, each struct building one object
- * literal, so that all values of a message have one shape. The source asks no version; what it decides, the bytes decide.
+ * Generates the source code of a decoder for one message version.
+ *
+ * It emits one function per struct and array. Each struct is built by one object literal, so all values of a
+ * message share a hidden class. The generated code has no version checks.
  */
 import type { Field, Fields } from '../schema/field.ts'
 import { defaultOf } from './defaults.ts'
@@ -32,7 +34,7 @@ class DecoderWriter {
     }
   }
 
-  /** Adds the function of a struct, once; the answer is its name. */
+  /** Emits the function for a struct once, and returns its name. */
   #struct(fields: Fields): string {
     const known = this.#structs.get(fields)
     if (known !== undefined) return known
@@ -64,7 +66,7 @@ class DecoderWriter {
         `      case ${entry.field.options.tag}: ${localOf(entry.name)} = ${this.#read(entry)}; r.tagDone(end); break`,
     )
     const later = shape.laterTags.map(
-      (tag) => `      case ${tag}: throw r.refuseTag(tag, 'belongs to another version')`,
+      (tag) => `      case ${tag}: throw r.tagFault(tag, 'belongs to another version')`,
     )
     return [
       '  let unknown',
@@ -85,11 +87,11 @@ class DecoderWriter {
     const { field } = entry
     switch (field.kind) {
       case 'string':
-        return this.#lengthy(entry, 'length16', 'string')
+        return this.#lengthPrefixed(entry, 'length16', 'string')
       case 'bytes':
-        return this.#lengthy(entry, 'length32', 'copy')
+        return this.#lengthPrefixed(entry, 'length32', 'copy')
       case 'records':
-        return this.#lengthy(entry, 'length32', 'slice')
+        return this.#lengthPrefixed(entry, 'length32', 'slice')
       case 'array':
         return this.#array(entry)
       case 'struct': {
@@ -102,8 +104,8 @@ class DecoderWriter {
     }
   }
 
-  /** One function for each use, so that its branches and the lengths it sees stay its own. */
-  #lengthy(entry: VersionedField, plainLength: string, method: string): string {
+  /** Emits a separate function per field, so that V8 collects type feedback for each one separately. */
+  #lengthPrefixed(entry: VersionedField, plainLength: string, method: string): string {
     const name = `value${this.#functions.length}`
     this.#functions.push(
       [
@@ -119,14 +121,14 @@ class DecoderWriter {
 
   #array(entry: VersionedField): string {
     const { element } = entry.field
-    if (element === undefined) throw new Error(`the array ${entry.name} has no element`)
+    if (element === undefined) throw new Error(`the array ${entry.name} has no element type`)
     const read = this.#read({ name: entry.name, field: element, nullable: false, compact: entry.compact })
-    const least = sizeBytesMin(element, this.#version, this.#flexible)
+    const elementBytesMin = sizeBytesMin(element, this.#version, this.#flexible)
     const name = `array${this.#functions.length}`
     this.#functions.push(
       [
         `function ${name}(r) {`,
-        `  const count = r.${entry.compact ? 'compactCount' : 'count32'}(${least})`,
+        `  const count = r.${entry.compact ? 'compactCount' : 'count32'}(${elementBytesMin})`,
         `  if (count < 0) ${this.#onNull(entry)}`,
         '  const elements = []',
         `  for (let index = 0; index < count; index++) elements.push(${read})`,
@@ -138,10 +140,10 @@ class DecoderWriter {
   }
 
   #onNull(entry: VersionedField): string {
-    return entry.nullable ? 'return null' : `throw r.refuseNull('${entry.name}')`
+    return entry.nullable ? 'return null' : `throw r.nullFault('${entry.name}')`
   }
 
-  /** A literal, or a constant that all messages share, which is frozen therefore. */
+  /** A literal, or a frozen constant that all decoded messages share. */
   #default(field: Field): string {
     const value = defaultOf(field)
     if (typeof value === 'bigint') return `${value}n`

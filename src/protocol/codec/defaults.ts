@@ -1,13 +1,13 @@
 /**
- * The value of a field that a message does not carry, and whether a value is that one.
+ * The default values of fields.
  *
- * A tagged field is written only when it differs from its default, and a value that an older version cannot
- * carry may be dropped only when it is the default or the field says so.
+ * A tagged field is encoded only if it differs from its default. A version that lacks a field may drop its
+ * value only if it is the default or the field is `ignorable`.
  */
 import type { Field, Fields } from '../schema/field.ts'
 import { ZERO_UUID } from '../uuid.ts'
 
-/** The default as the schema gives it, else zero, empty or false of its type. */
+/** The schema's default, or else the type's zero value. */
 export function defaultOf(field: Field): unknown {
   const given = field.options.default
   if (given !== undefined) return given
@@ -37,7 +37,7 @@ export function defaultsOf(fields: Fields): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, defaultOf(field)]))
 }
 
-/** Whether a value, or its absence, is the field's default. */
+/** An absent value counts as the default. */
 export function isDefault(field: Field, value: unknown): boolean {
   if (value === undefined) return true
   const wanted = defaultOf(field)

@@ -1,6 +1,8 @@
 /**
- * Writes the source of an encoder: one function for each struct, fields in their order, tagged ones last and
- * only where they differ from their default. A value that the version cannot carry raises an `EncodeError`.
+ * Generates the source code of an encoder for one message version, with one function per struct.
+ *
+ * Tagged fields come last, and only if they differ from their default. A value that the version cannot
+ * represent throws `EncodeError`.
  */
 import type { Field, Fields } from '../schema/field.ts'
 import type { GeneratedSource } from './decoder-source.ts'
@@ -29,7 +31,7 @@ class EncoderWriter {
     }
   }
 
-  /** Adds the function of a struct, once; the answer is its name. */
+  /** Emits the function for a struct once, and returns its name. */
   #struct(fields: Fields): string {
     const known = this.#structs.get(fields)
     if (known !== undefined) return known
@@ -38,20 +40,20 @@ class EncoderWriter {
     this.#structs.set(fields, name)
     const lines = shape.absent
       .filter(([, field]) => field.options.ignorable !== true)
-      .map(([field, absent]) => this.#refuseAbsent(field, absent))
+      .map(([field, absent]) => this.#rejectAbsent(field, absent))
     for (const entry of shape.plain) lines.push(this.#plain(entry))
     if (shape.flexible) lines.push(...this.#tags(shape))
     this.#functions.push(`function ${name}(w, v) {\n${lines.join('\n')}\n}`)
     return name
   }
 
-  /** A value that this version cannot carry, and may not lose, is an error unless it is the default. */
-  #refuseAbsent(name: string, field: Field): string {
+  /** Emits a check that a non-ignorable field, which this version lacks, has its default value. */
+  #rejectAbsent(name: string, field: Field): string {
     const text = JSON.stringify(`${this.#message} version ${this.#version} has no ${name}`)
     return `  if (${this.#differs(name, field)}) throw new EncodeError(${text})`
   }
 
-  /** An expression: the field is given and is not its default. */
+  /** An expression that is true if the field is set to a value other than its default. */
   #differs(name: string, field: Field): string {
     const value = defaultOf(field)
     const given = `v.${name} !== undefined`
@@ -59,7 +61,7 @@ class EncoderWriter {
     return `${given} && !isDefault(${this.#constant(field)}, v.${name})`
   }
 
-  /** The statement of an untagged field; what the caller may leave out is replaced by its default. */
+  /** A statement that writes an untagged field, or its default if the caller omitted it. */
   #plain(entry: VersionedField): string {
     const { options } = entry.field
     const mayBeAbsent =
@@ -76,28 +78,36 @@ class EncoderWriter {
     const path = JSON.stringify(`${this.#message} version ${this.#version}: ${entry.name}`)
     switch (kind) {
       case 'string':
-        return this.#lengthy(entry, value, `w.${entry.compact ? 'compactText' : 'text16'}(value, ${path})`)
+        return this.#lengthPrefixed(
+          entry,
+          value,
+          `w.${entry.compact ? 'compactText' : 'text16'}(value, ${path})`,
+        )
       case 'bytes':
-        return this.#lengthy(entry, value, `w.${entry.compact ? 'compactBytes' : 'bytes32'}(value, ${path})`)
+        return this.#lengthPrefixed(
+          entry,
+          value,
+          `w.${entry.compact ? 'compactBytes' : 'bytes32'}(value, ${path})`,
+        )
       case 'records':
-        return this.#lengthy(
+        return this.#lengthPrefixed(
           entry,
           value,
           `w.${entry.compact ? 'compactRecords' : 'records32'}(value, ${path})`,
         )
       case 'array':
-        return this.#lengthy(entry, value, this.#elements(entry, path))
+        return this.#lengthPrefixed(entry, value, this.#elements(entry, path))
       case 'struct': {
         const write = `${this.#struct(entry.field.fields ?? {})}(w, value)`
-        return this.#lengthy(entry, value, entry.nullable ? `w.int8(1, ${path}); ${write}` : write)
+        return this.#lengthPrefixed(entry, value, entry.nullable ? `w.int8(1, ${path}); ${write}` : write)
       }
       default:
         return `w.${kind}(${value}, ${path})`
     }
   }
 
-  /** A function that writes null, or refuses it, or writes the value. */
-  #lengthy(entry: VersionedField, value: string, write: string): string {
+  /** Emits a function that writes a value, and either writes or rejects null. */
+  #lengthPrefixed(entry: VersionedField, value: string, write: string): string {
     const text = JSON.stringify(`${this.#message} version ${this.#version}: ${entry.name} must not be null`)
     const onNull = entry.nullable ? `return ${this.#nullOf(entry)}` : `throw new EncodeError(${text})`
     const name = `value${this.#functions.length}`
@@ -116,7 +126,7 @@ class EncoderWriter {
 
   #elements(entry: VersionedField, path: string): string {
     const { element } = entry.field
-    if (element === undefined) throw new Error(`the array ${entry.name} has no element`)
+    if (element === undefined) throw new Error(`the array ${entry.name} has no element type`)
     const count = entry.compact ? 'w.uvarint(value.length + 1)' : `w.int32(value.length, ${path})`
     const write = this.#write(
       { name: entry.name, field: element, nullable: false, compact: entry.compact },

@@ -1,8 +1,9 @@
 /**
- * Messages as JSON that loses nothing, and back: the form of Kafka's JsonConverter with rules of its own.
+ * Converts messages to and from lossless JSON, in a variant of the format of Kafka's JsonConverter.
  *
- * int64 is a decimal string; bytes and records are base64, ids base64url; a field that the version lacks is absent,
- * and so is a tagged field at its default. Reading JSON is strict: an unknown or missing field is an error.
+ * An int64 is a decimal string, bytes and records are base64, and UUIDs are base64url. Fields that the
+ * version lacks, and tagged fields at their default, are omitted. Parsing is strict: an unknown or missing
+ * field is an error.
  */
 
 import type { Field, Fields, UnknownTaggedField } from '../schema/field.ts'
@@ -17,18 +18,17 @@ export type JsonObject = { readonly [name: string]: Json }
 
 const UNKNOWN_TAGS = '_unknownTaggedFields'
 
-/** The JSON of a decoded message. */
 export function messageToJson(message: Message, version: number, value: unknown): JsonObject {
   return structToJson(message.fields, version, value)
 }
 
-/** What an encoder takes, from JSON; raises a `WireFault` with the path of what is wrong. */
+/** Converts JSON to encoder input. Throws a `WireFault` with the path of the invalid value. */
 export function messageFromJson(message: Message, version: number, json: Json): Record<string, unknown> {
   return structFromJson(message.fields, version, json, message.name)
 }
 
 function propertiesOf(value: unknown): ReadonlyMap<string, unknown> {
-  if (typeof value !== 'object' || value === null) throw new Error('a struct is an object')
+  if (typeof value !== 'object' || value === null) throw new Error('a struct must be an object')
   return new Map(Object.entries(value))
 }
 
@@ -51,7 +51,7 @@ function structToJson(fields: Fields, version: number, value: unknown): JsonObje
 function valueToJson(field: Field, version: number, value: unknown): Json {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value
   if (typeof value === 'bigint') return value.toString()
-  // JSON has no word for these.
+  // JSON cannot represent NaN and the infinities as numbers.
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value)
   if (Buffer.isBuffer(value)) return value.toString('base64')
   const { element } = field
@@ -65,7 +65,7 @@ function fault(path: string, what: string): WireFault {
   return new WireFault('json', `${path}: ${what}`, 0)
 }
 
-/** What Kafka 4.3 called fields that have another name in 4.4; still understood. */
+/** Field names of Kafka 4.3 that changed in 4.4 and are still accepted. */
 const formerNames: Readonly<Record<string, { readonly former: string; readonly version?: number }>> = {
   generationIdOrMemberEpoch: { former: 'generationId' },
   acceptableRecoveryLagLegacy: { former: 'acceptableRecoveryLag', version: 0 },
@@ -73,7 +73,7 @@ const formerNames: Readonly<Record<string, { readonly former: string; readonly v
 
 function structFromJson(fields: Fields, version: number, json: Json, path: string): Record<string, unknown> {
   if (typeof json !== 'object' || json === null || Array.isArray(json))
-    throw fault(path, 'an object is wanted')
+    throw fault(path, 'expected an object')
   const given = new Map(Object.entries(json))
   const value: Record<string, unknown> = {}
   for (const [name, field] of Object.entries(fields)) {
@@ -95,51 +95,49 @@ function structFromJson(fields: Fields, version: number, json: Json, path: strin
 }
 
 function unknownFromJson(json: Json, path: string): UnknownTaggedField[] {
-  if (!Array.isArray(json)) throw fault(path, 'an array is wanted')
+  if (!Array.isArray(json)) throw fault(path, 'expected an array')
   return json.map((one: Json) => {
-    if (typeof one !== 'object' || one === null || Array.isArray(one))
-      throw fault(path, 'an object is wanted')
+    if (typeof one !== 'object' || one === null || Array.isArray(one)) throw fault(path, 'expected an object')
     const { tag, data } = one as JsonObject
-    if (typeof tag !== 'number' || tag >>> 0 !== tag) throw fault(path, 'a tag is wanted')
+    if (typeof tag !== 'number' || tag >>> 0 !== tag) throw fault(path, 'expected a tag')
     return { tag, data: bytesFromJson(data ?? null, path) }
   })
 }
 
-/** Bytes in base64, in no other spelling than the one that is written. */
+/** Accepts canonical base64 only. */
 export function bytesFromJson(json: Json, path: string): Buffer {
   const bytes = typeof json === 'string' ? Buffer.from(json, 'base64') : null
-  if (bytes === null || bytes.toString('base64') !== json) throw fault(path, 'base64 is wanted')
+  if (bytes === null || bytes.toString('base64') !== json) throw fault(path, 'expected base64')
   return bytes
 }
 
-/** A decimal string of 64 bits. */
+/** Parses an int64 from a decimal string. */
 export function int64FromJson(json: Json, path: string): bigint {
   if (typeof json === 'string' && /^-?\d{1,19}$/.test(json)) {
     const value = BigInt(json)
     if (BigInt.asIntN(64, value) === value) return value
   }
-  throw fault(path, 'a decimal string of 64 bits is wanted')
+  throw fault(path, 'expected an int64 as a decimal string')
 }
 
 function valueFromJson(field: Field, version: number, json: Json, path: string): unknown {
   if (json === null) {
-    if (!isNullable(field, version)) throw fault(path, 'may not be null')
+    if (!isNullable(field, version)) throw fault(path, 'must not be null')
     return null
   }
   switch (field.kind) {
     case 'bool':
-      if (typeof json !== 'boolean') throw fault(path, 'a boolean is wanted')
+      if (typeof json !== 'boolean') throw fault(path, 'expected a boolean')
       return json
     case 'int64':
       return int64FromJson(json, path)
     case 'float64':
       return floatFromJson(json, path)
     case 'string':
-      if (typeof json !== 'string') throw fault(path, 'a string is wanted')
+      if (typeof json !== 'string') throw fault(path, 'expected a string')
       return json
     case 'uuid':
-      if (typeof json !== 'string' || !isUuid(json))
-        throw fault(path, '22 characters of base64url are wanted')
+      if (typeof json !== 'string' || !isUuid(json)) throw fault(path, 'expected 22 characters of base64url')
       return json
     case 'bytes':
     case 'records':
@@ -149,7 +147,7 @@ function valueFromJson(field: Field, version: number, json: Json, path: string):
     case 'struct':
       return structFromJson(field.fields ?? {}, version, json, path)
     default:
-      if (typeof json !== 'number' || !Number.isInteger(json)) throw fault(path, `an ${field.kind} is wanted`)
+      if (typeof json !== 'number' || !Number.isInteger(json)) throw fault(path, `expected an ${field.kind}`)
       return json
   }
 }
@@ -157,11 +155,11 @@ function valueFromJson(field: Field, version: number, json: Json, path: string):
 function floatFromJson(json: Json, path: string): number {
   if (typeof json === 'number') return json
   if (json === 'NaN' || json === 'Infinity' || json === '-Infinity') return Number(json)
-  throw fault(path, 'a number is wanted')
+  throw fault(path, 'expected a number')
 }
 
 function arrayFromJson(field: Field, version: number, json: Json, path: string): unknown[] {
   const { element } = field
-  if (!Array.isArray(json) || element === undefined) throw fault(path, 'an array is wanted')
+  if (!Array.isArray(json) || element === undefined) throw fault(path, 'expected an array')
   return json.map((part: Json, index) => valueFromJson(element, version, part, `${path}[${index}]`))
 }

@@ -1,8 +1,8 @@
 /**
- * Reads Kafka's primitive types from a buffer that a stranger filled.
+ * Reads Kafka's primitive types from untrusted bytes.
  *
- * Throws only `WireFault`, which the entry points turn into values. Never allocates from a declared
- * size: a length or count is first held against the bytes that are left and the totals of `limits.ts`.
+ * It throws only `WireFault`, which the entry points turn into error values. Before allocating, it checks
+ * every length and count against the remaining bytes and the totals in `limits.ts`.
  */
 import { protocolLimits } from '../limits.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
@@ -23,16 +23,15 @@ export class Reader {
     this.end = end
   }
 
-  /** Bytes that are left. */
   get remaining(): number {
     return this.end - this.position
   }
 
-  /** Moves past `sizeBytes` bytes and returns where they began. */
+  /** Skips `sizeBytes` bytes and returns their start position. */
   take(sizeBytes: number): number {
     const start = this.position
     if (sizeBytes > this.end - start) {
-      throw new WireFault('truncated', `${sizeBytes} bytes wanted, ${this.end - start} left`, start)
+      throw new WireFault('truncated', `expected ${sizeBytes} bytes, ${this.end - start} remaining`, start)
     }
     this.position = start + sizeBytes
     return start
@@ -133,51 +132,58 @@ export class Reader {
     throw new WireFault('varint', 'varint of more than 64 bits', start)
   }
 
-  /** Length before a string of an old version: int16, -1 for null. */
+  /** The int16 length of a string in a non-flexible version, or -1 for null. */
   length16(): number {
     return this.#checked(this.int16())
   }
 
-  /** Length before bytes and records of an old version: int32, -1 for null. */
+  /** The int32 length of bytes or records in a non-flexible version, or -1 for null. */
   length32(): number {
     return this.#checked(this.int32())
   }
 
-  /** Length of a flexible version: unsigned varint of the length plus one, 0 for null. */
+  /**
+   * A length in a flexible version, or -1 for null. It is encoded as an unsigned varint of the length plus
+   * one.
+   */
   compactLength(): number {
     return this.#checked(this.uvarint() - 1)
   }
 
-  /** Count before an array of an old version, -1 for null; each element has at least `elementSizeBytesMin`. */
+  /**
+   * The length of an array in a non-flexible version, or -1 for null. Each element takes at least
+   * `elementSizeBytesMin`.
+   */
   count32(elementSizeBytesMin: number): number {
     return this.#counted(this.int32(), elementSizeBytesMin)
   }
 
-  /** Count of a flexible version, -1 for null. */
+  /** The length of an array in a flexible version, or -1 for null. */
   compactCount(elementSizeBytesMin: number): number {
     return this.#counted(this.uvarint() - 1, elementSizeBytesMin)
   }
 
-  /** The text of `sizeBytes` bytes of UTF-8; what is no UTF-8 becomes U+FFFD. */
+  /** Decodes UTF-8. Invalid bytes become U+FFFD. */
   text(sizeBytes: number): string {
     const start = this.take(sizeBytes)
     return sizeBytes === 0 ? '' : this.buffer.toString('utf8', start, start + sizeBytes)
   }
 
   /**
-   * The text of a field. What no message could hold again is refused, as by Kafka: answers and stored records repeat it,
-   * and would fail long after the request. U+FFFD takes three bytes, where a wrong one was.
+   * Reads a string field. Like Kafka, it rejects a string that is too long to encode again, because a
+   * response or a stored record that repeats it would fail much later. Each invalid byte grows to the three
+   * bytes of U+FFFD.
    */
   string(sizeBytes: number): string {
     const text = this.text(sizeBytes)
     const { stringSizeBytesMax } = protocolLimits
     if (sizeBytes * 3 > stringSizeBytesMax && Buffer.byteLength(text) > stringSizeBytesMax) {
-      throw new WireFault('length', `a string of ${Buffer.byteLength(text)} bytes`, this.position)
+      throw new WireFault('length', `a string of ${Buffer.byteLength(text)} bytes is too long`, this.position)
     }
     return text
   }
 
-  /** A copy of the next bytes, in memory of their own. */
+  /** Returns a copy of the next bytes. */
   copy(sizeBytes: number): Buffer {
     const start = this.take(sizeBytes)
     const copy = Buffer.allocUnsafeSlow(sizeBytes)
@@ -185,29 +191,32 @@ export class Reader {
     return copy
   }
 
-  /** The next bytes as a slice of the buffer that is read. */
+  /** Returns a view of the next bytes. */
   slice(sizeBytes: number): Buffer {
     const start = this.take(sizeBytes)
     return this.buffer.subarray(start, start + sizeBytes)
   }
 
-  /** The byte before a nullable struct: whether a struct follows. */
+  /** Reads the presence marker of a nullable struct. */
   present(): boolean {
     const marker = this.int8()
     if (marker === 1) return true
     if (marker === -1) return false
-    throw new WireFault('marker', `${marker} before a nullable struct`, this.position - 1)
+    throw new WireFault('marker', `invalid marker ${marker} before a nullable struct`, this.position - 1)
   }
 
-  /** The same inside a tagged field, where Kafka writes 0 for null. */
+  /** Like `present`, inside a tagged field, where Kafka writes 0 for null. */
   taggedPresent(): boolean {
     const marker = this.int8()
     if (marker === 1) return true
     if (marker === 0) return false
-    throw new WireFault('marker', `${marker} before a nullable tagged struct`, this.position - 1)
+    throw new WireFault(
+      'marker',
+      `invalid marker ${marker} before a nullable tagged struct`,
+      this.position - 1,
+    )
   }
 
-  /** How many tagged fields follow. */
   tagCount(): number {
     const count = this.uvarint()
     if (count === 0) return 0
@@ -218,7 +227,7 @@ export class Reader {
     return count
   }
 
-  /** The size of a tagged field; returns the position at which it ends. */
+  /** Reads the size of a tagged field and returns its end position. */
   tagEnd(): number {
     const sizeBytes = this.uvarint()
     if (sizeBytes > this.remaining) {
@@ -227,40 +236,45 @@ export class Reader {
     return this.position + sizeBytes
   }
 
-  /** Refuses a known tagged field whose content is shorter or longer than it said. */
+  /** Checks that a known tagged field had exactly its declared size. */
   tagDone(end: number): void {
-    if (this.position !== end) throw new WireFault('tag', 'tagged field of another size', this.position)
+    if (this.position !== end)
+      throw new WireFault('tag', 'tagged field does not match its declared size', this.position)
   }
 
-  /** Adds an unknown tagged field to those of its struct, which stay in ascending order. */
+  /** Adds an unknown tagged field to `fields`, keeping them in ascending order. */
   unknownTag(fields: UnknownTaggedField[] | undefined, tag: number, end: number): UnknownTaggedField[] {
     const data = this.copy(end - this.position)
     if (fields === undefined) return [{ tag, data }]
     let at = fields.length
     while (at > 0 && (fields[at - 1] as UnknownTaggedField).tag > tag) at--
-    if (at > 0 && fields[at - 1]?.tag === tag) throw this.refuseTag(tag, 'is there twice')
+    if (at > 0 && fields[at - 1]?.tag === tag) throw this.tagFault(tag, 'occurs twice')
     fields.splice(at, 0, { tag, data })
     return fields
   }
 
-  refuseTag(tag: number, why: string): WireFault {
+  tagFault(tag: number, why: string): WireFault {
     return new WireFault('tag', `tag ${tag} ${why}`, this.position)
   }
 
-  refuseNull(field: string): WireFault {
-    return new WireFault('null', `${field} may not be null`, this.position)
+  nullFault(field: string): WireFault {
+    return new WireFault('null', `${field} must not be null`, this.position)
   }
 
   #checked(length: number): number {
     if (length > this.end - this.position || length < -1) {
-      throw new WireFault('length', `length ${length}, ${this.remaining} bytes left`, this.position)
+      throw new WireFault(
+        'length',
+        `invalid length ${length}, ${this.remaining} bytes remaining`,
+        this.position,
+      )
     }
     return length
   }
 
   #counted(count: number, elementSizeBytesMin: number): number {
     if (count <= 0) {
-      if (count < -1) throw new WireFault('count', `count ${count}`, this.position)
+      if (count < -1) throw new WireFault('count', `invalid array length ${count}`, this.position)
       return count
     }
     if (count * elementSizeBytesMin > this.end - this.position) {

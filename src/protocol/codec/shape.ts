@@ -1,6 +1,8 @@
 /**
- * What a schema looks like at one version: which fields are there, plain or tagged, where null may stand, and
- * the fewest bytes that a value takes. The compiler asks here once, so that its code asks nothing.
+ * Resolves a schema at one version: which fields exist, which are tagged or nullable, and their minimum
+ * sizes.
+ *
+ * The code generators use this, so that the generated code needs no version checks.
  */
 import type { Field, Fields } from '../schema/field.ts'
 
@@ -8,21 +10,21 @@ export interface VersionedField {
   readonly name: string
   readonly field: Field
   readonly nullable: boolean
-  /** Compact lengths are used for this very field. */
+  /** This field uses compact lengths. */
   readonly compact: boolean
 }
 
 export interface StructShape {
   readonly version: number
   readonly flexible: boolean
-  /** Every field of the schema, in order, those that the version lacks too. */
+  /** Every field of the schema in order, including those that the version lacks. */
   readonly all: readonly (readonly [string, Field])[]
   readonly plain: readonly VersionedField[]
   /** Ascending by tag. */
   readonly tagged: readonly VersionedField[]
-  /** Fields that this version does not carry. */
+  /** The fields that this version lacks. */
   readonly absent: readonly (readonly [string, Field])[]
-  /** Tags of later versions: known, so not to be passed through, and not to be read either. */
+  /** Tags of later versions. They are rejected rather than preserved as unknown. */
   readonly laterTags: readonly number[]
 }
 
@@ -76,7 +78,7 @@ const SCALAR_BYTES: Readonly<Record<string, number>> = {
   uuid: 16,
 }
 
-/** The fewest bytes that a value of this field takes, so that counts can be held against what is left. */
+/** The minimum encoded size of a field, for checking array lengths against the remaining bytes. */
 export function sizeBytesMin(field: Field, version: number, flexible: boolean): number {
   const scalar = SCALAR_BYTES[field.kind]
   if (scalar !== undefined) return scalar

@@ -1,9 +1,10 @@
 /**
- * Writes Kafka's primitive types into memory that grows, and keeps large records as chunks of their own.
+ * Writes Kafka's primitive types into a growing buffer. Large record sets stay separate chunks and are not
+ * copied.
  *
- * Small messages are cut one after another from a shared slab, which is never written again where a finished
- * message lies; the garbage collector takes it when the last of them is sent. A writer is used for one message:
- * write, `finish()`, done. Throws `EncodeError` for what cannot be spelled; that is the caller's bug.
+ * Small messages are allocated consecutively from a shared slab. Finished messages are never overwritten, and
+ * the slab is garbage-collected after the last one is sent. A writer serves one message and ends with
+ * `finish()`. It throws `EncodeError` for an invalid value, which indicates a bug in the caller.
  */
 import { protocolLimits } from '../limits.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
@@ -16,16 +17,16 @@ interface Slab {
   position: number
 }
 
-/** The slab that the next writer takes over, unless another writer has it. */
+/** The slab for the next writer, or null while a writer is using it. */
 let idleSlab: Slab | null = null
 
-/** Records that stay where they are, and the offset in the written bytes at which they belong. */
-interface Passed {
+/** Records that are not copied, and the offset in the written bytes at which they belong. */
+interface UncopiedRecords {
   readonly offset: number
   readonly buffer: Buffer
 }
 
-/** Texts up to this length are tried as ASCII, character by character. */
+/** Strings up to this length take an ASCII fast path. */
 const SHORT_TEXT_LENGTH_MAX = 40
 
 export class Writer {
@@ -34,8 +35,8 @@ export class Writer {
   #start: number
   #limit: number
   #slab: Slab | null
-  #passed: Passed[] | null = null
-  #passedSizeBytes = 0
+  #uncopied: UncopiedRecords[] | null = null
+  #uncopiedBytes = 0
 
   constructor() {
     let slab = idleSlab
@@ -50,16 +51,16 @@ export class Writer {
     this.#limit = slab.buffer.length
   }
 
-  /** Bytes written so far, passed records included. */
+  /** The size so far, including uncopied records. */
   get sizeBytes(): number {
-    return this.#position - this.#start + this.#passedSizeBytes
+    return this.#position - this.#start + this.#uncopiedBytes
   }
 
-  /** Ends the message: its chunks in order. The writer must not be used again. */
+  /** Returns the chunks of the message in order. The writer must not be used again. */
   finish(): Buffer[] {
     const chunks: Buffer[] = []
     let from = this.#start
-    for (const { offset, buffer } of this.#passed ?? []) {
+    for (const { offset, buffer } of this.#uncopied ?? []) {
       const to = this.#start + offset
       if (to > from) chunks.push(this.#buffer.subarray(from, to))
       chunks.push(buffer)
@@ -75,14 +76,16 @@ export class Writer {
     return chunks
   }
 
-  /** Ends the message in one buffer, which may be a slice of the slab; copies when there is more than one chunk. */
+  /**
+   * Returns the message as one buffer, which may be a view of the slab. Copies if there are several chunks.
+   */
   finishFlat(): Buffer {
     const chunks = this.finish()
     const [only] = chunks
     return chunks.length === 1 && only !== undefined ? only : Buffer.concat(chunks)
   }
 
-  /** Overwrites four bytes that were written as an int32, at that offset before any passed records. */
+  /** Overwrites an int32. `offset` does not count uncopied records. */
   patchInt32(offset: number, value: number): void {
     this.#buffer.writeInt32BE(value, this.#start + offset)
   }
@@ -188,7 +191,7 @@ export class Writer {
     this.#buffer.write(value, at, sizeBytes, 'utf8')
   }
 
-  /** Bytes without a length before them, copied. */
+  /** Copies bytes without a length prefix. */
   raw(value: Uint8Array): void {
     const at = this.#reserve(value.length)
     this.#buffer.set(value, at)
@@ -208,7 +211,7 @@ export class Writer {
     this.raw(value)
   }
 
-  /** Records with an int32 length; large ones are passed on, not copied. */
+  /** Records with an int32 length. Large ones are not copied. */
   records32(value: Buffer | readonly Buffer[], field: string): void {
     this.#word32(recordsSizeBytes(value, field))
     this.#records(value)
@@ -220,13 +223,13 @@ export class Writer {
     this.#records(value)
   }
 
-  /** Begins a tagged field; pass the result to `endTag`. */
+  /** Starts a tagged field. Pass the result to `endTag`. */
   beginTag(tag: number): number {
     this.uvarint(tag)
     return this.#reserve(1) - this.#start
   }
 
-  /** Ends a tagged field: puts its size before it. */
+  /** Ends a tagged field and inserts its size. */
   endTag(offset: number): void {
     const at = this.#start + offset
     const sizeBytes = this.#position - at - 1
@@ -240,8 +243,8 @@ export class Writer {
   }
 
   /**
-   * Writes the unknown tagged fields from `index` on whose tag is below `tag`; returns the index behind them.
-   * They must ascend and keep clear of the known tags, as Kafka demands.
+   * Writes the unknown tagged fields from `index` on whose tag is below `tag`, and returns the next index. As
+   * in Kafka, tags must ascend and must not collide with known tags.
    */
   unknownTags(fields: readonly UnknownTaggedField[], index: number, tag: number): number {
     let i = index
@@ -280,21 +283,21 @@ export class Writer {
   }
 
   #records(value: Buffer | readonly Buffer[]): void {
-    if (Array.isArray(value)) for (const buffer of value) this.#pass(buffer)
-    else this.#pass(value as Buffer)
+    if (Array.isArray(value)) for (const buffer of value) this.#writeRecords(buffer)
+    else this.#writeRecords(value as Buffer)
   }
 
-  #pass(buffer: Buffer): void {
+  #writeRecords(buffer: Buffer): void {
     if (buffer.length <= protocolLimits.recordsCopySizeBytesMax) {
       this.raw(buffer)
       return
     }
-    this.#passed ??= []
-    this.#passed.push({ offset: this.#position - this.#start, buffer })
-    this.#passedSizeBytes += buffer.length
+    this.#uncopied ??= []
+    this.#uncopied.push({ offset: this.#position - this.#start, buffer })
+    this.#uncopiedBytes += buffer.length
   }
 
-  /** Writes a varint where room is reserved; returns the position behind it. */
+  /** Writes a varint into reserved space and returns its end position. */
   #putUvarint(position: number, value: number): number {
     const b = this.#buffer
     let at = position
@@ -307,7 +310,7 @@ export class Writer {
     return at
   }
 
-  // Room is reserved before the buffer is looked at, for growing replaces it.
+  // Reserve space before accessing the buffer, because growing replaces it.
   #byte(value: number): void {
     const at = this.#reserve(1)
     this.#buffer[at] = value
@@ -336,15 +339,16 @@ export class Writer {
     return at
   }
 
-  /** Moves what is written into memory of its own, at least twice as large; the slab stays for the next. */
+  /**
+   * Moves the message to a private buffer of at least twice the size, and leaves the slab to the next writer.
+   */
   #grow(sizeBytes: number): void {
     const written = this.#position - this.#start
     if (this.#slab === null && this.#limit === this.#position && written === 0) {
-      throw new EncodeError('written to after finish')
+      throw new EncodeError('the writer was used after finish()')
     }
     const sizeBytesMax = protocolLimits.writtenMessageSizeBytesMax
-    if (written + sizeBytes > sizeBytesMax)
-      throw new EncodeError(`a message of more than ${sizeBytesMax} bytes`)
+    if (written + sizeBytes > sizeBytesMax) throw new EncodeError(`the message exceeds ${sizeBytesMax} bytes`)
     const capacity = Math.min(sizeBytesMax, Math.max(2 * (written + sizeBytes), 4 * 1024))
     const buffer = Buffer.allocUnsafeSlow(capacity)
     this.#buffer.copy(buffer, 0, this.#start, this.#position)
@@ -368,5 +372,5 @@ function recordsSizeBytes(value: Buffer | readonly Buffer[], field: string): num
 }
 
 function wrongValue(field: string, type: string, value: unknown): EncodeError {
-  return new EncodeError(`${field}: ${String(value)} is no ${type}`)
+  return new EncodeError(`${field}: ${String(value)} is not a valid ${type}`)
 }

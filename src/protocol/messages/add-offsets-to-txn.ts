@@ -1,6 +1,4 @@
-/**
- * AddOffsetsToTxn (25): adds a group's offsets to a transaction (KIP-98).
- */
+/** AddOffsetsToTxn (25): adds a group's offsets to a transaction (KIP-98). */
 import { type Input, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

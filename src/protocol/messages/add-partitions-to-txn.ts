@@ -1,5 +1,6 @@
 /**
- * AddPartitionsToTxn (24): adds partitions to a transaction; batched and used between brokers since 4 (KIP-890).
+ * AddPartitionsToTxn (24): adds partitions to a transaction; batched and used between brokers since version 4
+ * (KIP-890).
  */
 import { array, bool, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * AddRaftVoter (80): adds a voter to the metadata quorum (KIP-853).
- */
+/** AddRaftVoter (80): adds a voter to the metadata quorum (KIP-853). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * AllocateProducerIds (67): hands a block of producer ids to a broker (KIP-730).
- */
+/** AllocateProducerIds (67): allocates a block of producer ids to a broker (KIP-730). */
 import { type Input, int16, int32, int64, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

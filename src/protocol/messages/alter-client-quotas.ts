@@ -1,6 +1,4 @@
-/**
- * AlterClientQuotas (49): changes quotas of users and clients (KIP-546).
- */
+/** AlterClientQuotas (49): changes quotas of users and clients (KIP-546). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * AlterConfigs (33): replaces all settings of a resource; IncrementalAlterConfigs is the better one (KIP-133).
- */
+/** AlterConfigs (33): replaces all configs of a resource; superseded by IncrementalAlterConfigs (KIP-133). */
 import { array, bool, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

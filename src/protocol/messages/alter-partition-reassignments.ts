@@ -1,6 +1,4 @@
-/**
- * AlterPartitionReassignments (45): moves replicas of partitions, or cancels a move (KIP-455).
- */
+/** AlterPartitionReassignments (45): starts or cancels partition reassignments (KIP-455). */
 import { array, bool, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

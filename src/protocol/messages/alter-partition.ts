@@ -1,6 +1,4 @@
-/**
- * AlterPartition (56): changes the in-sync replicas of partitions, from their leader to the controller (KIP-497, KIP-903).
- */
+/** AlterPartition (56): sends a leader's ISR change to the controller (KIP-497, KIP-903). */
 import { array, type Input, int8, int16, int32, int64, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * AlterReplicaLogDirs (34): moves replicas between the log directories of a broker (KIP-113).
- */
+/** AlterReplicaLogDirs (34): moves replicas between the log directories of a broker (KIP-113). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * AlterShareGroupOffsets (91): changes the start offsets of a share group (KIP-932).
- */
+/** AlterShareGroupOffsets (91): changes the start offsets of a share group (KIP-932). */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * AlterUserScramCredentials (51): changes SCRAM credentials of users (KIP-554).
- */
+/** AlterUserScramCredentials (51): changes SCRAM credentials of users (KIP-554). */
 import { array, bytes, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

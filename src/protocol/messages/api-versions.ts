@@ -1,5 +1,6 @@
 /**
- * ApiVersions (18): tells which APIs and versions are served, and the features of the cluster (KIP-35, KIP-511, KIP-584).
+ * ApiVersions (18): returns the supported APIs and versions, and the features of the cluster (KIP-35,
+ * KIP-511, KIP-584).
  */
 import { array, bool, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * AssignReplicasToDirs (73): tells the controller which directory holds a replica (KIP-858).
- */
+/** AssignReplicasToDirs (73): reports the log directory of each replica to the controller (KIP-858). */
 import { array, type Input, int16, int32, int64, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

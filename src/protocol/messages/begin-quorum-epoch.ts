@@ -1,6 +1,4 @@
-/**
- * BeginQuorumEpoch (53): announces the leader of a quorum epoch (KIP-595).
- */
+/** BeginQuorumEpoch (53): announces the leader of a quorum epoch (KIP-595). */
 import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * BrokerHeartbeat (63): keeps a broker's lease with the controller (KIP-631).
- */
+/** BrokerHeartbeat (63): renews a broker's lease with the controller (KIP-631). */
 import { array, bool, type Input, int16, int32, int64, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * BrokerRegistration (62): registers a starting broker with the controller (KIP-631).
- */
+/** BrokerRegistration (62): registers a starting broker with the controller (KIP-631). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * ConsumerGroupDescribe (69): shows consumer groups with server-side assignment (KIP-848).
- */
+/** ConsumerGroupDescribe (69): describes consumer groups with server-side assignment (KIP-848). */
 import {
   array,
   bool,

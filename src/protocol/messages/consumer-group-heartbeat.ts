@@ -1,5 +1,6 @@
 /**
- * ConsumerGroupHeartbeat (68): joins, keeps and leaves a consumer group with server-side assignment (KIP-848).
+ * ConsumerGroupHeartbeat (68): joins, stays in or leaves a consumer group with server-side assignment
+ * (KIP-848).
  */
 import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * ControllerRegistration (70): registers a controller with the active one (KIP-919).
- */
+/** ControllerRegistration (70): registers a controller with the active one (KIP-919). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * CreateAcls (30): adds access control entries (KIP-140).
- */
+/** CreateAcls (30): adds access control entries (KIP-140). */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * CreateDelegationToken (38): creates a token that stands for its owner (KIP-48).
- */
+/** CreateDelegationToken (38): creates a delegation token (KIP-48). */
 import { array, bytes, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * CreatePartitions (37): adds partitions to topics (KIP-195).
- */
+/** CreatePartitions (37): adds partitions to topics (KIP-195). */
 import { array, bool, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,5 +1,6 @@
 /**
- * CreateTopics (19): creates topics with partitions, replicas and configs. Tells what was made since 5 (KIP-525).
+ * CreateTopics (19): creates topics with partitions, replicas and configs. Returns the resulting configs
+ * since version 5 (KIP-525).
  */
 import {
   array,

@@ -1,6 +1,4 @@
-/**
- * DeleteGroups (42): deletes empty groups (KIP-229).
- */
+/** DeleteGroups (42): deletes empty groups (KIP-229). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DeleteRecords (21): moves the start of partitions forward (KIP-107).
- */
+/** DeleteRecords (21): advances the log start offset of partitions (KIP-107). */
 import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

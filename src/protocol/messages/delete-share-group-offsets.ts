@@ -1,6 +1,4 @@
-/**
- * DeleteShareGroupOffsets (92): deletes the start offsets of a share group (KIP-932).
- */
+/** DeleteShareGroupOffsets (92): deletes the start offsets of a share group (KIP-932). */
 import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

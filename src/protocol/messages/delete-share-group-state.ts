@@ -1,6 +1,4 @@
-/**
- * DeleteShareGroupState (86): deletes a share partition's state, between brokers (KIP-932).
- */
+/** DeleteShareGroupState (86): deletes a share partition's state, between brokers (KIP-932). */
 import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DeleteTopics (20): deletes topics, by id since 6 (KIP-516).
- */
+/** DeleteTopics (20): deletes topics, by id since version 6 (KIP-516). */
 import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

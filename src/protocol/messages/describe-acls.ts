@@ -1,6 +1,4 @@
-/**
- * DescribeAcls (29): lists access control entries (KIP-140).
- */
+/** DescribeAcls (29): lists access control entries (KIP-140). */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

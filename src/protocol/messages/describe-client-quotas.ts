@@ -1,6 +1,4 @@
-/**
- * DescribeClientQuotas (48): lists quotas of users and clients (KIP-546).
- */
+/** DescribeClientQuotas (48): lists quotas of users and clients (KIP-546). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * DescribeCluster (60): shows the cluster's id, controller and brokers (KIP-700, KIP-919).
- */
+/** DescribeCluster (60): describes the cluster's id, controller and brokers (KIP-700, KIP-919). */
 import { array, bool, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DescribeConfigs (32): shows settings with their sources (KIP-133, KIP-226, KIP-569).
- */
+/** DescribeConfigs (32): describes configs with their sources (KIP-133, KIP-226, KIP-569). */
 import { array, bool, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

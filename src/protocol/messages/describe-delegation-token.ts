@@ -1,6 +1,4 @@
-/**
- * DescribeDelegationToken (41): lists delegation tokens (KIP-48).
- */
+/** DescribeDelegationToken (41): lists delegation tokens (KIP-48). */
 import { array, bytes, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DescribeGroups (15): shows classic groups with their members.
- */
+/** DescribeGroups (15): describes classic groups with their members. */
 import { array, bool, bytes, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DescribeLogDirs (35): shows log directories with the sizes of their replicas (KIP-113, KIP-827).
- */
+/** DescribeLogDirs (35): describes log directories with the sizes of their replicas (KIP-113, KIP-827). */
 import { array, bool, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DescribeProducers (61): shows active producers of partitions (KIP-664).
- */
+/** DescribeProducers (61): describes active producers of partitions (KIP-664). */
 import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

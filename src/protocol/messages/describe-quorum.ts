@@ -1,6 +1,4 @@
-/**
- * DescribeQuorum (55): shows the state of the metadata quorum (KIP-595, KIP-836).
- */
+/** DescribeQuorum (55): describes the state of the metadata quorum (KIP-595, KIP-836). */
 import {
   array,
   type Input,

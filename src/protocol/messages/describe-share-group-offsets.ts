@@ -1,6 +1,4 @@
-/**
- * DescribeShareGroupOffsets (90): shows the start offsets of a share group (KIP-932).
- */
+/** DescribeShareGroupOffsets (90): describes the start offsets of a share group (KIP-932). */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

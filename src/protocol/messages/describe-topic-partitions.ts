@@ -1,6 +1,4 @@
-/**
- * DescribeTopicPartitions (75): shows topics page by page, with eligible leader replicas (KIP-966).
- */
+/** DescribeTopicPartitions (75): describes topics page by page, with eligible leader replicas (KIP-966). */
 import { array, bool, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * DescribeTransactions (65): shows transactions by their ids (KIP-664).
- */
+/** DescribeTransactions (65): describes transactions by their ids (KIP-664). */
 import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

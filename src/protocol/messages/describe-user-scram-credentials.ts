@@ -1,6 +1,4 @@
-/**
- * DescribeUserScramCredentials (50): lists users with SCRAM credentials (KIP-554).
- */
+/** DescribeUserScramCredentials (50): lists users with SCRAM credentials (KIP-554). */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * ElectLeaders (43): elects preferred or unclean leaders (KIP-183, KIP-460).
- */
+/** ElectLeaders (43): elects preferred or unclean leaders (KIP-183, KIP-460). */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * EndQuorumEpoch (54): resigns from the leadership of the quorum (KIP-595).
- */
+/** EndQuorumEpoch (54): resigns from the leadership of the quorum (KIP-595). */
 import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

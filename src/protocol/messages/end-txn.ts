@@ -1,6 +1,4 @@
-/**
- * EndTxn (26): commits or aborts a transaction; answers a new epoch since 5 (KIP-890).
- */
+/** EndTxn (26): commits or aborts a transaction; returns a new epoch since version 5 (KIP-890). */
 import { bool, type Input, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * Envelope (58): carries a client's request from a broker to the controller (KIP-590).
- */
+/** Envelope (58): carries a client's request from a broker to the controller (KIP-590). */
 import { bytes, type Input, int16, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * ExpireDelegationToken (40): ends a delegation token (KIP-48).
- */
+/** ExpireDelegationToken (40): expires a delegation token (KIP-48). */
 import { bytes, type Input, int16, int32, int64, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * FetchSnapshot (59): reads a snapshot of the metadata log in pieces (KIP-630).
- */
+/** FetchSnapshot (59): reads a snapshot of the metadata log in chunks (KIP-630). */
 import {
   array,
   type Input,

@@ -1,5 +1,6 @@
 /**
- * Fetch (1): reads record batches, for consumers and followers alike. Sessions since 7 (KIP-227), topic ids since 13.
+ * Fetch (1): reads record batches, for consumers and followers alike. Sessions since version 7 (KIP-227),
+ * topic ids since version 13.
  */
 import {
   array,

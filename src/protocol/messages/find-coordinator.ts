@@ -1,5 +1,6 @@
 /**
- * FindCoordinator (10): tells who coordinates a group, transaction or share group; several keys at once since 4 (KIP-699).
+ * FindCoordinator (10): finds the coordinator of a group, transaction or share group; several keys at once
+ * since version 4 (KIP-699).
  */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

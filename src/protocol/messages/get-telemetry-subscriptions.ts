@@ -1,6 +1,4 @@
-/**
- * GetTelemetrySubscriptions (71): tells a client which of its metrics to push (KIP-714).
- */
+/** GetTelemetrySubscriptions (71): returns the metrics that a client should push (KIP-714). */
 import { array, bool, type Input, int8, int16, int32, string, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

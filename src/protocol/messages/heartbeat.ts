@@ -1,6 +1,4 @@
-/**
- * Heartbeat (12): keeps a member of a classic group alive, and tells it of rebalances.
- */
+/** Heartbeat (12): keeps a member of a classic group alive, and notifies it of rebalances. */
 import { type Input, int16, int32, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,5 +1,5 @@
 /**
- * IncrementalAlterConfigs (44): sets, deletes, appends to and subtracts from single settings (KIP-339).
+ * IncrementalAlterConfigs (44): sets, deletes, appends to and subtracts from individual configs (KIP-339).
  */
 import { array, bool, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,6 @@
 /**
- * All APIs of Kafka 4.4, by key and by name. Keys 4 to 7 belonged to ZooKeeper's days: they are known, and have
- * no version any more.
+ * All APIs of Kafka 4.4, by key and by name. Keys 4 to 7 were used only with ZooKeeper and have no versions
+ * left.
  */
 import type { Api } from '../schema/message.ts'
 import { addOffsetsToTxn } from './add-offsets-to-txn.ts'
@@ -95,7 +95,7 @@ import { vote } from './vote.ts'
 import { writeShareGroupState } from './write-share-group-state.ts'
 import { writeTxnMarkers } from './write-txn-markers.ts'
 
-/** Keys that no broker serves any more. */
+/** API keys that Kafka has removed. */
 export const retiredApis = [
   { key: 4, name: 'LeaderAndIsr' },
   { key: 5, name: 'StopReplica' },
@@ -103,7 +103,7 @@ export const retiredApis = [
   { key: 7, name: 'ControlledShutdown' },
 ] as const
 
-// Each API has a type of its own; a list of all of them can only promise what they share.
+// Each API has its own type, so the list can expose only their common shape.
 export const allApis: readonly Api[] = [
   produce,
   fetch,
@@ -201,12 +201,11 @@ export const allApis: readonly Api[] = [
 const byKey = new Map(allApis.map((api) => [api.key, api]))
 const byName = new Map(allApis.map((api) => [api.name, api]))
 
-/** The API of that key, or undefined. */
 export function apiByKey(key: number): Api | undefined {
   return byKey.get(key)
 }
 
-/** The API of that name (`Fetch`), or undefined. */
+/** Takes a name such as `Fetch`. */
 export function apiByName(name: string): Api | undefined {
   return byName.get(name)
 }

@@ -1,5 +1,6 @@
 /**
- * InitProducerId (22): gives an idempotent or transactional producer its id and epoch (KIP-98, KIP-360, KIP-939).
+ * InitProducerId (22): gives an idempotent or transactional producer its id and epoch (KIP-98, KIP-360,
+ * KIP-939).
  */
 import { bool, type Input, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

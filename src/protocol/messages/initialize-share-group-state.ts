@@ -1,6 +1,4 @@
-/**
- * InitializeShareGroupState (83): begins a share partition's state, between brokers (KIP-932).
- */
+/** InitializeShareGroupState (83): initializes a share partition's state, between brokers (KIP-932). */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

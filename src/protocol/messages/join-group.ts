@@ -1,6 +1,4 @@
-/**
- * JoinGroup (11): makes a member of a classic group take part in its next generation. Static members since 5 (KIP-345).
- */
+/** JoinGroup (11): joins the next generation of a classic group. Static members since version 5 (KIP-345). */
 import { array, bool, bytes, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * LeaveGroup (13): takes members out of a classic group; several at once since 3 (KIP-345).
- */
+/** LeaveGroup (13): removes members from a classic group; several at once since version 3 (KIP-345). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

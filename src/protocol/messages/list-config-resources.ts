@@ -1,6 +1,4 @@
-/**
- * ListConfigResources (74): lists resources that have settings (KIP-714, KIP-1142).
- */
+/** ListConfigResources (74): lists resources that have configs (KIP-714, KIP-1142). */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * ListGroups (16): lists groups, by state since 4 (KIP-518) and type since 5 (KIP-848).
- */
+/** ListGroups (16): lists groups, by state since version 4 (KIP-518) and type since version 5 (KIP-848). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,5 +1,6 @@
 /**
- * ListOffsets (2): finds offsets by time, and the special ones: latest, earliest, largest timestamp (KIP-79, KIP-734).
+ * ListOffsets (2): finds offsets by timestamp, or the earliest, latest or max-timestamp offset (KIP-79,
+ * KIP-734).
  */
 import { array, type Input, int8, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * ListPartitionReassignments (46): lists replica moves under way (KIP-455).
- */
+/** ListPartitionReassignments (46): lists reassignments in progress (KIP-455). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * ListTransactions (66): lists transactions (KIP-664).
- */
+/** ListTransactions (66): lists transactions (KIP-664). */
 import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

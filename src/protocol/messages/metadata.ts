@@ -1,6 +1,4 @@
-/**
- * Metadata (3): tells brokers, topics and partition leaders; creates topics on first use where allowed.
- */
+/** Metadata (3): returns brokers, topics and partition leaders; creates topics on first use where allowed. */
 import { array, bool, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * OffsetCommit (8): keeps a group's position. Topic ids since 10 (KIP-848).
- */
+/** OffsetCommit (8): commits a group's offsets. Topic ids since version 10 (KIP-848). */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * OffsetDelete (47): deletes committed offsets of a group (KIP-496).
- */
+/** OffsetDelete (47): deletes committed offsets of a group (KIP-496). */
 import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

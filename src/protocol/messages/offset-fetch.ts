@@ -1,6 +1,4 @@
-/**
- * OffsetFetch (9): reads a group's positions; several groups at once since 8 (KIP-709).
- */
+/** OffsetFetch (9): reads a group's committed offsets; several groups at once since version 8 (KIP-709). */
 import {
   array,
   bool,

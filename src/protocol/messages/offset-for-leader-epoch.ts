@@ -1,5 +1,5 @@
 /**
- * OffsetForLeaderEpoch (23): tells where a leader epoch ends in the leader's log (KIP-101, KIP-320).
+ * OffsetForLeaderEpoch (23): returns the end offset of a leader epoch in the leader's log (KIP-101, KIP-320).
  */
 import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,5 +1,6 @@
 /**
- * Produce (0): appends record batches to partitions. Topic ids since 13 (KIP-516), errors of single records since 8 (KIP-467).
+ * Produce (0): appends record batches to partitions. Topic ids since version 13 (KIP-516), per-record errors
+ * since version 8 (KIP-467).
  */
 import {
   array,

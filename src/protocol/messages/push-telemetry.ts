@@ -1,6 +1,4 @@
-/**
- * PushTelemetry (72): carries a client's metrics to the broker (KIP-714).
- */
+/** PushTelemetry (72): carries a client's metrics to the broker (KIP-714). */
 import { bool, bytes, type Input, int8, int16, int32, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,5 +1,5 @@
 /**
- * ReadShareGroupStateSummary (87): reads how far a share partition has come, between brokers (KIP-932).
+ * ReadShareGroupStateSummary (87): reads the start offset of a share partition, between brokers (KIP-932).
  */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

@@ -1,6 +1,4 @@
-/**
- * ReadShareGroupState (84): reads a share partition's state, between brokers (KIP-932).
- */
+/** ReadShareGroupState (84): reads a share partition's state, between brokers (KIP-932). */
 import {
   array,
   type Input,

@@ -1,6 +1,4 @@
-/**
- * RemoveRaftVoter (81): removes a voter from the metadata quorum (KIP-853).
- */
+/** RemoveRaftVoter (81): removes a voter from the metadata quorum (KIP-853). */
 import { type Input, int16, int32, string, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * RenewDelegationToken (39): prolongs a delegation token (KIP-48).
- */
+/** RenewDelegationToken (39): renews a delegation token (KIP-48). */
 import { bytes, type Input, int16, int32, int64, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

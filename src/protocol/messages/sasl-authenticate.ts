@@ -1,6 +1,4 @@
-/**
- * SaslAuthenticate (36): carries one step of a SASL exchange (KIP-152, KIP-368).
- */
+/** SaslAuthenticate (36): carries one step of a SASL exchange (KIP-152, KIP-368). */
 import { bytes, type Input, int16, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * SaslHandshake (17): chooses a SASL mechanism (KIP-43, KIP-152).
- */
+/** SaslHandshake (17): chooses a SASL mechanism (KIP-43, KIP-152). */
 import { array, type Input, int16, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

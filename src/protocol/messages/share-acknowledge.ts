@@ -1,6 +1,4 @@
-/**
- * ShareAcknowledge (79): acknowledges records of a share group (KIP-932).
- */
+/** ShareAcknowledge (79): acknowledges records of a share group (KIP-932). */
 import {
   array,
   bool,

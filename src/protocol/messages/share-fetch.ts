@@ -1,6 +1,4 @@
-/**
- * ShareFetch (78): acquires records for a share group, and acknowledges earlier ones (KIP-932).
- */
+/** ShareFetch (78): acquires records for a share group, and acknowledges earlier ones (KIP-932). */
 import {
   array,
   bool,

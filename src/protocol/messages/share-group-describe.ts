@@ -1,6 +1,4 @@
-/**
- * ShareGroupDescribe (77): shows share groups (KIP-932).
- */
+/** ShareGroupDescribe (77): describes share groups (KIP-932). */
 import { array, bool, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * ShareGroupHeartbeat (76): joins, keeps and leaves a share group (KIP-932).
- */
+/** ShareGroupHeartbeat (76): joins, stays in or leaves a share group (KIP-932). */
 import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * StreamsGroupDescribe (89): shows streams groups (KIP-1071).
- */
+/** StreamsGroupDescribe (89): describes streams groups (KIP-1071). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * StreamsGroupHeartbeat (88): joins, keeps and leaves a streams group (KIP-1071).
- */
+/** StreamsGroupHeartbeat (88): joins, stays in or leaves a streams group (KIP-1071). */
 import {
   array,
   bool,

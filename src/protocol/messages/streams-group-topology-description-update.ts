@@ -1,5 +1,6 @@
 /**
- * StreamsGroupTopologyDescriptionUpdate (93): tells the broker a streams application's topology (KIP-1331).
+ * StreamsGroupTopologyDescriptionUpdate (93): sends a streams application's topology to the broker
+ * (KIP-1331).
  */
 import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'

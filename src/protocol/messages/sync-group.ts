@@ -1,6 +1,4 @@
-/**
- * SyncGroup (14): hands out the assignment that the leader of a classic group made.
- */
+/** SyncGroup (14): distributes the assignment computed by a classic group's leader. */
 import { array, bytes, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * TxnOffsetCommit (28): commits offsets as part of a transaction (KIP-98, KIP-447).
- */
+/** TxnOffsetCommit (28): commits offsets as part of a transaction (KIP-98, KIP-447). */
 import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

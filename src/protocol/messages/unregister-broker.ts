@@ -1,6 +1,4 @@
-/**
- * UnregisterBroker (64): forgets a broker (KIP-631).
- */
+/** UnregisterBroker (64): unregisters a broker (KIP-631). */
 import { type Input, int16, int32, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * UnregisterController (94): forgets a controller.
- */
+/** UnregisterController (94): unregisters a controller. */
 import { type Input, int16, int32, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * UpdateFeatures (57): changes finalized feature levels (KIP-584).
- */
+/** UpdateFeatures (57): changes finalized feature levels (KIP-584). */
 import { array, bool, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * UpdateRaftVoter (82): changes the endpoints of a voter (KIP-853).
- */
+/** UpdateRaftVoter (82): changes the endpoints of a voter (KIP-853). */
 import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -1,6 +1,4 @@
-/**
- * Vote (52): asks a voter of the quorum for its vote or pre-vote (KIP-595, KIP-996).
- */
+/** Vote (52): requests a vote or pre-vote from a voter (KIP-595, KIP-996). */
 import {
   array,
   bool,

@@ -1,6 +1,4 @@
-/**
- * WriteShareGroupState (85): changes a share partition's state, between brokers (KIP-932).
- */
+/** WriteShareGroupState (85): changes a share partition's state, between brokers (KIP-932). */
 import {
   array,
   type Input,

@@ -1,6 +1,4 @@
-/**
- * WriteTxnMarkers (27): writes commit and abort markers into partitions, between brokers (KIP-98).
- */
+/** WriteTxnMarkers (27): writes commit and abort markers into partitions, between brokers (KIP-98). */
 import {
   array,
   bool,

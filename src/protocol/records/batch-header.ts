@@ -1,7 +1,7 @@
 /**
- * The whole header of a record batch (magic 2) as a value, exact to the last bit, and a batch made from one.
+ * Decodes and encodes the complete header of a record batch (magic 2), without loss of precision.
  *
- * For tools, tests and our own client; the broker's hot path reads single fields in place (batch.ts).
+ * It serves tools, tests and the client. The broker's hot path reads single fields in place with `batch.ts`.
  */
 import type { WireError } from '../wire-error.ts'
 import {
@@ -17,14 +17,14 @@ import { RECORD_SIZE_BYTES_MIN } from './record.ts'
 
 export interface BatchHeader {
   readonly baseOffset: bigint
-  /** Bytes behind this field. */
+  /** The number of bytes after this field. */
   readonly batchLength: number
   readonly partitionLeaderEpoch: number
   readonly magic: number
   readonly crc: number
   readonly attributes: number
   readonly lastOffsetDelta: number
-  /** Milliseconds; the delete horizon where the attributes say so. */
+  /** In milliseconds. Holds the delete horizon if that attribute is set. */
   readonly baseTimestamp: bigint
   readonly maxTimestamp: bigint
   readonly producerId: bigint
@@ -33,10 +33,10 @@ export interface BatchHeader {
   readonly recordCount: number
 }
 
-/** What a maker of batches chooses; lengths and checksum follow. */
+/** The length, magic and checksum are derived. */
 export type BatchHeaderInput = Omit<BatchHeader, 'batchLength' | 'magic' | 'crc'>
 
-/** Reads the 61 bytes at `position`, which must be there. */
+/** The caller must have checked that 61 bytes are available at `position`. */
 export function readBatchHeader(buffer: Buffer, position: number): BatchHeader {
   return {
     baseOffset: buffer.readBigInt64BE(position),
@@ -55,7 +55,7 @@ export function readBatchHeader(buffer: Buffer, position: number): BatchHeader {
   }
 }
 
-/** A batch of a header and its payload, which is packed already where the attributes say so. */
+/** The payload must already be compressed with the codec in the attributes. */
 export function assembleBatch(header: BatchHeaderInput, payload: Buffer): Buffer {
   const batch = Buffer.allocUnsafe(BATCH_HEADER_BYTES + payload.length)
   batch.writeBigInt64BE(header.baseOffset, 0)
@@ -76,31 +76,34 @@ export function assembleBatch(header: BatchHeaderInput, payload: Buffer): Buffer
 }
 
 /**
- * Why `buffer[position, end)` does not begin with a whole, undamaged batch of magic 2; null when it does.
- *
- * What lies inside its records is not looked at, only that as many may be there as it says.
+ * Returns an error unless `buffer[position, end)` starts with a complete, valid batch of magic 2. It checks
+ * that the record count is plausible, but does not parse the records.
  */
 export function validateBatch(buffer: Buffer, position: number, end: number): WireError | null {
   const left = end - position
-  const refuse = (reason: WireError['reason'], message: string): WireError => ({ reason, message, position })
-  if (left < BATCH_OVERHEAD_BYTES) return refuse('truncated', `${left} bytes are no record batch`)
+  const invalid = (reason: WireError['reason'], message: string): WireError => ({ reason, message, position })
+  if (left < BATCH_OVERHEAD_BYTES) return invalid('truncated', `${left} bytes are too few for a record batch`)
   const sizeBytes = batchSizeBytes(buffer, position)
-  if (sizeBytes < BATCH_HEADER_BYTES) return refuse('length', `a record batch of ${sizeBytes} bytes`)
-  if (sizeBytes > left) return refuse('truncated', `record batch of ${sizeBytes} bytes cut after ${left}`)
+  if (sizeBytes < BATCH_HEADER_BYTES) return invalid('length', `invalid record batch size ${sizeBytes}`)
+  if (sizeBytes > left)
+    return invalid('truncated', `record batch of ${sizeBytes} bytes is truncated after ${left}`)
   const magic = magicOf(buffer, position)
-  if (magic !== MAGIC) return refuse('magic', `record batch of magic ${magic}`)
-  if (!isCrcValid(buffer, position)) return refuse('crc', 'the checksum of the record batch differs')
+  if (magic !== MAGIC) return invalid('magic', `unsupported record batch magic ${magic}`)
+  if (!isCrcValid(buffer, position)) return invalid('crc', 'checksum mismatch in the record batch')
   const header = readBatchHeader(buffer, position)
-  if (header.lastOffsetDelta < 0) return refuse('records', `last offset delta ${header.lastOffsetDelta}`)
-  const isPacked = (header.attributes & 0x07) !== 0
-  const room = isPacked ? Number.POSITIVE_INFINITY : sizeBytes - BATCH_HEADER_BYTES
+  if (header.lastOffsetDelta < 0)
+    return invalid('records', `invalid last offset delta ${header.lastOffsetDelta}`)
+  const isCompressed = (header.attributes & 0x07) !== 0
+  const room = isCompressed ? Number.POSITIVE_INFINITY : sizeBytes - BATCH_HEADER_BYTES
   if (header.recordCount < 0 || header.recordCount * RECORD_SIZE_BYTES_MIN > room) {
-    return refuse('records', `${header.recordCount} records in ${sizeBytes} bytes`)
+    return invalid('records', `${header.recordCount} records in ${sizeBytes} bytes`)
   }
   return null
 }
 
-/** The sequence of the record that many behind the first: it wraps to 0 after 2^31-1. -1 without a producer. */
+/**
+ * The sequence number of the record at `offsetDelta`, or -1 without a producer. It wraps to 0 after 2^31 - 1.
+ */
 export function sequenceAt(baseSequence: number, offsetDelta: number): number {
   if (baseSequence < 0) return -1
   return (baseSequence + offsetDelta) % 2 ** 31

@@ -1,15 +1,14 @@
 /**
- * The header of a record batch (magic 2, KIP-98) read and patched in place, without decoding a record.
+ * Reads and patches the header of a record batch (magic 2, KIP-98) in place, without decoding its records.
  *
- * All functions take the buffer and the position of the batch's first byte; the caller has made sure that
- * the 61 bytes of the header are there. The checksum covers everything from the attributes on, so base offset
- * and leader epoch can change without it.
+ * Every function takes a buffer and the position of the batch. The caller must have checked that the 61
+ * header bytes are there. The checksum starts at the attributes, so the base offset and leader epoch can
+ * change without recomputing it.
  */
 import { crc32c } from './crc32c.ts'
 
-/** Of a record whose producer gave it no time. */
 export const NO_TIMESTAMP = -1
-/** Bytes before the batch length counts: base offset and the length itself. */
+/** The base offset and the length field, which the batch length excludes. */
 export const BATCH_OVERHEAD_BYTES = 12
 export const BATCH_HEADER_BYTES = 61
 export const MAGIC = 2
@@ -37,7 +36,7 @@ export const TRANSACTIONAL_BIT = 0x10
 export const CONTROL_BIT = 0x20
 export const DELETE_HORIZON_BIT = 0x40
 
-/** An int64 as a number; exact up to 2^53, which the log asserts for offsets. */
+/** Exact up to 2^53, which the log asserts for offsets. */
 function readInt64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4)
 }
@@ -48,7 +47,7 @@ function writeInt64(buffer: Buffer, value: number, at: number): void {
   buffer.writeUInt32BE(value - high * 2 ** 32, at + 4)
 }
 
-/** The whole batch, its first twelve bytes included. */
+/** Includes the base offset and the length field. */
 export function batchSizeBytes(buffer: Buffer, position: number): number {
   return BATCH_OVERHEAD_BYTES + buffer.readInt32BE(position + LENGTH)
 }
@@ -77,7 +76,6 @@ export function storedCrc(buffer: Buffer, position: number): number {
   return buffer.readUInt32BE(position + CRC)
 }
 
-/** The checksum that the batch should have. */
 export function computedCrc(buffer: Buffer, position: number): number {
   return crc32c(buffer, position + ATTRIBUTES, position + batchSizeBytes(buffer, position))
 }
@@ -86,7 +84,7 @@ export function isCrcValid(buffer: Buffer, position: number): boolean {
   return storedCrc(buffer, position) === computedCrc(buffer, position)
 }
 
-/** Writes the checksum anew, after anything from the attributes on was changed. */
+/** Call after changing any field from the attributes on. */
 export function refreshCrc(buffer: Buffer, position: number): void {
   buffer.writeUInt32BE(computedCrc(buffer, position), position + CRC)
 }
@@ -112,7 +110,7 @@ export function isControl(buffer: Buffer, position: number): boolean {
   return (attributes(buffer, position) & CONTROL_BIT) !== 0
 }
 
-/** The base timestamp is then the moment from which tombstones may go (KIP-534). */
+/** If true, the base timestamp is the time from which tombstones may be removed (KIP-534). */
 export function hasDeleteHorizon(buffer: Buffer, position: number): boolean {
   return (attributes(buffer, position) & DELETE_HORIZON_BIT) !== 0
 }
@@ -133,14 +131,14 @@ export function maxTimestamp(buffer: Buffer, position: number): number {
   return readInt64(buffer, position + MAX_TIMESTAMP)
 }
 
-/** Stamps the batch with the broker's time (LogAppendTime) and renews the checksum. */
+/** Sets the timestamp type to LogAppendTime and the max timestamp, and recomputes the checksum. */
 export function setLogAppendTime(buffer: Buffer, position: number, timestampMs: number): void {
   buffer.writeInt16BE(attributes(buffer, position) | LOG_APPEND_TIME_BIT, position + ATTRIBUTES)
   writeInt64(buffer, timestampMs, position + MAX_TIMESTAMP)
   refreshCrc(buffer, position)
 }
 
-/** True when the batch comes from an idempotent producer; cheaper than comparing `producerId`. */
+/** Cheaper than comparing `producerId`, which allocates a bigint. */
 export function hasProducerId(buffer: Buffer, position: number): boolean {
   return buffer.readInt32BE(position + PRODUCER_ID) >= 0
 }

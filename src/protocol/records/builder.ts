@@ -1,8 +1,4 @@
-/**
- * Builds record batches of magic 2 from records: for our own topics, our client, control records, the log cleaner.
- *
- * The checksum is right when a batch is handed out. Nothing else about the records is checked here.
- */
+/** Builds record batches of magic 2 with a valid checksum. It does not validate the records. */
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from './batch.ts'
 import { assembleBatch, type BatchHeaderInput } from './batch-header.ts'
 import { type CompressionCodec, codeOfCodec, compress } from './compression.ts'
@@ -16,7 +12,7 @@ export interface NewRecord {
 }
 
 export interface BatchOptions {
-  /** 0 unless told; the log that the batch is appended to sets its own. */
+  /** Defaults to 0. The log assigns the real offset on append. */
   readonly baseOffset?: number
   readonly leaderEpoch?: number
   readonly isControl?: boolean
@@ -25,14 +21,14 @@ export interface BatchOptions {
   readonly producerEpoch?: number
   readonly baseSequence?: number
   readonly compression?: CompressionCodec
-  /** For gzip and zstd; the codec's own default when absent. */
+  /** For gzip and zstd. Defaults to the codec's default level. */
   readonly compressionLevel?: number
 }
 
-/** The bytes of one batch whose offsets follow each other; `records` must not be empty. */
+/** Builds a batch with consecutive offsets. `records` must not be empty. */
 export function buildBatch(records: readonly NewRecord[], options: BatchOptions = {}): Buffer {
   const [first] = records
-  if (first === undefined) throw new Error('a batch needs a record')
+  if (first === undefined) throw new Error('a batch needs at least one record')
   const baseTimestampMs = first.timestampMs
   let maxTimestampMs = baseTimestampMs
   for (const record of records) maxTimestampMs = Math.max(maxTimestampMs, record.timestampMs)
@@ -67,9 +63,9 @@ export function buildBatch(records: readonly NewRecord[], options: BatchOptions 
 }
 
 /**
- * A batch of that header around other records: what compaction leaves of a batch keeps its base offset, last
- * offset, base sequence and producer. `codec` must be the one that the attributes name. A batch without records has
- * no payload, packed or not.
+ * Builds a batch with the given header and other records, preserving base offset, last offset, base sequence
+ * and producer. `codec` must match the attributes. A batch without records has no payload, whatever its
+ * codec.
  */
 export function rebuildBatch(
   header: Omit<BatchHeaderInput, 'recordCount'>,
@@ -80,13 +76,13 @@ export function rebuildBatch(
   return assembleBatch({ ...header, recordCount: records.length }, payload)
 }
 
-/** The records' bytes as a batch holds them, not packed. */
+/** Encodes the records as an uncompressed payload. */
 export function encodeRecords(records: readonly BatchedRecord[]): Buffer {
   let sizeBytes = 0
   for (const record of records) sizeBytes += recordSizeBytes(record)
   const payload = Buffer.allocUnsafe(sizeBytes)
   let position = 0
   for (const record of records) position = writeRecord(payload, position, record)
-  if (position !== sizeBytes) throw new Error('the records do not fill the bytes that were counted for them')
+  if (position !== sizeBytes) throw new Error('the encoded records do not match their computed size')
   return payload
 }

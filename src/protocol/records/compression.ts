@@ -1,8 +1,8 @@
 /**
- * The five codecs of record batches: what their numbers mean, packing, and unpacking within a bound.
+ * Compresses and decompresses batch payloads with Kafka's five codecs.
  *
- * Nothing is unpacked beyond the caller's bound: a small batch may claim to hold gigabytes. Memory stays within
- * the bound and a few MiB (trap: decompression bomb).
+ * A small batch can decompress to gigabytes, so decompression stops at the caller's limit. Memory use stays
+ * within that limit plus a few MiB.
  */
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
@@ -12,24 +12,23 @@ import { compressZstd, decompressZstd } from './zstd.ts'
 
 export type CompressionCodec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
-/** By the number in a batch's attributes. */
+/** Indexed by the code in a batch's attributes. */
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
 export type Decompressed =
   | { readonly ok: true; readonly bytes: Buffer }
   | { readonly ok: false; readonly error: CompressionFailure }
 
-/** The codec with that number, null for 5 to 7, which mean nothing. */
+/** Returns null for the unassigned codes 5 to 7. */
 export function codecOfCode(code: number): CompressionCodec | null {
   return codecs[code] ?? null
 }
 
-/** The number of a codec in a batch's attributes. */
 export function codeOfCodec(codec: CompressionCodec): number {
   return codecs.indexOf(codec)
 }
 
-/** Packs bytes; `level` counts for gzip (1 to 9) and zstd (1 to 22) only, the codec's own default when absent. */
+/** `level` applies to gzip (1 to 9) and zstd (1 to 22), and defaults to the codec's own. */
 export function compress(codec: CompressionCodec, bytes: Buffer, level?: number): Buffer {
   switch (codec) {
     case 'none':
@@ -46,9 +45,8 @@ export function compress(codec: CompressionCodec, bytes: Buffer, level?: number)
 }
 
 /**
- * Unpacks bytes that hold at most `sizeBytesMax` unpacked.
- *
- * `hasMagic0Checksum` accepts the LZ4 header checksum of message sets of magic 0.
+ * Decompresses to at most `sizeBytesMax` bytes. `hasMagic0Checksum` accepts the LZ4 header checksum of magic
+ * 0 message sets.
  */
 export function decompress(
   codec: CompressionCodec,

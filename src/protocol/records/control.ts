@@ -1,8 +1,8 @@
 /**
- * Control records as a closed union: what the key's type says, and the value that goes with it.
+ * Encodes and decodes control records.
  *
- * Keys are an int16 version 0 and the type. A marker's value has its version before it; all others begin with a
- * version field of their own, which must be the version they are written in.
+ * The key has an int16 version (0) and an int16 type. The value of a transaction marker has a version prefix.
+ * Every other value starts with a `version` field, which must match the version it is encoded in.
  */
 import { compile } from '../codec/compile.ts'
 import { Reader } from '../codec/reader.ts'
@@ -46,7 +46,7 @@ const byId = new Map<number, { readonly type: ControlType; readonly message: Mes
   Object.entries(controlTypes).map(([type, { id, message }]) => [id, { type: type as ControlType, message }]),
 )
 
-/** Key and value of a control record; throws `EncodeError`. */
+/** Throws `EncodeError`. */
 export function encodeControlRecord(record: ControlRecordInput): {
   readonly key: Buffer
   readonly value: Buffer
@@ -71,20 +71,20 @@ export function encodeControlRecord(record: ControlRecordInput): {
   return { key, value: writer.finishFlat() }
 }
 
-/** The type in a control record's key, or null when it is none that is known. */
+/** Returns null for an unknown type. */
 export function controlTypeOf(key: Buffer): ControlType | null {
   if (key.length < 4 || key.readInt16BE(0) < 0) return null
   return byId.get(key.readInt16BE(2))?.type ?? null
 }
 
-/** Reads a control record; a type or version that is not known is an error of that reason. */
+/** Fails with `unknown-type` or `unknown-version` for a record of a later Kafka version. */
 export function decodeControlRecord(key: Buffer, value: Buffer): Decoded<ControlRecord> {
   return catchWireFault<ControlRecord>(() => {
     const keyReader = new Reader(key)
     keyReader.int16()
     const id = keyReader.int16()
     const known = byId.get(id)
-    if (known === undefined) return wireError('unknown-type', `control record of type ${id}`)
+    if (known === undefined) return wireError('unknown-type', `unknown control record type ${id}`)
     const version = new Reader(value).int16()
     if (!hasVersion(known.message, version)) {
       return wireError('unknown-version', `${known.message.name} version ${version}`)
@@ -93,9 +93,9 @@ export function decodeControlRecord(key: Buffer, value: Buffer): Decoded<Control
     const read = compile(known.message, version).decode(value, isMarker ? 2 : 0)
     if (!read.ok) return read
     if (read.position !== value.length) {
-      return wireError('trailing-bytes', `bytes behind a ${known.message.name}`, read.position)
+      return wireError('trailing-bytes', `trailing bytes after ${known.message.name}`, read.position)
     }
-    // The id chose the type, and the type's schema made the value.
+    // The value was decoded with the schema of this type, so the cast is safe.
     return {
       ok: true,
       value: { type: known.type, value: read.value } as ControlRecord,

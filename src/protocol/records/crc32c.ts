@@ -1,8 +1,8 @@
 /**
  * CRC-32C (Castagnoli, RFC 3720), the checksum of record batches.
  *
- * The native package wins from about two hundred bytes on; below, eight table steps at once in plain
- * JavaScript do, without the call and the subarray. `node:zlib` knows only the other polynomial.
+ * The native package is faster from about 200 bytes on. Below that, slicing-by-8 in JavaScript wins, because
+ * it needs no native call and no subarray. `node:zlib` offers only CRC-32.
  */
 import { loadNativeCrc32 } from './native-modules.ts'
 
@@ -11,7 +11,7 @@ const native = loadNativeCrc32()
 const POLYNOMIAL = 0x82f63b78
 const NATIVE_SIZE_BYTES_MIN = 200
 
-/** Eight tables of 256, one behind the other. */
+/** Eight consecutive tables of 256 entries. */
 function buildTables(): Int32Array {
   const tables = new Int32Array(8 * 256)
   for (let byte = 0; byte < 256; byte++) {

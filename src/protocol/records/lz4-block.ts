@@ -1,16 +1,16 @@
 /**
- * Measures and decodes one LZ4 block, into a buffer that its caller made of the measured size.
+ * Measures and decodes one LZ4 block.
  *
- * Written here because the native package takes no bound for what it unpacks, and is slower. Never writes beyond
- * the target, never reads beyond the block; a block that would is refused with -1.
+ * The native package is not used for this, because it cannot limit its output and is slower. The decoder
+ * never reads past the block or writes past the target. It returns -1 for a block that would require that.
  */
 
-/** Matches and literals from this length on are copied by the engine, shorter ones byte by byte. */
-const ENGINE_COPY_SIZE_BYTES_MIN = 24
+/** Matches and literals of at least this length use a native copy. Shorter ones are copied byte by byte. */
+const NATIVE_COPY_BYTES_MIN = 24
 
 /**
- * Unpacks `source[start, end)` to `target` from `position` on, where matches may reach back to `windowStart`.
- * The answer is the position behind the last byte written, or -1.
+ * Decompresses `source[start, end)` into `target` at `position`. Matches may reach back to `windowStart`.
+ * Returns the end position in `target`, or -1.
  */
 export function decodeLz4Block(
   source: Buffer,
@@ -35,7 +35,7 @@ export function decodeLz4Block(
       }
     }
     if (literals > end - from || literals > limit - to) return -1
-    if (literals >= ENGINE_COPY_SIZE_BYTES_MIN) {
+    if (literals >= NATIVE_COPY_BYTES_MIN) {
       source.copy(target, to, from, from + literals)
       to += literals
       from += literals
@@ -58,7 +58,7 @@ export function decodeLz4Block(
     }
     let match = to - distance
     if (distance === 0 || match < windowStart || length > limit - to) return -1
-    if (length >= ENGINE_COPY_SIZE_BYTES_MIN && distance >= length) {
+    if (length >= NATIVE_COPY_BYTES_MIN && distance >= length) {
       target.copyWithin(to, match, match + length)
       to += length
     } else {
@@ -68,7 +68,7 @@ export function decodeLz4Block(
   return -1
 }
 
-/** How many bytes `source[start, end)` unpacks to, or -1 when its sequences do not fill it exactly. */
+/** The decompressed size of `source[start, end)`, or -1 if the block is malformed. */
 export function lz4BlockSizeBytes(source: Buffer, start: number, end: number): number {
   let from = start
   let sizeBytes = 0

@@ -1,8 +1,8 @@
 /**
- * What a Fetch brings or a log file holds: record batches and old messages, one behind another, read whole.
+ * Decodes a record set, as found in a Fetch response or a segment file: record batches and legacy messages.
  *
- * The last may be cut, as Fetch answers are. Offsets and times are exact (bigint). Nothing is unpacked beyond the
- * caller's bound, which each batch has for itself.
+ * The last batch may be incomplete, as in a Fetch response. Offsets and timestamps are bigints. The caller's
+ * decompression limit applies to each batch separately.
  */
 import { Reader } from '../codec/reader.ts'
 import { protocolLimits } from '../limits.ts'
@@ -28,7 +28,7 @@ export interface ReadRecord extends LegacyRecord {
   readonly headers: readonly RecordHeader[]
 }
 
-/** One batch of a set; `records` is null where the checksum is wrong. */
+/** `records` is null if the checksum does not match. */
 export type ReadBatch =
   | {
       readonly magic: 2
@@ -47,27 +47,27 @@ export type ReadBatch =
 
 export interface RecordSet {
   readonly batches: readonly ReadBatch[]
-  /** Bytes behind the last whole batch. */
+  /** The number of bytes after the last complete batch. */
   readonly trailingBytes: number
 }
 
 /**
- * The records' bytes of the batch at `position`, which must be whole; unpacked where they are packed, else a slice.
- * An error when they cannot be unpacked or exceed `sizeBytesMax`.
+ * The decompressed payload of the complete batch at `position`, or a view if it is uncompressed. Fails if the
+ * payload is corrupt or exceeds `sizeBytesMax`.
  */
 export function batchPayload(buffer: Buffer, position: number, sizeBytesMax: number): Decoded<Buffer> {
   const end = position + batchSizeBytes(buffer, position)
   const payload = buffer.subarray(position + BATCH_HEADER_BYTES, end)
   const codec = codecOfCode(compressionCode(buffer, position))
-  if (codec === null) return wireError('compression', 'unknown codec of a record batch', position)
+  if (codec === null) return wireError('compression', 'unknown compression codec in a record batch', position)
   // A batch that compaction left empty has no payload, whatever its codec.
   if (codec === 'none' || payload.length === 0) return { ok: true, value: payload, position: end }
-  const unpacked = decompress(codec, payload, sizeBytesMax)
-  if (!unpacked.ok) return wireError('compression', `${codec}: ${unpacked.error}`, position)
-  return { ok: true, value: unpacked.bytes, position: end }
+  const decompressed = decompress(codec, payload, sizeBytesMax)
+  if (!decompressed.ok) return wireError('compression', `${codec}: ${decompressed.error}`, position)
+  return { ok: true, value: decompressed.bytes, position: end }
 }
 
-/** The records of the whole batch of magic 2 at `position`, with absolute offsets and times. */
+/** Decodes the complete batch at `position`, with absolute offsets and timestamps. */
 export function readBatchRecords(
   buffer: Buffer,
   position: number,
@@ -90,7 +90,7 @@ export function readBatchRecords(
   return { ok: true, value: records, position: payload.position }
 }
 
-/** Reads a set; each batch may unpack to `sizeBytesMax`. */
+/** Each batch may decompress to at most `sizeBytesMax`. */
 export function readRecordSet(buffer: Buffer, sizeBytesMax: number): Decoded<RecordSet> {
   return catchWireFault<RecordSet>(() => {
     const batches: ReadBatch[] = []
@@ -99,7 +99,7 @@ export function readRecordSet(buffer: Buffer, sizeBytesMax: number): Decoded<Rec
     while (buffer.length - position >= BATCH_OVERHEAD_BYTES + 5) {
       const sizeBytes = batchSizeBytes(buffer, position)
       if (sizeBytes < BATCH_OVERHEAD_BYTES)
-        throw new WireFault('length', `a batch of ${sizeBytes} bytes`, position)
+        throw new WireFault('length', `invalid batch size ${sizeBytes}`, position)
       if (sizeBytes > buffer.length - position) break
       const batch = readOne(buffer, position, sizeBytes, sizeBytesMax)
       batches.push(batch)
@@ -120,8 +120,9 @@ function readOne(buffer: Buffer, position: number, sizeBytes: number, sizeBytesM
     const records = message.isCrcValid ? legacyRecords(message, sizeBytesMax) : null
     return { magic, position, sizeBytes, message, records }
   }
-  if (magic !== MAGIC) throw new WireFault('magic', `a batch of magic ${magic}`, position)
-  if (sizeBytes < BATCH_HEADER_BYTES) throw new WireFault('length', `a batch of ${sizeBytes} bytes`, position)
+  if (magic !== MAGIC) throw new WireFault('magic', `unsupported batch magic ${magic}`, position)
+  if (sizeBytes < BATCH_HEADER_BYTES)
+    throw new WireFault('length', `invalid batch size ${sizeBytes}`, position)
   const header = readBatchHeader(buffer, position)
   if (!isCrcValid(buffer, position)) return { magic: 2, position, sizeBytes, header, records: null }
   const records = readBatchRecords(buffer, position, sizeBytesMax)

@@ -1,8 +1,8 @@
 /**
- * One record inside a batch of magic 2: how it is read from the batch's (uncompressed) payload, and written.
+ * Encodes and decodes the records in an uncompressed batch payload (magic 2, KIP-98).
  *
- * Lengths and deltas are zigzag varints; null and empty keys, values and header values differ. Every length is
- * held against the bytes that are there. Keys and values are slices of the payload (KIP-98).
+ * Lengths and deltas are zigzag varints. Null and empty keys, values and header values are distinct. Every
+ * length is checked against the remaining bytes. Decoded keys and values are views of the payload.
  */
 import { Reader } from '../codec/reader.ts'
 import { protocolLimits } from '../limits.ts'
@@ -13,7 +13,7 @@ export interface RecordHeader {
   readonly value: Buffer | null
 }
 
-/** A record as its batch holds it: offset and time relative to the batch's base. */
+/** A record whose offset and timestamp are relative to its batch. */
 export interface BatchedRecord {
   readonly offsetDelta: number
   readonly timestampDelta: bigint
@@ -28,7 +28,7 @@ const NO_HEADERS: readonly RecordHeader[] = []
 export const RECORD_SIZE_BYTES_MIN = 7
 const HEADER_SIZE_BYTES_MIN = 2
 
-/** Walks over the records of a payload, one `next` at a time. */
+/** Iterates over the records of a payload. */
 export class RecordCursor {
   readonly #reader: Reader
 
@@ -44,12 +44,12 @@ export class RecordCursor {
     return this.#reader.position
   }
 
-  /** Reads the next record; raises a `WireFault` when it is malformed. */
+  /** Throws a `WireFault` if the record is malformed. */
   next(): BatchedRecord {
     const reader = this.#reader
     const sizeBytes = reader.varint()
     const start = reader.position
-    if (sizeBytes < 0 || sizeBytes > reader.remaining) this.#fault(`a record of ${sizeBytes} bytes`)
+    if (sizeBytes < 0 || sizeBytes > reader.remaining) this.#fault(`invalid record size ${sizeBytes}`)
     reader.take(1)
     const timestampDelta = reader.varlong()
     const offsetDelta = reader.varint()
@@ -57,7 +57,7 @@ export class RecordCursor {
     const value = this.#bytes()
     const headers = this.#headers()
     if (reader.position !== start + sizeBytes) {
-      this.#fault(`a record says ${sizeBytes} bytes and has ${reader.position - start}`)
+      this.#fault(`a record declares ${sizeBytes} bytes but has ${reader.position - start}`)
     }
     return { offsetDelta, timestampDelta, key, value, headers }
   }
@@ -65,7 +65,8 @@ export class RecordCursor {
   #headers(): readonly RecordHeader[] {
     const count = this.#reader.varint()
     if (count === 0) return NO_HEADERS
-    if (count < 0 || count * HEADER_SIZE_BYTES_MIN > this.#reader.remaining) this.#fault(`${count} headers`)
+    if (count < 0 || count * HEADER_SIZE_BYTES_MIN > this.#reader.remaining)
+      this.#fault(`invalid header count ${count}`)
     const headers: RecordHeader[] = []
     for (let index = 0; index < count; index++) {
       const length = this.#reader.varint()
@@ -78,7 +79,7 @@ export class RecordCursor {
   #bytes(): Buffer | null {
     const length = this.#reader.varint()
     if (length === -1) return null
-    if (length < 0) this.#fault(`a length of ${length}`)
+    if (length < 0) this.#fault(`invalid length ${length}`)
     return this.#reader.slice(length)
   }
 
@@ -87,7 +88,7 @@ export class RecordCursor {
   }
 }
 
-/** All records of an uncompressed payload, which must hold exactly `count` of them. */
+/** Decodes an uncompressed payload, which must hold exactly `count` records. */
 export function decodeRecords(payload: Buffer, count: number): Decoded<BatchedRecord[]> {
   return catchWireFault<BatchedRecord[]>(() => {
     const cursor = new RecordCursor(payload)
@@ -101,7 +102,11 @@ export function decodeRecords(payload: Buffer, count: number): Decoded<BatchedRe
       }
     }
     if (records.length !== count || !cursor.atEnd) {
-      throw new WireFault('records', `${count} records are declared, the bytes hold others`, cursor.position)
+      throw new WireFault(
+        'records',
+        `the payload does not hold the ${count} declared records`,
+        cursor.position,
+      )
     }
     return { ok: true, value: records, position: cursor.position }
   })
@@ -127,7 +132,7 @@ function fieldBytes(field: Buffer | null): number {
   return field === null ? 1 : varintBytes(field.length) + field.length
 }
 
-/** Bytes of a record without its own length. */
+/** The size of a record without its length prefix. */
 function bodyBytes(record: BatchedRecord): number {
   let size = 1 + varlongBytes(record.timestampDelta) + varintBytes(record.offsetDelta)
   size += fieldBytes(record.key) + fieldBytes(record.value) + varintBytes(record.headers.length)
@@ -138,13 +143,13 @@ function bodyBytes(record: BatchedRecord): number {
   return size
 }
 
-/** Bytes of a record with its length. */
+/** The size of a record including its length prefix. */
 export function recordSizeBytes(record: BatchedRecord): number {
   const body = bodyBytes(record)
   return varintBytes(body) + body
 }
 
-/** Writes a record at `position`; the answer is where it ends. The room must be there. */
+/** Returns the end position. The caller must have reserved the space. */
 export function writeRecord(target: Buffer, position: number, record: BatchedRecord): number {
   let at = writeVarint(target, position, bodyBytes(record))
   target[at++] = 0

@@ -6,11 +6,11 @@
 import { compressSync, uncompressSync } from 'snappy'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 
-/** 0x82 "SNAPPY" 0, then two int32: version and oldest version that can read it. */
+/** 0x82 "SNAPPY" 0. Two int32 values follow: the version and the minimum compatible version. */
 const FRAMING_MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0])
 export const SNAPPY_HEADER: Buffer = Buffer.concat([FRAMING_MAGIC, Buffer.from([0, 0, 0, 1, 0, 0, 0, 1])])
 const WRITTEN_BLOCK_BYTES = 32 * 1024
-/** Three bytes copy at most 64, so no block grows by more. */
+/** A three-byte copy produces at most 64 bytes, which bounds the expansion of a block. */
 const GROWTH_MAX = 22
 
 export interface SnappyBlock {

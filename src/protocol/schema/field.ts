@@ -1,22 +1,21 @@
 /**
  * The schema language: one constructor per type of Kafka's message format.
  *
- * A field says from which version to which it exists (`since`, `until`, both inclusive), where it may be null, its
- * tag, its default, and whether an older version may drop its value silently (`ignorable`). TypeScript infers from it
- * both the decoded value and what an encoder accepts. A schema never holds bytes or behaviour. KIP-482 for tags.
+ * A field declares its versions (`since` and `until`, inclusive), nullability, tag (KIP-482), default, and
+ * whether an older version may drop it (`ignorable`). TypeScript infers both the decoded value and the
+ * encoder input from the schema.
  */
 
-/** A tagged field of a tag that the schema does not know, kept as received. */
+/** A tagged field that the schema does not know, preserved as received. */
 export interface UnknownTaggedField {
   readonly tag: number
   readonly data: Buffer
 }
 
-/** What a field may say about itself beside its type. */
 export interface FieldOptions<T> {
-  /** First version with this field; the message's first when absent. */
+  /** The first version with this field. Defaults to the message's first version. */
   readonly since?: number
-  /** Last version with this field; the message's last when absent. */
+  /** The last version with this field. Defaults to the message's last version. */
   readonly until?: number
   /** Null is allowed in every version that has the field. */
   readonly nullable?: true
@@ -26,11 +25,13 @@ export interface FieldOptions<T> {
   readonly nullableUntil?: number
   /** Sent as a tagged field, and only when it differs from its default. */
   readonly tag?: number
-  /** The value of a field that is absent; zero, empty or false unless told. */
+  /** The value of an absent field. Defaults to zero, empty or false. */
   readonly default?: T | null
-  /** An encoder for a version without this field drops its value; otherwise that is an error. */
+  /** A version without this field drops its value instead of failing to encode. */
   readonly ignorable?: true
-  /** `false` keeps the old length prefix in flexible versions (the request header's client id). */
+  /**
+   * `false` keeps the non-compact length in flexible versions, as for the client id in the request header.
+   */
   readonly flexible?: false
 }
 
@@ -48,21 +49,21 @@ export type ScalarKind =
   | 'bytes'
   | 'records'
 
-/** A field: its type, its options, and (only for the compiler) the types of its value. */
+/** A field's type and options. */
 export interface Field<V = unknown, I = unknown, Optional extends boolean = boolean> {
   readonly kind: ScalarKind | 'array' | 'struct'
   readonly options: FieldOptions<unknown>
-  /** The element of an array. */
+  /** The element type of an array. */
   readonly element?: Field
-  /** The fields of a struct, in the order in which they are written. */
+  /** The fields of a struct, in wire order. */
   readonly fields?: Fields
-  /** Never present. */
+  /** Exists only for type inference. */
   readonly types?: { readonly value: V; readonly input: I; readonly optional: Optional }
 }
 
 export type Fields = { readonly [name: string]: Field }
 
-/** A struct's field keeps the types of its own fields, so that an element can be named alone. */
+/** Keeps the types of the struct's fields, so that an array element has a type of its own. */
 export interface StructField<F extends Fields, V = unknown, I = unknown, Optional extends boolean = boolean>
   extends Field<V, I, Optional> {
   readonly kind: 'struct'
@@ -73,7 +74,7 @@ type Versioned = { since: number } | { until: number } | { tag: number }
 type NullableOption = { nullable: true } | { nullableSince: number } | { nullableUntil: number }
 type OrNull<T, O> = O extends NullableOption ? T | null : T
 type IsOptional<O> = O extends Versioned | { default: unknown } ? true : false
-type Made<V, I, O> = Field<OrNull<V, O>, OrNull<I, O>, IsOptional<O>>
+type TypedField<V, I, O> = Field<OrNull<V, O>, OrNull<I, O>, IsOptional<O>>
 
 type ValueOf<F> = F extends Field<infer V, unknown, boolean> ? V : never
 type InputOf<F> = F extends Field<unknown, infer I, boolean> ? I : never
@@ -83,14 +84,14 @@ type RequiredNames<F extends Fields> = {
 type OptionalNames<F extends Fields> = Exclude<keyof F, RequiredNames<F>>
 type Flat<T> = { [K in keyof T]: T[K] }
 
-/** A decoded struct: every field present, those that the version lacks with their default. */
+/** A decoded struct. Fields that the version lacks have their default. */
 export type StructValue<F extends Fields> = Flat<
   { readonly [K in keyof F]: ValueOf<F[K]> } & {
     readonly _unknownTaggedFields?: readonly UnknownTaggedField[] | undefined
   }
 >
 
-/** What an encoder takes: fields with a version limit, a tag or a default may be left out. */
+/** The encoder input. Fields with a version range, a tag or a default are optional. */
 export type StructInput<F extends Fields> = Flat<
   { readonly [K in RequiredNames<F>]: InputOf<F[K]> } & {
     readonly [K in OptionalNames<F>]?: InputOf<F[K]> | undefined
@@ -100,11 +101,11 @@ export type StructInput<F extends Fields> = Flat<
 /** The decoded value of a message or struct. */
 export type Value<S> = S extends { readonly fields: infer F extends Fields } ? StructValue<F> : never
 
-/** The value that an encoder of a message or struct takes; every `Value<S>` is one. */
+/** The encoder input of a message or struct. Every `Value<S>` is assignable to it. */
 export type Input<S> = S extends { readonly fields: infer F extends Fields } ? StructInput<F> : never
 
 function scalar<V, I = V>(kind: ScalarKind) {
-  return <const O extends FieldOptions<V> = Record<never, never>>(options?: O): Made<V, I, O> => ({
+  return <const O extends FieldOptions<V> = Record<never, never>>(options?: O): TypedField<V, I, O> => ({
     kind,
     options: options ?? {},
   })
@@ -114,7 +115,7 @@ export const bool = scalar<boolean>('bool')
 export const int8 = scalar<number>('int8')
 export const int16 = scalar<number>('int16')
 export const int32 = scalar<number>('int32')
-/** Always a bigint: offsets and ids must not lose a bit. */
+/** Always a bigint, so that offsets and ids are exact. */
 export const int64 = scalar<bigint>('int64')
 export const uint16 = scalar<number>('uint16')
 export const uint32 = scalar<number>('uint32')
@@ -122,20 +123,20 @@ export const float64 = scalar<number>('float64')
 export const string = scalar<string>('string')
 /** 22 characters of base64url without padding. */
 export const uuid = scalar<string>('uuid')
-/** Decoded into memory of its own. */
+/** Decoded as a copy. */
 export const bytes = scalar<Buffer>('bytes')
-/** Decoded as a slice of the received buffer, encoded without a copy. */
+/** Decoded as a view of the received buffer, and encoded without a copy. */
 export const records = scalar<Buffer, Buffer | readonly Buffer[]>('records')
 
 /** An array of a type without options, or of a struct. */
 export function array<V, I, const O extends FieldOptions<readonly V[]> = Record<never, never>>(
   element: Field<V, I, boolean>,
   options?: O,
-): Made<readonly V[], readonly I[], O> {
+): TypedField<readonly V[], readonly I[], O> {
   return { kind: 'array', element, options: options ?? {} }
 }
 
-/** A struct; alone it names the element of an array, with options it is a field. */
+/** A struct, used as an array element or, with options, as a field. */
 export function struct<
   const F extends Fields,
   const O extends FieldOptions<StructInput<F>> = Record<never, never>,

@@ -1,8 +1,9 @@
 /**
- * Messages: a named struct with its range of versions, and the pair of them that makes an API.
+ * Declares messages and APIs. A message is a named struct with a version range, and an API is a request and a
+ * response.
  *
- * The same shape describes what travels and what is stored. `flexibleSince` is the first version with compact
- * lengths and tagged fields (KIP-482), null when there is none.
+ * Stored records use the same declarations. `flexibleSince` is the first version with compact lengths and
+ * tagged fields (KIP-482), or null.
  */
 import type { Fields } from './field.ts'
 
@@ -11,7 +12,7 @@ export interface VersionRange {
   readonly max: number
 }
 
-/** A message that stands alone: a request, a response, a stored record's key or value. */
+/** A request, a response, or the key or value of a stored record. */
 export interface Message<F extends Fields = Fields> {
   readonly name: string
   readonly versions: VersionRange
@@ -21,29 +22,29 @@ export interface Message<F extends Fields = Fields> {
 
 export type Listener = 'broker' | 'controller'
 
-/** A request and its response; both have the same versions in every API. */
+/** A request and its response, which always have the same versions. */
 export interface Api<Q extends Fields = Fields, R extends Fields = Fields> {
   readonly key: number
   readonly name: string
   readonly versions: VersionRange
   readonly flexibleSince: number | null
-  /** Where Kafka serves it. */
+  /** The listener types on which Kafka serves the API. */
   readonly listeners: readonly Listener[]
-  /** The highest version is not released: neither advertised nor used unless a test asks. */
+  /** The highest version is unreleased. Only tests advertise or use it. */
   readonly latestVersionUnstable: boolean
   readonly request: Message<Q>
   readonly response: Message<R>
 }
 
-interface MessageFacts<F extends Fields> {
+interface MessageSpec<F extends Fields> {
   readonly name: string
-  /** First and last version. */
+  /** The lowest and the highest version. */
   readonly versions: readonly [number, number]
   readonly flexibleSince?: number
   readonly fields: F
 }
 
-interface ApiFacts<Q extends Fields, R extends Fields> {
+interface ApiSpec<Q extends Fields, R extends Fields> {
   readonly key: number
   readonly name: string
   readonly versions: readonly [number, number]
@@ -54,40 +55,40 @@ interface ApiFacts<Q extends Fields, R extends Fields> {
   readonly response: R
 }
 
-/** Declares a message that is no request or response. */
-export function message<const F extends Fields>(facts: MessageFacts<F>): Message<F> {
-  const [min, max] = facts.versions
+/** Declares a message other than a request or response. */
+export function message<const F extends Fields>(spec: MessageSpec<F>): Message<F> {
+  const [min, max] = spec.versions
   return {
-    name: facts.name,
+    name: spec.name,
     versions: { min, max },
-    flexibleSince: facts.flexibleSince ?? null,
-    fields: facts.fields,
+    flexibleSince: spec.flexibleSince ?? null,
+    fields: spec.fields,
   }
 }
 
-/** Declares an API; its messages are called `<name>Request` and `<name>Response`. */
-export function api<const Q extends Fields, const R extends Fields>(facts: ApiFacts<Q, R>): Api<Q, R> {
-  const [min, max] = facts.versions
+/** Declares an API with the messages `<name>Request` and `<name>Response`. */
+export function api<const Q extends Fields, const R extends Fields>(spec: ApiSpec<Q, R>): Api<Q, R> {
+  const [min, max] = spec.versions
   const versions = { min, max }
-  const flexibleSince = facts.flexibleSince ?? null
+  const flexibleSince = spec.flexibleSince ?? null
   return {
-    key: facts.key,
-    name: facts.name,
+    key: spec.key,
+    name: spec.name,
     versions,
     flexibleSince,
-    listeners: facts.listeners ?? [],
-    latestVersionUnstable: facts.latestVersionUnstable ?? false,
-    request: { name: `${facts.name}Request`, versions, flexibleSince, fields: facts.request },
-    response: { name: `${facts.name}Response`, versions, flexibleSince, fields: facts.response },
+    listeners: spec.listeners ?? [],
+    latestVersionUnstable: spec.latestVersionUnstable ?? false,
+    request: { name: `${spec.name}Request`, versions, flexibleSince, fields: spec.request },
+    response: { name: `${spec.name}Response`, versions, flexibleSince, fields: spec.response },
   }
 }
 
-/** Whether an API has that version at all, released or not. */
+/** Includes unreleased versions. */
 export function hasVersion(schema: { readonly versions: VersionRange }, version: number): boolean {
   return version >= schema.versions.min && version <= schema.versions.max
 }
 
-/** Whether a version of a message is written with compact lengths and tagged fields. */
+/** Whether the version uses compact lengths and tagged fields. */
 export function isFlexible(schema: { readonly flexibleSince: number | null }, version: number): boolean {
   return schema.flexibleSince !== null && version >= schema.flexibleSince
 }

@@ -1,6 +1,6 @@
 /**
- * Records whose value says itself what it is: frame version 1, type and version as unsigned varints, then the
- * message (KIP-631). The metadata log and the topic of the remote log hold such records.
+ * Self-describing record values, as used in the metadata log and `__remote_log_metadata`: three unsigned
+ * varints (frame version 1, type and version), then the message (KIP-631).
  */
 import { compile } from '../codec/compile.ts'
 import { Reader } from '../codec/reader.ts'
@@ -11,33 +11,33 @@ import { catchWireFault, type Decoded, EncodeError, wireError } from '../wire-er
 
 const FRAME_VERSION = 1
 
-/** The closed list of record types: number and schema of each. */
+/** The type id and schema of each record. */
 export type FramedTypes = { readonly [type: string]: { readonly id: number; readonly message: Message } }
 
-/** Any record of the list as it is read. */
+/** The union of decoded records. */
 export type FramedOf<T extends FramedTypes> = {
   readonly [K in keyof T]: { readonly type: K; readonly value: Value<T[K]['message']> }
 }[keyof T]
 
-/** Any record of the list as it may be written. */
+/** The union of encoder inputs. */
 export type FramedInputOf<T extends FramedTypes> = {
   readonly [K in keyof T]: { readonly type: K; readonly value: Input<T[K]['message']> }
 }[keyof T]
 
 export interface FramedRecords<T extends FramedTypes> {
-  /** Spells a record, at its newest version unless told. Throws `EncodeError`. */
+  /** Defaults to the newest version. Throws `EncodeError`. */
   encode(record: FramedInputOf<T>, version?: number): Buffer
-  /** Reads a record; a type or version that is not known is an error of that reason. */
+  /** Fails with `unknown-type` or `unknown-version` for a record from a later Kafka release. */
   decode(buffer: Buffer): Decoded<FramedOf<T>>
 }
 
-/** Makes the codec of a closed list of record types. */
+/** Creates the codec for a set of record types. */
 export function framedRecords<const T extends FramedTypes>(types: T): FramedRecords<T> {
   const byId = new Map(Object.entries(types).map(([type, { id, message }]) => [id, { type, message }]))
   return {
     encode(record, version) {
       const known = types[record.type as string]
-      if (known === undefined) throw new EncodeError(`no record type ${String(record.type)}`)
+      if (known === undefined) throw new EncodeError(`unknown record type ${String(record.type)}`)
       const wanted = version ?? known.message.versions.max
       const writer = new Writer()
       writer.uvarint(FRAME_VERSION)
@@ -51,10 +51,10 @@ export function framedRecords<const T extends FramedTypes>(types: T): FramedReco
         const reader = new Reader(buffer)
         const frameVersion = reader.uvarint()
         if (frameVersion !== FRAME_VERSION)
-          return wireError('unknown-version', `frame version ${frameVersion}`)
+          return wireError('unknown-version', `unknown frame version ${frameVersion}`)
         const id = reader.uvarint()
         const known = byId.get(id)
-        if (known === undefined) return wireError('unknown-type', `record type ${id}`, 1)
+        if (known === undefined) return wireError('unknown-type', `unknown record type ${id}`, 1)
         const version = reader.uvarint()
         if (!hasVersion(known.message, version)) {
           return wireError('unknown-version', `${known.type} version ${version}`, 2)
@@ -62,9 +62,9 @@ export function framedRecords<const T extends FramedTypes>(types: T): FramedReco
         const read = compile(known.message, version).decode(buffer, reader.position)
         if (!read.ok) return read
         if (read.position !== buffer.length) {
-          return wireError('trailing-bytes', `bytes behind a ${known.type}`, read.position)
+          return wireError('trailing-bytes', `trailing bytes after ${known.type}`, read.position)
         }
-        // The id chose the type, and the type's schema made the value.
+        // The value was decoded with the schema of this type, so the cast is safe.
         return {
           ok: true,
           value: { type: known.type, value: read.value } as FramedOf<T>,

@@ -1,8 +1,8 @@
 /**
- * The records of `__consumer_offsets` as a closed union: offsets and groups of every kind (KIP-848, 932, 1071).
+ * The records of `__consumer_offsets`: committed offsets and all group types (KIP-848, KIP-932, KIP-1071).
  *
- * A group's state is what these records say, last one first; a null value takes the key back. Kinds 0 and 1 are
- * both committed offsets; nobody writes 0 any more.
+ * The latest record of a key wins, and a null value is a tombstone. Types 0 and 1 are both offset commits,
+ * but type 0 is no longer written.
  */
 import {
   groupMetadataKey,
@@ -63,7 +63,7 @@ export type * from './groups/consumer-group.ts'
 export type * from './groups/share-group.ts'
 export type * from './groups/streams-group.ts'
 
-/** Number and schemas by name. */
+/** The type id and schemas of each record. */
 export const groupRecordKinds = {
   LegacyOffsetCommit: { id: 0, key: legacyOffsetCommitKey, value: legacyOffsetCommitValue },
   OffsetCommit: { id: 1, key: offsetCommitKey, value: offsetCommitValue },
@@ -155,8 +155,8 @@ export type GroupRecordType = GroupRecord['type']
 
 const groupRecords = recordFamily(groupRecordKinds)
 
-/** The key and value of a record, the value at its newest version unless told; throws `EncodeError`. */
+/** The value defaults to its newest version. Throws `EncodeError`. */
 export const encodeGroupRecord = groupRecords.encode
 
-/** Reads a record; its kind or version may be one of a later Kafka, which is an error that tells so. */
+/** Returns an error for a type or version from a later Kafka release. */
 export const decodeGroupRecord = groupRecords.decode

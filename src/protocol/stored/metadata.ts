@@ -1,8 +1,8 @@
 /**
- * The records of the metadata log as a closed union, and their bytes: frame version 1, type and version as
- * unsigned varints, then the record (KIP-631).
+ * The records of the metadata log. Each has three unsigned varints (frame version 1, type and version) before
+ * its body (KIP-631).
  *
- * Written at the version that goes with the metadata.version which this broker reports; read at any.
+ * Records are written at the version for this broker's metadata.version, and read at any known version.
  */
 
 import { type FramedInputOf, type FramedOf, framedRecords } from './framed-record.ts'
@@ -44,7 +44,7 @@ export type * from './metadata/cluster-records.ts'
 export type * from './metadata/settings-records.ts'
 export type * from './metadata/topic-records.ts'
 
-/** Number and schemas by name. */
+/** The type id and schema of each record. */
 export const metadataRecordTypes = {
   RegisterBrokerRecord: { id: 0, message: registerBrokerRecord },
   UnregisterBrokerRecord: { id: 1, message: unregisterBrokerRecord },
@@ -81,8 +81,8 @@ export type MetadataRecordType = MetadataRecord['type']
 
 const metadataRecords = framedRecords(metadataRecordTypes)
 
-/** The bytes of a record in the metadata log, at its newest version unless the metadata.version says otherwise. */
+/** Uses the newest version, unless the caller passes the one that metadata.version requires. */
 export const encodeMetadataRecord = metadataRecords.encode
 
-/** Reads a record of the metadata log; a type or version that is not known is an error, never skipped. */
+/** An unknown type or version is an error, and must not be skipped. */
 export const decodeMetadataRecord = metadataRecords.decode

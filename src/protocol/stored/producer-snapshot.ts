@@ -1,5 +1,6 @@
 /**
- * `<offset>.snapshot`: what a partition knows of its producers at an offset. The CRC covers all that follows it.
+ * The schema of `<offset>.snapshot`, a partition's producer state at an offset. The CRC covers all bytes
+ * after it.
  */
 import { array, type Input, int16, int32, int64, struct, uint32, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'

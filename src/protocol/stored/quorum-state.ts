@@ -1,6 +1,4 @@
-/**
- * `quorum-state`: term, vote and leader of a voter, kept as JSON with these fields (KIP-595, KIP-853).
- */
+/** The JSON fields of the `quorum-state` file: a voter's epoch, vote and leader (KIP-595, KIP-853). */
 import { array, type Input, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 

@@ -1,8 +1,9 @@
 /**
- * Records that come as key and value, the way the coordinators keep them in their topics: the key says which
- * kind of record it is (int16), the value says its version (int16), and no value means that the key is gone.
+ * The format of coordinator records. The key starts with an int16 record type, and the value with an int16
+ * version. A null value is a tombstone.
  *
- * A family is the closed list of kinds of one topic. Kinds are named without the `Key` and `Value` of their schemas.
+ * A family is the set of record types of one topic. Types are named after their schemas, without `Key` and
+ * `Value`.
  */
 import { compile } from '../codec/compile.ts'
 import { Reader } from '../codec/reader.ts'
@@ -11,7 +12,7 @@ import type { Input, Value } from '../schema/field.ts'
 import { hasVersion, type Message } from '../schema/message.ts'
 import { catchWireFault, type Decoded, wireError } from '../wire-error.ts'
 
-/** One kind: its number and the schemas of its key (which has version 0 only) and value. */
+/** A record type: its id, its key schema (version 0 only) and its value schema. */
 export interface RecordKind {
   readonly id: number
   readonly key: Message
@@ -20,7 +21,7 @@ export interface RecordKind {
 
 export type RecordKinds = { readonly [type: string]: RecordKind }
 
-/** Any record of the family as it is read; `value` is null for a tombstone. */
+/** The union of decoded records. `value` is null for a tombstone. */
 export type RecordOf<K extends RecordKinds> = {
   readonly [T in keyof K]: {
     readonly type: T
@@ -29,7 +30,7 @@ export type RecordOf<K extends RecordKinds> = {
   }
 }[keyof K]
 
-/** Any record of the family as it may be written. */
+/** The union of encoder inputs. */
 export type RecordInputOf<K extends RecordKinds> = {
   readonly [T in keyof K]: {
     readonly type: T
@@ -38,26 +39,28 @@ export type RecordInputOf<K extends RecordKinds> = {
   }
 }[keyof K]
 
-/** The bytes of a record as a batch holds them. */
 export interface KeyAndValue {
   readonly key: Buffer
   readonly value: Buffer | null
 }
 
 export interface RecordFamily<K extends RecordKinds> {
-  /** Spells a record; the value at its newest version unless told. Throws `EncodeError`. */
+  /** The value defaults to its newest version. Throws `EncodeError`. */
   encode(record: RecordInputOf<K>, valueVersion?: number): KeyAndValue
-  /** Reads a record. Kinds and versions that are not known are errors of that reason; the caller may skip them. */
+  /**
+   * Fails with `unknown-type` or `unknown-version` for a record from a later Kafka release, which the caller
+   * may skip.
+   */
   decode(key: Buffer, value: Buffer | null): Decoded<RecordOf<K>>
 }
 
-/** Makes the codec of a closed list of kinds. */
+/** Creates the codec for a set of record types. */
 export function recordFamily<const K extends RecordKinds>(kinds: K): RecordFamily<K> {
   const byId = new Map(Object.entries(kinds).map(([type, kind]) => [kind.id, { type, kind }]))
   return {
     encode(record, valueVersion) {
       const kind = kinds[record.type as string]
-      if (kind === undefined) throw new Error(`no record kind ${String(record.type)}`)
+      if (kind === undefined) throw new Error(`unknown record type ${String(record.type)}`)
       const key = prefixed(kind.id, kind.key, 0, record.key)
       if (record.value === null) return { key, value: null }
       const version = valueVersion ?? kind.value.versions.max
@@ -67,19 +70,19 @@ export function recordFamily<const K extends RecordKinds>(kinds: K): RecordFamil
       catchWireFault<RecordOf<K>>(() => {
         const id = new Reader(key).int16()
         const known = byId.get(id)
-        if (known === undefined) return wireError('unknown-type', `record of kind ${id}`)
+        if (known === undefined) return wireError('unknown-type', `unknown record type ${id}`)
         const keyRead = decodeWhole(known.kind.key, 0, key)
         if (!keyRead.ok) return keyRead
         const valueRead = value === null ? null : decodeVersioned(known.kind.value, value)
         if (valueRead !== null && !valueRead.ok) return valueRead
         const record = { type: known.type, key: keyRead.value, value: valueRead?.value ?? null }
-        // The id chose the kind, and the kind's schemas made key and value.
+        // The key and value were decoded with the schemas of this type, so the cast is safe.
         return { ok: true, value: record as RecordOf<K>, position: value?.length ?? 0 }
       }),
   }
 }
 
-/** An int16 and a message behind it. */
+/** Encodes a message after an int16 prefix. */
 function prefixed(prefix: number, message: Message, version: number, value: unknown): Buffer {
   const writer = new Writer()
   writer.int16(prefix, message.name)
@@ -87,18 +90,18 @@ function prefixed(prefix: number, message: Message, version: number, value: unkn
   return writer.finishFlat()
 }
 
-/** The message behind a buffer's first int16, which must end where the buffer ends. */
+/** Decodes the message after the int16 prefix. Trailing bytes are an error. */
 function decodeWhole(message: Message, version: number, buffer: Buffer): Decoded<unknown> {
   const decoded = compile(message, version).decode(buffer, 2)
   if (!decoded.ok || decoded.position === buffer.length) return decoded
   return wireError(
     'trailing-bytes',
-    `${buffer.length - decoded.position} bytes behind a ${message.name}`,
+    `${buffer.length - decoded.position} trailing bytes after ${message.name}`,
     decoded.position,
   )
 }
 
-/** Spells a message with its version (int16) before it: a value, a snapshot, a principal. */
+/** Encodes a message with an int16 version prefix. */
 export function encodeVersioned<M extends Message>(
   message: M,
   value: Input<M>,
@@ -107,7 +110,7 @@ export function encodeVersioned<M extends Message>(
   return prefixed(version, message, version, value)
 }
 
-/** Reads a message that has its version (int16) before it, and nothing behind it. */
+/** Decodes a message with an int16 version prefix. Trailing bytes are an error. */
 export function decodeVersioned<M extends Message>(message: M, buffer: Buffer): Decoded<Value<M>> {
   return catchWireFault<Value<M>>(() => {
     const version = new Reader(buffer).int16()

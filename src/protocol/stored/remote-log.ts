@@ -1,6 +1,4 @@
-/**
- * Records of `__remote_log_metadata`, which tells where segments were copied to (KIP-405).
- */
+/** The records of `__remote_log_metadata`, which track segments in tiered storage (KIP-405). */
 import {
   array,
   bool,
@@ -94,7 +92,7 @@ export const remotePartitionDeleteMetadataRecord = message({
 export type RemotePartitionDeleteMetadataRecord = Value<typeof remotePartitionDeleteMetadataRecord>
 export type RemotePartitionDeleteMetadataRecordInput = Input<typeof remotePartitionDeleteMetadataRecord>
 
-/** Number and schemas by name. */
+/** The type id and schema of each record. */
 export const remoteLogRecordTypes = {
   RemoteLogSegmentMetadataRecord: { id: 0, message: remoteLogSegmentMetadataRecord },
   RemoteLogSegmentMetadataUpdateRecord: { id: 1, message: remoteLogSegmentMetadataUpdateRecord },
@@ -107,8 +105,6 @@ export type RemoteLogRecordInput = FramedInputOf<typeof remoteLogRecordTypes>
 
 const remoteLogRecords = framedRecords(remoteLogRecordTypes)
 
-/** The bytes of a record of the remote log's metadata topic. */
 export const encodeRemoteLogRecord = remoteLogRecords.encode
 
-/** Reads a record of the remote log's metadata topic. */
 export const decodeRemoteLogRecord = remoteLogRecords.decode

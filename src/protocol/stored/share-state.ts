@@ -1,6 +1,4 @@
-/**
- * Records of `__share_group_state`: how far a share group has come with a partition (KIP-932).
- */
+/** The records of `__share_group_state`, which hold the delivery state of each share partition (KIP-932). */
 import {
   array,
   type Input,
@@ -69,7 +67,7 @@ export const shareUpdateValue = message({
 export type ShareUpdateValue = Value<typeof shareUpdateValue>
 export type ShareUpdateValueInput = Input<typeof shareUpdateValue>
 
-/** Number and schemas by name. */
+/** The type id and schemas of each record. */
 export const shareStateRecordKinds = {
   ShareSnapshot: { id: 0, key: shareSnapshotKey, value: shareSnapshotValue },
   ShareUpdate: { id: 1, key: shareUpdateKey, value: shareUpdateValue },
@@ -80,8 +78,8 @@ export type ShareStateRecordInput = RecordInputOf<typeof shareStateRecordKinds>
 
 const shareStateRecords = recordFamily(shareStateRecordKinds)
 
-/** The key and value of a record, the value at its newest version unless told; throws `EncodeError`. */
+/** The value defaults to its newest version. Throws `EncodeError`. */
 export const encodeShareStateRecord = shareStateRecords.encode
 
-/** Reads a record; its kind or version may be one of a later Kafka, which is an error that tells so. */
+/** Returns an error for a type or version from a later Kafka release. */
 export const decodeShareStateRecord = shareStateRecords.decode

@@ -1,6 +1,4 @@
-/**
- * Records of `__transaction_state`: one for each change of a transaction (KIP-98, KIP-890).
- */
+/** The records of `__transaction_state`, one per state change of a transaction (KIP-98, KIP-890). */
 import { array, type Input, int8, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 import { type RecordInputOf, type RecordOf, recordFamily } from './record-family.ts'
@@ -36,7 +34,7 @@ export const transactionLogValue = message({
 export type TransactionLogValue = Value<typeof transactionLogValue>
 export type TransactionLogValueInput = Input<typeof transactionLogValue>
 
-/** Number and schemas by name. */
+/** The type id and schemas of each record. */
 export const transactionRecordKinds = {
   TransactionLog: { id: 0, key: transactionLogKey, value: transactionLogValue },
 }
@@ -46,8 +44,8 @@ export type TransactionRecordInput = RecordInputOf<typeof transactionRecordKinds
 
 const transactionRecords = recordFamily(transactionRecordKinds)
 
-/** The key and value of a record, the value at its newest version unless told; throws `EncodeError`. */
+/** The value defaults to its newest version. Throws `EncodeError`. */
 export const encodeTransactionRecord = transactionRecords.encode
 
-/** Reads a record; its kind or version may be one of a later Kafka, which is an error that tells so. */
+/** Returns an error for a type or version from a later Kafka release. */
 export const decodeTransactionRecord = transactionRecords.decode

@@ -1,8 +1,8 @@
 /**
- * Everything that can be spelled in bytes, by kind and name, with what stands before the message itself.
+ * Every message that `sluice wire` can encode, by kind and name, with the prefix that precedes it.
  *
- * `body` has nothing before it, `version` an int16 version, `key` an int16 record type, `frame` three varints: frame
- * version 1, record type, version.
+ * `body` has no prefix, `version` has an int16 version, and `key` has an int16 record type. `frame` has three
+ * varints: frame version 1, record type and version.
  */
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../consumer-protocol.ts'
 import { requestHeader, responseHeader } from '../header-schemas.ts'
@@ -29,31 +29,31 @@ import { transactionRecordKinds } from '../stored/transaction-log.ts'
 
 export type Prefix = 'body' | 'version' | 'key' | 'frame'
 
-export interface Spelling {
+export interface Encoding {
   readonly message: Message
   readonly prefix: Prefix
   /** The record type of `key` and `frame`. */
   readonly id: number
 }
 
-type Spellings = ReadonlyMap<string, Spelling>
+type Encodings = ReadonlyMap<string, Encoding>
 
-function listed(prefix: Prefix, messages: readonly Message[]): Spellings {
+function listed(prefix: Prefix, messages: readonly Message[]): Encodings {
   return new Map(messages.map((message) => [message.name, { message, prefix, id: 0 }]))
 }
 
-function keys(kinds: RecordKinds): Spellings {
+function keys(kinds: RecordKinds): Encodings {
   return new Map(Object.values(kinds).map(({ id, key }) => [key.name, { message: key, prefix: 'key', id }]))
 }
 
-function values(kinds: RecordKinds): Spellings {
+function values(kinds: RecordKinds): Encodings {
   return listed(
     'version',
     Object.values(kinds).map(({ value }) => value),
   )
 }
 
-function framed(types: FramedTypes): Spellings {
+function framed(types: FramedTypes): Encodings {
   return new Map(
     Object.entries(types).map(([name, { id, message }]) => [name, { message, prefix: 'frame', id }]),
   )
@@ -75,7 +75,7 @@ const otherControlRecords = [
 ]
 
 /** By kind, then by the name of the API or message. */
-export const spellings: ReadonlyMap<string, Spellings> = new Map<string, Spellings>([
+export const encodings: ReadonlyMap<string, Encodings> = new Map<string, Encodings>([
   ['request', requests],
   ['response', responses],
   ['header', listed('body', [requestHeader, responseHeader])],

@@ -1,8 +1,9 @@
 /**
- * One line of `sluice wire decode` and `sluice wire encode`: JSON with bytes in hex, to JSON with their meaning, and back.
+ * Converts one input line of `sluice wire decode` or `sluice wire encode`.
  *
- * `{"api","version","kind","hex"}` becomes `{"api","version","kind","json"}` and the other way round. Frames have their
- * header beside it, control records their key. What cannot be read becomes `{"error"}`; nothing is thrown.
+ * Decoding turns `{"api","version","kind","hex"}` into `{"api","version","kind","json"}`, and encoding does
+ * the reverse. Frames also have a header, and control records a key. Invalid input produces `{"error"}` and
+ * never throws.
  */
 import { compile } from '../codec/compile.ts'
 import { type Json, type JsonObject, messageFromJson, messageToJson } from '../codec/json.ts'
@@ -14,16 +15,16 @@ import { apiByName } from '../messages/index.ts'
 import { readRecordSet } from '../records/record-set.ts'
 import { hasVersion, type Message } from '../schema/message.ts'
 import { EncodeError, WireFault } from '../wire-error.ts'
-import { type Spelling, spellings } from './kinds.ts'
+import { type Encoding, encodings } from './kinds.ts'
 import { recordSetFromJson, recordSetToJson } from './records-json.ts'
 
 export type WireMode = 'decode' | 'encode'
 
-/** A batch of a `records` line may unpack to this. */
-const UNPACKED_SIZE_BYTES_MAX = 64 * 1024 * 1024
+/** The decompression limit for each batch in a `records` line. */
+const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
 const FRAME_VERSION = 1
 
-/** The answer to one line, without its newline. */
+/** Returns the output line, without a newline. */
 export function wireLine(mode: WireMode, line: string): string {
   try {
     const given = parsed(line)
@@ -44,21 +45,21 @@ function parsed(line: string): JsonObject {
   try {
     json = JSON.parse(line)
   } catch {
-    throw fault('the line is no JSON')
+    throw fault('the line is not valid JSON')
   }
   if (typeof json !== 'object' || json === null || Array.isArray(json))
-    throw fault('the line is no JSON object')
+    throw fault('the line is not a JSON object')
   return json as JsonObject
 }
 
-/** What the line says it is about. */
-interface Subject {
+/** The message type that a line names. */
+interface LineType {
   readonly kind: string
   readonly api: string
   readonly version: number
 }
 
-function subjectOf(given: JsonObject): Subject {
+function lineTypeOf(given: JsonObject): LineType {
   const { kind, api, version } = given
   if (typeof kind !== 'string') throw fault('kind is missing')
   if (typeof api !== 'string') throw fault('api is missing')
@@ -68,17 +69,17 @@ function subjectOf(given: JsonObject): Subject {
 
 function hexOf(given: JsonObject): Buffer {
   const { hex } = given
-  if (typeof hex !== 'string' || !/^([0-9a-f]{2})*$/i.test(hex)) throw fault('hex is missing or no hex')
+  if (typeof hex !== 'string' || !/^([0-9a-f]{2})*$/i.test(hex)) throw fault('hex is missing or invalid')
   return Buffer.from(hex, 'hex')
 }
 
-function spellingOf({ kind, api, version }: Subject): Spelling {
-  const ofKind = spellings.get(kind)
-  if (ofKind === undefined) throw fault(`no kind ${kind}`)
-  const spelling = ofKind.get(api)
-  if (spelling === undefined) throw fault(`no ${kind} ${api}`)
-  requireVersion(spelling.message, version)
-  return spelling
+function encodingOf({ kind, api, version }: LineType): Encoding {
+  const ofKind = encodings.get(kind)
+  if (ofKind === undefined) throw fault(`unknown kind ${kind}`)
+  const encoding = ofKind.get(api)
+  if (encoding === undefined) throw fault(`unknown ${kind} ${api}`)
+  requireVersion(encoding.message, version)
+  return encoding
 }
 
 function requireVersion(message: Message, version: number): void {
@@ -87,32 +88,32 @@ function requireVersion(message: Message, version: number): void {
 
 function decoded(given: JsonObject): JsonObject {
   if (given.kind === 'records') {
-    const set = readRecordSet(hexOf(given), UNPACKED_SIZE_BYTES_MAX)
+    const set = readRecordSet(hexOf(given), DECOMPRESSED_BYTES_MAX)
     if (!set.ok) throw fault(set.error.message)
     return { api: given.api ?? null, kind: given.kind, json: recordSetToJson(set.value) }
   }
-  const subject = subjectOf(given)
+  const lineType = lineTypeOf(given)
   const reader = new Reader(hexOf(given))
-  if (subject.kind === 'request-frame' || subject.kind === 'response-frame')
-    return decodedFrame(subject, reader)
-  const spelling = spellingOf(subject)
-  readPrefix(spelling, subject.version, reader)
-  return { ...subject, json: decodedMessage(spelling.message, subject.version, reader, true) }
+  if (lineType.kind === 'request-frame' || lineType.kind === 'response-frame')
+    return decodedFrame(lineType, reader)
+  const encoding = encodingOf(lineType)
+  readPrefix(encoding, lineType.version, reader)
+  return { ...lineType, json: decodedMessage(encoding.message, lineType.version, reader, true) }
 }
 
-/** Reads a message and moves the reader behind it; `isLast` when nothing may follow. */
+/** Decodes a message and advances the reader. With `isLast`, trailing bytes are an error. */
 function decodedMessage(message: Message, version: number, reader: Reader, isLast: boolean): JsonObject {
   const read = compile(message, version).decode(reader.buffer, reader.position)
   if (!read.ok)
     throw new WireFault(read.error.reason, `${read.error.message} at byte ${read.error.position}`, 0)
   reader.position = read.position
-  if (isLast && reader.remaining > 0) throw fault(`${reader.remaining} bytes behind the message`)
+  if (isLast && reader.remaining > 0) throw fault(`${reader.remaining} trailing bytes after the message`)
   return messageToJson(message, version, read.value)
 }
 
-function readPrefix({ prefix, id, message }: Spelling, version: number, reader: Reader): void {
+function readPrefix({ prefix, id, message }: Encoding, version: number, reader: Reader): void {
   const expect = (what: string, found: number, wanted: number): void => {
-    if (found !== wanted) throw fault(`${message.name}: ${what} ${found}, ${wanted} is wanted`)
+    if (found !== wanted) throw fault(`${message.name}: found ${what} ${found}, expected ${wanted}`)
   }
   if (prefix === 'version') expect('version', reader.int16(), version)
   if (prefix === 'key') expect('record type', reader.int16(), id)
@@ -124,25 +125,26 @@ function readPrefix({ prefix, id, message }: Spelling, version: number, reader: 
 }
 
 /** The schemas of a frame: header and body. */
-function frameOf({ kind, api: name, version }: Subject) {
+function frameOf({ kind, api: name, version }: LineType) {
   const api = apiByName(name)
-  if (api === undefined) throw fault(`no API ${name}`)
+  if (api === undefined) throw fault(`unknown API ${name}`)
   requireVersion(api.request, version)
   return kind === 'request-frame'
     ? { header: requestHeader, headerVersion: requestHeaderVersion(api, version), body: api.request }
     : { header: responseHeader, headerVersion: responseHeaderVersion(api, version), body: api.response }
 }
 
-function decodedFrame(subject: Subject, reader: Reader): JsonObject {
-  const { header, headerVersion, body } = frameOf(subject)
+function decodedFrame(lineType: LineType, reader: Reader): JsonObject {
+  const { header, headerVersion, body } = frameOf(lineType)
   const sizeBytes = reader.int32()
-  if (sizeBytes !== reader.remaining) throw fault(`a frame of ${sizeBytes} bytes has ${reader.remaining}`)
+  if (sizeBytes !== reader.remaining)
+    throw fault(`the frame declares ${sizeBytes} bytes but has ${reader.remaining}`)
   const headerJson = decodedMessage(header, headerVersion, reader, false)
   return {
-    ...subject,
+    ...lineType,
     headerVersion,
     header: headerJson,
-    json: decodedMessage(body, subject.version, reader, true),
+    json: decodedMessage(body, lineType.version, reader, true),
   }
 }
 
@@ -151,20 +153,20 @@ function encoded(given: JsonObject): JsonObject {
     const bytes = recordSetFromJson(given.json ?? given)
     return { api: given.api ?? null, kind: given.kind, hex: bytes.toString('hex') }
   }
-  const subject = subjectOf(given)
+  const lineType = lineTypeOf(given)
   const writer = new Writer()
-  if (subject.kind === 'request-frame' || subject.kind === 'response-frame') {
-    const { header, headerVersion, body } = frameOf(subject)
+  if (lineType.kind === 'request-frame' || lineType.kind === 'response-frame') {
+    const { header, headerVersion, body } = frameOf(lineType)
     writer.int32(0, 'size')
     write(header, headerVersion, given.header, writer)
-    write(body, subject.version, given.json, writer)
+    write(body, lineType.version, given.json, writer)
     writer.patchInt32(0, writer.sizeBytes - 4)
   } else {
-    const spelling = spellingOf(subject)
-    writePrefix(spelling, subject.version, writer)
-    write(spelling.message, subject.version, given.json, writer)
+    const encoding = encodingOf(lineType)
+    writePrefix(encoding, lineType.version, writer)
+    write(encoding.message, lineType.version, given.json, writer)
   }
-  return { ...subject, hex: writer.finishFlat().toString('hex') }
+  return { ...lineType, hex: writer.finishFlat().toString('hex') }
 }
 
 function write(message: Message, version: number, json: Json | undefined, writer: Writer): void {
@@ -172,7 +174,7 @@ function write(message: Message, version: number, json: Json | undefined, writer
   compile(message, version).encode(messageFromJson(message, version, json), writer)
 }
 
-function writePrefix({ prefix, id, message }: Spelling, version: number, writer: Writer): void {
+function writePrefix({ prefix, id, message }: Encoding, version: number, writer: Writer): void {
   if (prefix === 'version') writer.int16(version, message.name)
   if (prefix === 'key') writer.int16(id, message.name)
   if (prefix === 'frame') {

@@ -1,8 +1,9 @@
 /**
- * Record sets as JSON, and back: every field of every batch header, and the records with absolute offsets and times.
+ * Converts record sets to and from JSON, with all batch header fields and with absolute offsets and
+ * timestamps.
  *
- * Reading JSON makes batches of magic 2 only. What was packed is packed again by our own codecs: other bytes, the
- * same records.
+ * Only batches of magic 2 can be encoded. Compressed batches are recompressed, so the records are the same
+ * but the bytes may differ.
  */
 import { bytesFromJson, int64FromJson, type Json, type JsonObject } from '../codec/json.ts'
 import {
@@ -115,25 +116,26 @@ function fault(path: string, what: string): WireFault {
 
 function objectFrom(json: Json | undefined, path: string): JsonObject {
   if (typeof json !== 'object' || json === null || Array.isArray(json))
-    throw fault(path, 'an object is wanted')
+    throw fault(path, 'expected an object')
   return json as JsonObject
 }
 
 function arrayFrom(json: Json | undefined, path: string): readonly Json[] {
-  if (!Array.isArray(json)) throw fault(path, 'an array is wanted')
+  if (!Array.isArray(json)) throw fault(path, 'expected an array')
   return json
 }
 
 function integerFrom(json: Json | undefined, bits: 16 | 32, path: string): number {
   const limit = 2 ** (bits - 1)
   if (typeof json === 'number' && Number.isInteger(json) && json >= -limit && json < limit) return json
-  throw fault(path, `an integer of ${bits} bits is wanted`)
+  throw fault(path, `expected a ${bits}-bit integer`)
 }
 
-/** The bytes of the batches that the JSON describes; raises a `WireFault` with the path of what is wrong. */
+/** Encodes the batches. Throws a `WireFault` with the path of the invalid value. */
 export function recordSetFromJson(json: Json): Buffer {
   const set = objectFrom(json, 'records')
-  if ((set.trailingBytes ?? 0) !== 0) throw fault('trailingBytes', 'what they are is not told')
+  if ((set.trailingBytes ?? 0) !== 0)
+    throw fault('trailingBytes', 'cannot be encoded, because their content is unknown')
   return Buffer.concat(
     arrayFrom(set.batches, 'batches').map((batch, index) => batchFromJson(batch, `batches[${index}]`)),
   )
@@ -141,11 +143,11 @@ export function recordSetFromJson(json: Json): Buffer {
 
 function batchFromJson(json: Json, path: string): Buffer {
   const batch = objectFrom(json, path)
-  if (batch.magic !== 2) throw fault(path, 'only batches of magic 2 are written')
+  if (batch.magic !== 2) throw fault(path, 'only batches of magic 2 can be encoded')
   if (batch.records === undefined) throw fault(path, 'records are missing')
   const attributes = integerFrom(batch.attributes, 16, `${path}.attributes`)
   const codec = codecOfCode(attributes & COMPRESSION_MASK)
-  if (codec === null) throw fault(`${path}.attributes`, 'no known codec')
+  if (codec === null) throw fault(`${path}.attributes`, 'unknown compression codec')
   const int64 = (name: string): bigint => int64FromJson(batch[name] ?? null, `${path}.${name}`)
   const header = {
     baseOffset: int64('baseOffset'),
@@ -176,7 +178,7 @@ function recordFromJson(json: Json, baseOffset: bigint, baseTimestamp: bigint, p
     value: nullable(record.value),
     headers: arrayFrom(record.headers ?? [], `${path}.headers`).map((header) => {
       const { key, value } = objectFrom(header, path)
-      if (typeof key !== 'string') throw fault(path, 'a header key is wanted')
+      if (typeof key !== 'string') throw fault(path, 'expected a header key')
       return { key, value: nullable(value) }
     }),
   }

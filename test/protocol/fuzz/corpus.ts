@@ -16,7 +16,7 @@ import { decodeVersioned } from '../../../src/protocol/stored/record-family.ts'
 import { decodeRemoteLogRecord } from '../../../src/protocol/stored/remote-log.ts'
 import { decodeShareStateRecord } from '../../../src/protocol/stored/share-state.ts'
 import { decodeTransactionRecord } from '../../../src/protocol/stored/transaction-log.ts'
-import { spellings } from '../../../src/protocol/wire/kinds.ts'
+import { encodings } from '../../../src/protocol/wire/kinds.ts'
 import { catchWireFault, type Decoded } from '../../../src/protocol/wire-error.ts'
 import { type GoldenLine, readGoldenLines } from '../golden-files.ts'
 
@@ -32,7 +32,7 @@ export interface Seed {
 const UNPACKED_SIZE_BYTES_MAX = 64 * 1024
 
 function messageOf(line: GoldenLine): Message {
-  const message = spellings.get(line.kind)?.get(line.api)?.message
+  const message = encodings.get(line.kind)?.get(line.api)?.message
   if (message === undefined) throw new Error(`no message for ${line.kind} ${line.api}`)
   return message
 }

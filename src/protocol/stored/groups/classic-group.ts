@@ -1,6 +1,4 @@
-/**
- * Records of `__consumer_offsets` about committed offsets and classic groups.
- */
+/** The `__consumer_offsets` records of committed offsets and classic groups. */
 import {
   array,
   bytes,

@@ -1,6 +1,4 @@
-/**
- * Records of `__consumer_offsets` about consumer groups with server-side assignment (KIP-848).
- */
+/** The `__consumer_offsets` records of consumer groups with server-side assignment (KIP-848). */
 import {
   array,
   bytes,
@@ -79,7 +77,7 @@ export const consumerGroupMemberMetadataValue = message({
     subscribedTopicRegex: string({ nullable: true }),
     rebalanceTimeoutMs: int32({ default: -1 }),
     serverAssignor: string({ nullable: true }),
-    // Null must be given: left out, it is a classic member without protocols, for that is Kafka's default.
+    // Pass null explicitly. If omitted, Kafka's default makes this a classic member without protocols.
     classicMemberMetadata: struct(
       { sessionTimeoutMs: int32(), supportedProtocols: array(struct({ name: string(), metadata: bytes() })) },
       { nullable: true, tag: 0 },

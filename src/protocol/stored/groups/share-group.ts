@@ -1,6 +1,4 @@
-/**
- * Records of `__consumer_offsets` about share groups (KIP-932).
- */
+/** The `__consumer_offsets` records of share groups (KIP-932). */
 import {
   array,
   type Input,

@@ -1,6 +1,4 @@
-/**
- * Records of `__consumer_offsets` about streams groups (KIP-1071).
- */
+/** The `__consumer_offsets` records of streams groups (KIP-1071). */
 import {
   array,
   type Input,

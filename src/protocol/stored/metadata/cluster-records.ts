@@ -1,5 +1,5 @@
 /**
- * Records of the metadata log about nodes, features, producer ids and transactions of records (KIP-631, KIP-866, KIP-868).
+ * Metadata records for nodes, features, producer ids and metadata transactions (KIP-631, KIP-866, KIP-868).
  */
 import {
   array,

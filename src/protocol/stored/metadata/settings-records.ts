@@ -1,6 +1,4 @@
-/**
- * Records of the metadata log about configs, quotas, ACLs, SCRAM users and delegation tokens.
- */
+/** Metadata records for configs, quotas, ACLs, SCRAM credentials and delegation tokens. */
 import {
   array,
   bool,

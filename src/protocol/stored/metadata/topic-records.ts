@@ -1,6 +1,4 @@
-/**
- * Records of the metadata log about topics and partitions (KIP-631, KIP-966).
- */
+/** Metadata records for topics and partitions (KIP-631, KIP-966). */
 import { array, type Input, int8, int32, string, uuid, type Value } from '../../schema/field.ts'
 import { message } from '../../schema/message.ts'
 
