@@ -67,7 +67,7 @@ interface Served {
   readonly accepted: Array<{ readonly stream: PeerStream; readonly collector: Collector }>
 }
 
-async function serve(answer: PeerHandlers['answer'], tls: PeerTls | null = null): Promise<Served> {
+async function serve(handle: PeerHandlers['answer'], tls: PeerTls | null = null): Promise<Served> {
   const accepted: Served['accepted'] = []
   const server = await peers().serve(
     HOST,
@@ -79,7 +79,7 @@ async function serve(answer: PeerHandlers['answer'], tls: PeerTls | null = null)
         stream.send(Buffer.from('welcome'))
         return collector
       },
-      answer,
+      answer: handle,
     },
     tls,
   )
