@@ -5,24 +5,24 @@
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from './common/handler.ts'
+import { replyAsync, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
-import { refusedResources } from './refused-resources.ts'
+import { alterConfigsErrorResponse } from './refused-resources.ts'
 
 export const alterConfigsCommand = decided(alterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
   decide: (image, request, { node, takenBy }) =>
     decideAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
-  refuse: refusedResources,
+  refuse: alterConfigsErrorResponse,
   servedByAll: true,
 })
 
 export const alterConfigsHandler = serve(alterConfigs, (request, call) => {
   const { broker, apiVersion } = call
-  const { goOn, refused } = checkCordons(broker, request.resources)
-  const answer = broker.controller.call(alterConfigsCommand, apiVersion, { ...request, resources: goOn })
-  answerLater(
+  const { accepted, rejected } = checkCordons(broker, request.resources)
+  const response = broker.controller.call(alterConfigsCommand, apiVersion, { ...request, resources: accepted })
+  replyAsync(
     call,
-    answer.then((reply) => ({ ...reply, responses: [...reply.responses, ...refused] })),
+    response.then((reply) => ({ ...reply, responses: [...reply.responses, ...rejected] })),
   )
 })

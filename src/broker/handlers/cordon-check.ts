@@ -16,8 +16,8 @@ interface RequestedResource {
 /** Returns the resources to forward to the controller, and error responses for the others. */
 export function checkCordons<R extends RequestedResource>(broker: BrokerServices, resources: readonly R[]) {
   const { nodeId, logDirectories } = broker.config
-  const goOn: R[] = []
-  const refused = []
+  const accepted: R[] = []
+  const rejected = []
   for (const resource of resources) {
     const { resourceType, resourceName, configs } = resource
     const isThisBroker = resourceType === configResourceType.broker && resourceName === String(nodeId)
@@ -27,8 +27,8 @@ export function checkCordons<R extends RequestedResource>(broker: BrokerServices
       named.filter((name) => name !== ''),
       logDirectories,
     )
-    if (errorMessage === null) goOn.push(resource)
-    else refused.push({ resourceType, resourceName, errorCode: errorCode.INVALID_REQUEST, errorMessage })
+    if (errorMessage === null) accepted.push(resource)
+    else rejected.push({ resourceType, resourceName, errorCode: errorCode.INVALID_REQUEST, errorMessage })
   }
-  return { goOn, refused }
+  return { accepted, rejected }
 }

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from './common/handler.ts'
+import { replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const creation = decided(createTopics, {
@@ -56,5 +56,5 @@ export function forwardCreateTopics(
 }
 
 export const createTopicsHandler = serve(createTopics, (request, call) =>
-  answerLater(call, forwardCreateTopics(call.broker, call.apiVersion, request)),
+  replyAsync(call, forwardCreateTopics(call.broker, call.apiVersion, request)),
 )

@@ -12,7 +12,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type Call, serve } from './common/handler.ts'
 
-interface Answer {
+interface PartitionResult {
   readonly partitionIndex: number
   lowWatermark: bigint
   errorCode: number
@@ -21,24 +21,24 @@ interface Answer {
 const HIGH_WATERMARK = -1n
 const NO_OFFSET = -1n
 /** How often to check the log start offsets that followers report in their fetches. */
-const LOOK_MS = 20
+const POLL_MS = 20
 
 /** Deletes on the leader. Returns the offset that the low watermark must reach, or an error code. */
-function deleteBefore(partition: Partition, asked: bigint): { offset: number } | { errorCode: number } {
+function deleteBefore(partition: Partition, requested: bigint): { offset: number } | { errorCode: number } {
   const { log } = partition
   if (isInternalTopic(partition.topic)) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION }
   if (log.config.compacts && !log.config.deletes) return { errorCode: errorCode.POLICY_VIOLATION }
-  const offset = asked === HIGH_WATERMARK ? BigInt(log.highWatermark) : asked
+  const offset = requested === HIGH_WATERMARK ? BigInt(log.highWatermark) : requested
   if (offset < 0n || offset > BigInt(log.highWatermark) || !log.deleteRecordsBefore(Number(offset)))
     return { errorCode: errorCode.OFFSET_OUT_OF_RANGE }
   return { offset: Number(offset) }
 }
 
 /** A request that waits for every replica to delete, or for its timeout. */
-class DeletionInFlight {
+class DelayedDeleteRecords {
   readonly #call: Call<DeleteRecordsResponseInput>
-  readonly #topics: { readonly name: string; readonly partitions: Answer[] }[] = []
-  readonly #open = new Map<Answer, { readonly partition: Partition; readonly offset: number }>()
+  readonly #topics: { readonly name: string; readonly partitions: PartitionResult[] }[] = []
+  readonly #pending = new Map<PartitionResult, { readonly partition: Partition; readonly offset: number }>()
   readonly #deadlineMs: number
   #timer: Timer | null = null
 
@@ -47,7 +47,7 @@ class DeletionInFlight {
     this.#deadlineMs = call.broker.world.clock.monotonicMs() + Math.max(0, timeoutMs)
   }
 
-  topic(
+  addTopic(
     name: string,
     partitions: readonly { readonly partitionIndex: number; readonly offset: bigint }[],
   ): void {
@@ -57,45 +57,45 @@ class DeletionInFlight {
     })
   }
 
-  #delete(topic: string, partitionIndex: number, offset: bigint): Answer {
-    const answer: Answer = { partitionIndex, lowWatermark: NO_OFFSET, errorCode: 0 }
+  #delete(topic: string, partitionIndex: number, offset: bigint): PartitionResult {
+    const result: PartitionResult = { partitionIndex, lowWatermark: NO_OFFSET, errorCode: 0 }
     const partition = this.#call.broker.partitions.byName(topic, partitionIndex)
     const code = typeof partition === 'number' ? partition : partition.leaderError(-1)
     if (typeof partition === 'number' || code !== 0) {
-      answer.errorCode = code
-      return answer
+      result.errorCode = code
+      return result
     }
     const deleted = deleteBefore(partition, offset)
-    if ('errorCode' in deleted) answer.errorCode = deleted.errorCode
-    else this.#open.set(answer, { partition, offset: deleted.offset })
-    return answer
+    if ('errorCode' in deleted) result.errorCode = deleted.errorCode
+    else this.#pending.set(result, { partition, offset: deleted.offset })
+    return result
   }
 
   /** Responds if no partition is pending, and otherwise schedules the next check. */
-  look(): void {
+  poll(): void {
     const { brokerEpochs } = this.#call.broker.partitions
     const { clock } = this.#call.broker.world
-    const isOver = clock.monotonicMs() >= this.#deadlineMs
-    for (const [answer, { partition, offset }] of this.#open) {
+    const isExpired = clock.monotonicMs() >= this.#deadlineMs
+    for (const [result, { partition, offset }] of this.#pending) {
       const lowWatermark = partition.lowWatermark(brokerEpochs)
       const code = partition.leaderError(-1)
-      if (code !== 0) answer.errorCode = code
-      else if (lowWatermark >= offset) answer.lowWatermark = BigInt(lowWatermark)
-      else if (isOver) answer.errorCode = errorCode.REQUEST_TIMED_OUT
+      if (code !== 0) result.errorCode = code
+      else if (lowWatermark >= offset) result.lowWatermark = BigInt(lowWatermark)
+      else if (isExpired) result.errorCode = errorCode.REQUEST_TIMED_OUT
       else continue
-      this.#open.delete(answer)
+      this.#pending.delete(result)
     }
-    if (this.#open.size === 0 || this.#call.connection.closed) {
+    if (this.#pending.size === 0 || this.#call.connection.closed) {
       this.#timer?.cancel()
       this.#call.reply({ throttleTimeMs: 0, topics: this.#topics })
       return
     }
-    this.#timer = clock.schedule(LOOK_MS, () => this.look())
+    this.#timer = clock.schedule(POLL_MS, () => this.poll())
   }
 }
 
 export const deleteRecordsHandler = serve(deleteRecords, (request, call) => {
-  const deletion = new DeletionInFlight(call, request.timeoutMs)
-  for (const { name, partitions } of request.topics) deletion.topic(name, partitions)
-  deletion.look()
+  const deletion = new DelayedDeleteRecords(call, request.timeoutMs)
+  for (const { name, partitions } of request.topics) deletion.addTopic(name, partitions)
+  deletion.poll()
 })

@@ -1,5 +1,5 @@
 /** DescribeGroups (15), versions 0–6: classic groups with their members, each from its own coordinator. */
-import { describeGroup, refusedDescription } from '../../coordination/groups/describe/describe-groups.ts'
+import { describeGroup, describeGroupError } from '../../coordination/groups/describe/describe-groups.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
 import { allOperations } from './common/client-view.ts'
 import { serve } from './common/handler.ts'
@@ -13,7 +13,7 @@ export const describeGroupsHandler = serve(describeGroups, (request, call) => {
       const coordinator = call.broker.groups.of(groupId)
       const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
       if (typeof coordinator === 'number' || unavailable !== 0)
-        return refusedDescription(groupId, unavailable)
+        return describeGroupError(groupId, unavailable)
       return describeGroup(coordinator.state, groupId, call.apiVersion, operations)
     }),
   })

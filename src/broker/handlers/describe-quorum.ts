@@ -17,24 +17,24 @@ const FIRST_VERSION_WITH_NODES = 2
 
 type PartitionRow = DescribeQuorumResponseInput['topics'][number]['partitions'][number]
 
-function replicaRow(replica: QuorumReplica, knowsNodes: boolean): PartitionRow['currentVoters'][number] {
+function replicaRow(replica: QuorumReplica, hasNodes: boolean): PartitionRow['currentVoters'][number] {
   return {
     replicaId: replica.id,
-    ...(knowsNodes && { replicaDirectoryId: replica.directoryId }),
+    ...(hasNodes && { replicaDirectoryId: replica.directoryId }),
     logEndOffset: BigInt(replica.logEndOffset),
     lastFetchTimestamp: BigInt(replica.lastHeardMs),
     lastCaughtUpTimestamp: BigInt(replica.lastCaughtUpMs),
   }
 }
 
-function answer(
+function buildResponse(
   request: DescribeQuorumRequest,
   status: QuorumStatus,
   apiVersion: number,
 ): DescribeQuorumResponseInput {
-  const knowsNodes = apiVersion >= FIRST_VERSION_WITH_NODES
+  const hasNodes = apiVersion >= FIRST_VERSION_WITH_NODES
   const rows = (replicas: readonly QuorumReplica[]) =>
-    replicas.map((replica) => replicaRow(replica, knowsNodes))
+    replicas.map((replica) => replicaRow(replica, hasNodes))
   const row = (topicName: string, partitionIndex: number): PartitionRow => {
     const isMetadata = topicName === METADATA_TOPIC && partitionIndex === 0
     if (!isMetadata) return unknownPartition(partitionIndex)
@@ -56,7 +56,7 @@ function answer(
       topicName,
       partitions: partitions.map(({ partitionIndex }) => row(topicName, partitionIndex)),
     })),
-    ...(knowsNodes && {
+    ...(hasNodes && {
       nodes: status.voters.map(({ id, endpoints }) => ({ nodeId: id, listeners: endpoints })),
     }),
   }
@@ -83,7 +83,7 @@ export const describeQuorumCommand: ControllerCommand<
 > = {
   api: describeQuorum,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
-  carryOut: async (request, { quorum }, apiVersion) => answer(request, quorum.status, apiVersion),
+  carryOut: async (request, { quorum }, apiVersion) => buildResponse(request, quorum.status, apiVersion),
   refuse: (_request, code, errorMessage) => ({ errorCode: code, errorMessage, topics: [] }),
 }
 

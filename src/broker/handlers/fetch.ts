@@ -37,7 +37,7 @@ const FIRST_VERSION_WITH_LEADERS = 16
 const NO_SESSION = 0
 
 /** The state of a partition when the fetch was parked. */
-interface Seen {
+interface WatchedPartition {
   /** The log size up to which bytes have been counted. */
   sizeBytes: number
   /**
@@ -48,10 +48,10 @@ interface Seen {
   readonly highWatermark: number
   readonly leaderEpoch: number
   /** The handle for `unwatch`. */
-  readonly seat: number
+  readonly slot: number
 }
 
-class FetchInFlight implements PartitionWatcher {
+class ConsumerFetch implements PartitionWatcher {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #wanted: readonly WantedPartition[]
@@ -60,10 +60,10 @@ class FetchInFlight implements PartitionWatcher {
   readonly #maxBytes: number
   readonly #minBytes: number
   readonly #deadlineMs: number
-  readonly #watched = new Map<Partition, Seen>()
+  readonly #watched = new Map<Partition, WatchedPartition>()
   #timer: Timer | null = null
-  #lookTimer: Timer | null = null
-  #forgetClose: () => void = () => {}
+  #recheckTimer: Timer | null = null
+  #unsubscribeClose: () => void = () => {}
   #newBytes = 0
   #wakeScheduled = false
   #reading = false
@@ -95,28 +95,28 @@ class FetchInFlight implements PartitionWatcher {
   read(): void {
     this.#reading = true
     const { connection, broker } = this.#call
-    const setAsideBytes = connection.setAside(this.#maxBytes)
-    this.#bounds.maxBytes = setAsideBytes
+    const reservedBytes = connection.setAside(this.#maxBytes)
+    this.#bounds.maxBytes = reservedBytes
     fetchPartitions(broker.partitions, this.#wanted, this.#bounds, (outcome) => {
       this.#reading = false
-      connection.giveBack(setAsideBytes)
+      connection.giveBack(reservedBytes)
       const nowMs = this.#call.broker.world.clock.monotonicMs()
       const leftMs = this.#deadlineMs - nowMs
       const enough =
         outcome.failed ||
         outcome.sizeBytes >= this.#minBytes ||
-        (outcome.sizeBytes > 0 && setAsideBytes < this.#minBytes) ||
+        (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes) ||
         leftMs <= 0 ||
         this.#wanted.length === 0
-      if (enough || this.#call.connection.closed) this.#answer(outcome)
+      if (enough || this.#call.connection.closed) this.#respond(outcome)
       else this.#park(outcome, leftMs)
     })
   }
 
   partitionAdvanced(partition: Partition): void {
-    const seen = this.#watched.get(partition)
-    if (seen === undefined) return
-    const { sizeBytes, hadUnreadable, highWatermark, leaderEpoch } = seen
+    const watched = this.#watched.get(partition)
+    if (watched === undefined) return
+    const { sizeBytes, hadUnreadable, highWatermark, leaderEpoch } = watched
     const sizeBytesNow = partition.log.sizeBytes
     // For most clients any batch is enough. The log size can hide a new batch if retention or compaction
     // removed as many bytes.
@@ -126,17 +126,17 @@ class FetchInFlight implements PartitionWatcher {
       return
     }
     this.#newBytes += sizeBytesNow - sizeBytes
-    seen.sizeBytes = sizeBytesNow
+    watched.sizeBytes = sizeBytesNow
     if (this.#newBytes >= this.#minBytes || partition.replicaError(-1) !== 0) this.#wake()
-    else if (hadUnreadable) this.#lookSoon()
+    else if (hadUnreadable) this.#scheduleRecheck()
   }
 
   /**
    * Enough bytes may be readable now. Check after a delay, to avoid reading everything again for each batch.
    */
-  #lookSoon(): void {
-    this.#lookTimer ??= this.#call.broker.world.clock.schedule(limits.fetchLookAgainMs, () => {
-      this.#lookTimer = null
+  #scheduleRecheck(): void {
+    this.#recheckTimer ??= this.#call.broker.world.clock.schedule(limits.fetchLookAgainMs, () => {
+      this.#recheckTimer = null
       this.#wake()
     })
   }
@@ -147,9 +147,9 @@ class FetchInFlight implements PartitionWatcher {
     const clock = this.#call.broker.world.clock
     if (this.#timer === null) {
       this.#timer = clock.schedule(leftMs, () => this.#wake())
-      this.#forgetClose = this.#call.connection.onClosed(() => this.#wake())
+      this.#unsubscribeClose = this.#call.connection.onClosed(() => this.#wake())
     }
-    let hasMoved = false
+    let hasAdvanced = false
     for (const part of outcome.parts) {
       if (part.partition === null) continue
       const { log } = part.partition
@@ -158,13 +158,13 @@ class FetchInFlight implements PartitionWatcher {
         hadUnreadable: log.highWatermark !== log.logEndOffset,
         highWatermark: log.highWatermark,
         leaderEpoch: part.partition.leaderEpoch,
-        seat: part.partition.watch(this),
+        slot: part.partition.watch(this),
       })
       // The high watermark may have advanced while another partition was being read from disk.
-      hasMoved ||= log.highWatermark !== part.highWatermark
+      hasAdvanced ||= log.highWatermark !== part.highWatermark
     }
     // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.
-    if (hasMoved) this.#wake()
+    if (hasAdvanced) this.#wake()
   }
 
   #wake(): void {
@@ -178,17 +178,17 @@ class FetchInFlight implements PartitionWatcher {
   }
 
   #unwatch(): void {
-    this.#lookTimer?.cancel()
-    this.#lookTimer = null
-    for (const [partition, { seat }] of this.#watched) partition.unwatch(seat)
+    this.#recheckTimer?.cancel()
+    this.#recheckTimer = null
+    for (const [partition, { slot }] of this.#watched) partition.unwatch(slot)
     this.#watched.clear()
   }
 
-  #answer(outcome: FetchOutcome): void {
+  #respond(outcome: FetchOutcome): void {
     this.#done = true
     this.#unwatch()
     this.#timer?.cancel()
-    this.#forgetClose()
+    this.#unsubscribeClose()
     const { session } = this.#context
     const parts = session === null ? outcome.parts : this.#partsForSession(session, outcome.parts)
     const { apiVersion } = this.#call
@@ -214,7 +214,7 @@ class FetchInFlight implements PartitionWatcher {
       const { wanted } = part
       const highWatermark = BigInt(part.highWatermark)
       const logStartOffset = BigInt(part.logStartOffset)
-      const news =
+      const hasChanged =
         wanted.mentionAlways ||
         part.sizeBytes > 0 ||
         part.errorCode !== 0 ||
@@ -226,7 +226,7 @@ class FetchInFlight implements PartitionWatcher {
       wanted.lastLogStartOffset = logStartOffset
       wanted.mentionAlways = part.errorCode !== 0
       fetchSessions.answered(session, wanted, part.sizeBytes > 0)
-      return news || this.#context.kind === 'full'
+      return hasChanged || this.#context.kind === 'full'
     })
   }
 }
@@ -238,7 +238,7 @@ function replicaOf(request: FetchRequest): FetchingReplica | null {
   return request.replicaId >= 0 ? { id: request.replicaId, brokerEpoch: -1n } : null
 }
 
-function refuse(call: Call<FetchResponseInput>, code: number): void {
+function replyError(call: Call<FetchResponseInput>, code: number): void {
   call.reply({ throttleTimeMs: 0, errorCode: code, sessionId: NO_SESSION, responses: [] })
 }
 
@@ -254,18 +254,18 @@ function followerSessionOf(
   const { session } = context
   const known = session === null ? undefined : followerSessions.get(session)
   if (known !== undefined) return known
-  const made = new FollowerSession(replica.id, broker)
-  if (session === null) return made
-  followerSessions.set(session, made)
-  const forgetClose = connection.onClosed(() => {
+  const created = new FollowerSession(replica.id, broker)
+  if (session === null) return created
+  followerSessions.set(session, created)
+  const unsubscribeClose = connection.onClosed(() => {
     broker.leaderDoubts.beginBriefly(replica.id)
     broker.fetchSessions.end(session.id, replica.id)
   })
   session.ended = () => {
-    forgetClose()
-    made.end()
+    unsubscribeClose()
+    created.end()
   }
-  return made
+  return created
 }
 
 function fetchAsReplica(
@@ -277,13 +277,13 @@ function fetchAsReplica(
   // Reject a client that claims to be an unknown broker or this one (CVE-2018-1288).
   const isKnown = broker.partitions.image?.brokers.has(replica.id) === true
   if (!isKnown || replica.id === broker.config.nodeId) {
-    refuse(call, errorCode.CLUSTER_AUTHORIZATION_FAILED)
+    replyError(call, errorCode.CLUSTER_AUTHORIZATION_FAILED)
     return
   }
   const nowMs = broker.world.clock.monotonicMs()
   const context = broker.fetchSessions.open(request, call.apiVersion, nowMs, replica.id)
   if (context.kind === 'error') {
-    refuse(call, context.errorCode)
+    replyError(call, context.errorCode)
     return
   }
   const follower = followerSessionOf(call, context, replica)
@@ -301,6 +301,6 @@ export const fetchHandler = serve(fetch, (request, call) => {
     return
   }
   const context = broker.fetchSessions.open(request, call.apiVersion, broker.world.clock.monotonicMs())
-  if (context.kind === 'error') refuse(call, context.errorCode)
-  else new FetchInFlight(call, request, context).read()
+  if (context.kind === 'error') replyError(call, context.errorCode)
+  else new ConsumerFetch(call, request, context).read()
 })

@@ -16,22 +16,22 @@ import {
 } from '../../protocol/messages/find-coordinator.ts'
 import { ensureOffsetsTopic } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { goOnLater, serve } from './common/handler.ts'
+import { continueAfter, serve } from './common/handler.ts'
 
-const NOBODY = -1
+const NO_NODE = -1
 
-function* coordinatorsIn(answer: FindCoordinatorResponseInput): Generator<number, void, void> {
-  yield answer.nodeId ?? NOBODY
-  for (const { nodeId } of answer.coordinators ?? []) yield nodeId ?? NOBODY
+function* coordinatorsIn(response: FindCoordinatorResponseInput): Generator<number, void, void> {
+  yield response.nodeId ?? NO_NODE
+  for (const { nodeId } of response.coordinators ?? []) yield nodeId ?? NO_NODE
 }
 
 export const findCoordinatorHandler = serve(findCoordinator, (request, call) => {
   const { broker, apiVersion } = call
-  const told = (): void => {
-    const answer = (): FindCoordinatorResponseInput =>
+  const respond = (): void => {
+    const response = (): FindCoordinatorResponseInput =>
       find(broker.quorum.image, request, apiVersion, clientView(call))
-    broker.leaderDoubts.reply(call, answer, coordinatorsIn)
+    broker.leaderDoubts.reply(call, response, coordinatorsIn)
   }
-  if (request.keyType === coordinatorKind.group) goOnLater(call, ensureOffsetsTopic(broker), told)
-  else told()
+  if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)
+  else respond()
 })

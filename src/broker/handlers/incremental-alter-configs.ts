@@ -5,27 +5,27 @@
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { decided } from '../controller/command.ts'
-import { answerLater, serve } from './common/handler.ts'
+import { replyAsync, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
-import { refusedResources } from './refused-resources.ts'
+import { alterConfigsErrorResponse } from './refused-resources.ts'
 
 export const incrementalAlterConfigsCommand = decided(incrementalAlterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
   decide: (image, request, { node, takenBy }) =>
     decideIncrementalAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
-  refuse: refusedResources,
+  refuse: alterConfigsErrorResponse,
   servedByAll: true,
 })
 
 export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, (request, call) => {
   const { broker, apiVersion } = call
-  const { goOn, refused } = checkCordons(broker, request.resources)
-  const answer = broker.controller.call(incrementalAlterConfigsCommand, apiVersion, {
+  const { accepted, rejected } = checkCordons(broker, request.resources)
+  const response = broker.controller.call(incrementalAlterConfigsCommand, apiVersion, {
     ...request,
-    resources: goOn,
+    resources: accepted,
   })
-  answerLater(
+  replyAsync(
     call,
-    answer.then((reply) => ({ ...reply, responses: [...reply.responses, ...refused] })),
+    response.then((reply) => ({ ...reply, responses: [...reply.responses, ...rejected] })),
   )
 })

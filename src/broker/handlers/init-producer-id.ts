@@ -11,13 +11,13 @@ import {
   type InitProducerIdResponseInput,
   initProducerId,
 } from '../../protocol/messages/init-producer-id.ts'
-import { answerLater, serve } from './common/handler.ts'
+import { replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const NO_ID = -1n
 const NO_EPOCH = -1
 
-function refused(code: number): InitProducerIdResponseInput {
+function errorResponse(code: number): InitProducerIdResponseInput {
   return { throttleTimeMs: 0, errorCode: code, producerId: NO_ID, producerEpoch: NO_EPOCH }
 }
 
@@ -25,11 +25,11 @@ async function newProducer(broker: BrokerServices): Promise<InitProducerIdRespon
   const outcome = await broker.producerIds.next()
   // The controller is unreachable, or this broker is about to register again. Every client retries on this
   // code.
-  if ('errorCode' in outcome) return refused(errorCode.COORDINATOR_LOAD_IN_PROGRESS)
+  if ('errorCode' in outcome) return errorResponse(errorCode.COORDINATOR_LOAD_IN_PROGRESS)
   return { throttleTimeMs: 0, errorCode: 0, producerId: outcome.producerId, producerEpoch: 0 }
 }
 
-function requestProblem(request: InitProducerIdRequest): number {
+function validate(request: InitProducerIdRequest): number {
   if (request.transactionalId === '') return errorCode.INVALID_REQUEST
   if (request.transactionalId !== null) return errorCode.COORDINATOR_NOT_AVAILABLE
   if ((request.producerId === NO_ID) !== (request.producerEpoch === NO_EPOCH))
@@ -38,7 +38,7 @@ function requestProblem(request: InitProducerIdRequest): number {
 }
 
 export const initProducerIdHandler = serve(initProducerId, (request, call) => {
-  const problem = requestProblem(request)
-  if (problem !== 0) call.reply(refused(problem))
-  else answerLater(call, newProducer(call.broker))
+  const code = validate(request)
+  if (code !== 0) call.reply(errorResponse(code))
+  else replyAsync(call, newProducer(call.broker))
 })

@@ -18,8 +18,8 @@ import type { TimestampedOffset } from '../../storage/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type Call, serve } from './common/handler.ts'
 
-type Asked = ListOffsetsRequest['topics'][number]['partitions'][number]
-type Answer = ListOffsetsResponseInput['topics'][number]['partitions'][number]
+type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
+type PartitionResponse = ListOffsetsResponseInput['topics'][number]['partitions'][number]
 
 const LATEST = -1n
 const EARLIEST = -2n
@@ -33,7 +33,7 @@ const READ_COMMITTED = 1
 const FIRST_VERSION_WITH_EPOCH = 4
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5
 
-interface Asking {
+interface LookupOptions {
   readonly version: number
   readonly readCommitted: boolean
   readonly isReplica: boolean
@@ -47,9 +47,9 @@ const SINCE = new Map([
   [PENDING_UPLOAD, 11],
 ])
 
-function failure(asked: Asked, code: number): Answer {
+function failure(requested: PartitionRequest, code: number): PartitionResponse {
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: requested.partitionIndex,
     errorCode: code,
     timestamp: -1n,
     offset: -1n,
@@ -57,12 +57,12 @@ function failure(asked: Asked, code: number): Answer {
   }
 }
 
-function atOffset(asked: Asked, partition: Partition, offset: number): Answer {
+function atOffset(requested: PartitionRequest, partition: Partition, offset: number): PartitionResponse {
   // If the log has no epoch for the offset, use the current epoch at the end of the log and -1 elsewhere.
   const known = partition.log.leaderEpochOf(offset)
   const leaderEpoch = known < 0 && offset >= partition.log.highWatermark ? partition.leaderEpoch : known
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: requested.partitionIndex,
     errorCode: 0,
     timestamp: -1n,
     offset: BigInt(offset),
@@ -71,14 +71,14 @@ function atOffset(asked: Asked, partition: Partition, offset: number): Answer {
 }
 
 function found(
-  asked: Asked,
+  requested: PartitionRequest,
   partition: Partition,
   record: TimestampedOffset | null,
   upperOffset: number,
-): Answer {
-  if (record === null || record.offset >= upperOffset) return failure(asked, 0)
+): PartitionResponse {
+  if (record === null || record.offset >= upperOffset) return failure(requested, 0)
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: requested.partitionIndex,
     errorCode: 0,
     timestamp: record.timestampMs < 2 ** 63 ? BigInt(record.timestampMs) : LATEST_TIME,
     offset: BigInt(record.offset),
@@ -86,79 +86,79 @@ function found(
   }
 }
 
-function isKnown(timestamp: bigint, version: number): boolean {
+function isSupported(timestamp: bigint, version: number): boolean {
   if (timestamp >= EARLIEST) return true
   const since = SINCE.get(timestamp)
   return since !== undefined && version >= since
 }
 
 /** Calls `done` synchronously unless a file must be read. */
-function lookUp(partition: Partition, asked: Asked, asking: Asking, done: (answer: Answer) => void): void {
+function lookUp(partition: Partition, requested: PartitionRequest, options: LookupOptions, done: (respond: PartitionResponse) => void): void {
   const { log } = partition
-  const upperOffset = upperOffsetFor(partition, asking)
+  const upperOffset = upperOffsetFor(partition, options)
   // The previous leader may have committed more than this leader's high watermark shows.
-  const latestIsUnknown = !asking.isReplica && partition.isHighWatermarkBehind
+  const latestIsUnknown = !options.isReplica && partition.isHighWatermarkBehind
   const unknown =
-    asking.version >= FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE
+    options.version >= FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE
       ? errorCode.OFFSET_NOT_AVAILABLE
       : errorCode.LEADER_NOT_AVAILABLE
-  const answerFound = (record: TimestampedOffset | null, error: string | null): void => {
-    if (error !== null) done(failure(asked, errorCode.KAFKA_STORAGE_ERROR))
+  const onFound = (record: TimestampedOffset | null, error: string | null): void => {
+    if (error !== null) done(failure(requested, errorCode.KAFKA_STORAGE_ERROR))
     else if (latestIsUnknown && (record === null || record.offset >= upperOffset))
-      done(failure(asked, unknown))
-    else done(found(asked, partition, record, upperOffset))
+      done(failure(requested, unknown))
+    else done(found(requested, partition, record, upperOffset))
   }
-  const { timestamp } = asked
+  const { timestamp } = requested
   if (timestamp === LATEST)
-    done(latestIsUnknown ? failure(asked, unknown) : atOffset(asked, partition, upperOffset))
+    done(latestIsUnknown ? failure(requested, unknown) : atOffset(requested, partition, upperOffset))
   else if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
-    done(atOffset(asked, partition, log.logStartOffset))
-  else if (timestamp === TIERED || timestamp === PENDING_UPLOAD) done(failure(asked, 0))
-  else if (timestamp === LARGEST_TIMESTAMP) log.offsetOfMaxTimestamp(answerFound)
-  else log.offsetForTimestamp(Number(timestamp), answerFound)
+    done(atOffset(requested, partition, log.logStartOffset))
+  else if (timestamp === TIERED || timestamp === PENDING_UPLOAD) done(failure(requested, 0))
+  else if (timestamp === LARGEST_TIMESTAMP) log.offsetOfMaxTimestamp(onFound)
+  else log.offsetForTimestamp(Number(timestamp), onFound)
 }
 
-function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: Asking): number {
+function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: LookupOptions): number {
   if (isReplica) return log.logEndOffset
   return readCommitted ? log.lastStableOffset : log.highWatermark
 }
 
-function answer(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>): void {
-  const asking: Asking = {
+function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>): void {
+  const options: LookupOptions = {
     version: call.apiVersion,
     readCommitted: request.isolationLevel === READ_COMMITTED,
     isReplica: request.replicaId >= 0,
   }
-  let open = 1
+  let pending = 1
   const topics = request.topics.map((topic) => ({
     name: topic.name,
-    partitions: topic.partitions.map((asked) => failure(asked, errorCode.UNKNOWN_SERVER_ERROR)),
+    partitions: topic.partitions.map((requested) => failure(requested, errorCode.UNKNOWN_SERVER_ERROR)),
   }))
   const settled = (): void => {
-    if (--open === 0) call.reply({ throttleTimeMs: 0, topics })
+    if (--pending === 0) call.reply({ throttleTimeMs: 0, topics })
   }
   // Kafka rejects every occurrence of a repeated partition. Each one would otherwise cost a read.
   const isRepeated = repeatedPartitions(request.topics)
   request.topics.forEach((topic, topicIndex) => {
-    const answers = topics[topicIndex]?.partitions ?? []
-    topic.partitions.forEach((asked, index) => {
-      if (isRepeated(topic.name, asked.partitionIndex)) {
-        answers[index] = failure(asked, errorCode.INVALID_REQUEST)
+    const responses = topics[topicIndex]?.partitions ?? []
+    topic.partitions.forEach((requested, index) => {
+      if (isRepeated(topic.name, requested.partitionIndex)) {
+        responses[index] = failure(requested, errorCode.INVALID_REQUEST)
         return
       }
-      if (!isKnown(asked.timestamp, asking.version)) {
-        answers[index] = failure(asked, errorCode.UNSUPPORTED_VERSION)
+      if (!isSupported(requested.timestamp, options.version)) {
+        responses[index] = failure(requested, errorCode.UNSUPPORTED_VERSION)
         return
       }
-      const partition = call.broker.partitions.byName(topic.name, asked.partitionIndex)
-      const code = typeof partition === 'number' ? partition : partition.leaderError(asked.currentLeaderEpoch)
+      const partition = call.broker.partitions.byName(topic.name, requested.partitionIndex)
+      const code = typeof partition === 'number' ? partition : partition.leaderError(requested.currentLeaderEpoch)
       if (typeof partition === 'number' || code !== 0) {
-        answers[index] = failure(asked, code)
+        responses[index] = failure(requested, code)
         return
       }
-      open++
-      lookUp(partition, asked, asking, (result) => {
-        answers[index] = spelled(result, call.apiVersion)
+      pending++
+      lookUp(partition, requested, options, (result) => {
+        responses[index] = forVersion(result, call.apiVersion)
         settled()
       })
     })
@@ -167,8 +167,8 @@ function answer(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput
 }
 
 /** Versions before 4 have no leader epoch, and the codec refuses to drop a non-default value. */
-function spelled(found: Answer, version: number): Answer {
+function forVersion(found: PartitionResponse, version: number): PartitionResponse {
   return version >= FIRST_VERSION_WITH_EPOCH ? found : { ...found, leaderEpoch: -1 }
 }
 
-export const listOffsetsHandler = serve(listOffsets, answer)
+export const listOffsetsHandler = serve(listOffsets, respond)

@@ -15,17 +15,17 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { createMissingTopics, offsetsTopic, type WantedTopic } from './common/auto-topic-creation.ts'
+import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { answerLater, type Call, serve } from './common/handler.ts'
+import { replyAsync, type Call, serve } from './common/handler.ts'
 
 /** Names that are asked for, do not exist, and may be made. */
-function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): WantedTopic[] {
+function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
   const { broker } = call
   if (!request.allowAutoTopicCreation || request.topics === null) return []
   if (asksByIdTooEarly(request, call.apiVersion)) return []
   if (!broker.settings.boolean('auto.create.topics.enable')) return []
-  const wanted = new Map<string, WantedTopic>()
+  const wanted = new Map<string, TopicSpec>()
   for (const { name, topicId } of request.topics) {
     if (
       name === null ||
@@ -52,7 +52,7 @@ function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, 
 
 async function createAndDescribe(
   request: MetadataRequest,
-  missing: readonly WantedTopic[],
+  missing: readonly TopicSpec[],
   call: Call<MetadataResponseInput>,
 ): Promise<MetadataResponseInput> {
   const failures = await createMissingTopics(call.broker, missing)
@@ -78,7 +78,7 @@ async function createAndDescribe(
 export const metadataHandler = serve(metadata, (request, call) => {
   const missing = missingTopics(request, call)
   if (missing.length > 0) {
-    answerLater(call, createAndDescribe(request, missing, call))
+    replyAsync(call, createAndDescribe(request, missing, call))
     return
   }
   call.broker.leaderDoubts.reply(call, () => describe(request, call), leadersIn)

@@ -6,11 +6,11 @@
  * that a crash could lose.
  */
 import {
-  type AskedGroup,
-  askedGroups,
+  type RequestedGroup,
+  requestedGroups,
   fetchOffsets,
-  offsetFetchAnswer,
-  refusedOffsets,
+  offsetFetchResponse,
+  fetchOffsetsError,
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
@@ -20,37 +20,37 @@ import { type Call, serve } from './common/handler.ts'
 type GroupBody = ReturnType<typeof fetchOffsets>
 
 function fetchGroup(
-  asked: AskedGroup,
+  requested: RequestedGroup,
   requireStable: boolean,
   call: Call<OffsetFetchResponseInput>,
   done: (body: GroupBody) => void,
 ): void {
   const { groups, quorum } = call.broker
-  const coordinator = groups.of(asked.groupId)
+  const coordinator = groups.of(requested.groupId)
   const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
   if (typeof coordinator === 'number' || unavailable !== 0) {
-    done(refusedOffsets(asked, unavailable, call.apiVersion))
+    done(fetchOffsetsError(requested, unavailable, call.apiVersion))
     return
   }
   const { state } = coordinator
   coordinator.whenCommitted((code) =>
     done(
       code === 0
-        ? fetchOffsets(state, asked, requireStable, call.apiVersion, topicLookup(quorum.image))
-        : refusedOffsets(asked, errorCode.NOT_COORDINATOR, call.apiVersion),
+        ? fetchOffsets(state, requested, requireStable, call.apiVersion, topicLookup(quorum.image))
+        : fetchOffsetsError(requested, errorCode.NOT_COORDINATOR, call.apiVersion),
     ),
   )
 }
 
 export const offsetFetchHandler = serve(offsetFetch, (request, call) => {
-  const asked = askedGroups(request, call.apiVersion)
+  const requested = requestedGroups(request, call.apiVersion)
   const bodies: GroupBody[] = []
-  let open = asked.length
-  if (open === 0) call.reply(offsetFetchAnswer([], call.apiVersion))
-  asked.forEach((group, index) => {
+  let pending = requested.length
+  if (pending === 0) call.reply(offsetFetchResponse([], call.apiVersion))
+  requested.forEach((group, index) => {
     fetchGroup(group, request.requireStable, call, (body) => {
       bodies[index] = body
-      if (--open === 0) call.reply(offsetFetchAnswer(bodies, call.apiVersion))
+      if (--pending === 0) call.reply(offsetFetchResponse(bodies, call.apiVersion))
     })
   })
 })

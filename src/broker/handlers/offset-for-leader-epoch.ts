@@ -10,7 +10,7 @@ import {
 import type { Partition } from '../partitions/partition.ts'
 import { serve } from './common/handler.ts'
 
-type Answer = OffsetForLeaderEpochResponseInput['topics'][number]['partitions'][number]
+type PartitionResponse = OffsetForLeaderEpochResponseInput['topics'][number]['partitions'][number]
 
 const UNDEFINED_EPOCH = -1
 const UNDEFINED_OFFSET = -1n
@@ -21,7 +21,7 @@ function endOf(
   currentLeaderEpoch: number,
   leaderEpoch: number,
   isReplica: boolean,
-): Answer {
+): PartitionResponse {
   const code = typeof partition === 'number' ? partition : partition.leaderError(currentLeaderEpoch)
   if (typeof partition === 'number' || code !== 0)
     return { errorCode: code, partition: index, leaderEpoch: UNDEFINED_EPOCH, endOffset: UNDEFINED_OFFSET }
@@ -38,12 +38,12 @@ export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, (request,
     throttleTimeMs: 0,
     topics: request.topics.map((topic) => ({
       topic: topic.topic,
-      partitions: topic.partitions.map((asked) =>
+      partitions: topic.partitions.map((requested) =>
         endOf(
-          partitions.byName(topic.topic, asked.partition),
-          asked.partition,
-          asked.currentLeaderEpoch,
-          asked.leaderEpoch,
+          partitions.byName(topic.topic, requested.partition),
+          requested.partition,
+          requested.currentLeaderEpoch,
+          requested.leaderEpoch,
           request.replicaId >= 0,
         ),
       ),

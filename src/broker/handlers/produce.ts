@@ -21,7 +21,7 @@ import {
 } from '../../storage/append-validation.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
-import { type Call, goOnLater, serve } from './common/handler.ts'
+import { type Call, continueAfter, serve } from './common/handler.ts'
 import { codeForVersion } from './common/legacy-error-codes.ts'
 
 type TopicData = ProduceRequest['topicData'][number]
@@ -35,7 +35,7 @@ const FIRST_VERSION_WITH_LEADERS = 10
 const FIRST_VERSION_WITH_TOPIC_IDS = 13
 
 /** The result for one partition, updated as its append progresses. */
-interface Part {
+interface PartitionResult {
   readonly topic: TopicData
   readonly index: number
   /** The records are appended but not yet acknowledged. */
@@ -52,14 +52,14 @@ interface Part {
 class ProduceInFlight {
   readonly #call: Call<ProduceResponseInput>
   readonly #acks: number
-  readonly #parts: Part[] = []
+  readonly #parts: PartitionResult[] = []
   readonly #budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
   /** Appends that wait for their validation or for earlier appends. */
   readonly deferredAppends: Promise<void>[] = []
   #unsettled = 1
-  #keptSlices = 1
+  #frameReferences = 1
   readonly #releaseFrame: () => void
-  #answered = false
+  #responded = false
 
   constructor(call: Call<ProduceResponseInput>, acks: number) {
     this.#call = call
@@ -68,7 +68,7 @@ class ProduceInFlight {
   }
 
   append(topic: TopicData, index: number, records: Buffer | null): void {
-    const part: Part = {
+    const part: PartitionResult = {
       topic,
       index,
       isWaiting: false,
@@ -97,19 +97,19 @@ class ProduceInFlight {
     if (this.#isWritable(part, partition)) this.#validate(part, partition, records ?? Buffer.alloc(0))
   }
 
-  #isWritable(part: Part, partition: Partition): boolean {
+  #isWritable(part: PartitionResult, partition: Partition): boolean {
     part.errorCode = partition.leaderError(-1) || (this.#acks === ACKS_ALL ? partition.acksAllError : 0)
     return part.errorCode === 0
   }
 
-  #validate(part: Part, partition: Partition, records: Buffer): void {
+  #validate(part: PartitionResult, partition: Partition, records: Buffer): void {
     const { broker, connection } = this.#call
     const { appendOrder } = broker.partitions
     const { config, payloads } = partition.log
     const nowMs = broker.world.clock.wallMs()
     const headers = inspectHeaders(records, 'client', config)
     if (!headers.ok) {
-      this.#note(part, partition, headers)
+      this.#recordOutcome(part, partition, headers)
       return
     }
     const validation = appendOrder.isIdle(connection, partition)
@@ -119,52 +119,52 @@ class ProduceInFlight {
       this.#appendValidated(part, partition, records, validation)
       return
     }
-    this.#keptSlices++
+    this.#frameReferences++
     const appended = appendOrder.enqueue(connection, partition, async () => {
       if (!this.#isWritable(part, partition)) return
       const streamed = await validateStreaming(headers, config, nowMs, payloads)
       // The leadership or the ISR may have changed meanwhile.
       if (this.#isWritable(part, partition)) this.#appendValidated(part, partition, records, streamed)
     })
-    this.deferredAppends.push(appended.finally(() => this.#sliceReleased()))
+    this.deferredAppends.push(appended.finally(() => this.#releaseFrameReference()))
   }
 
-  #appendValidated(part: Part, partition: Partition, records: Buffer, validated: Validation): void {
+  #appendValidated(part: PartitionResult, partition: Partition, records: Buffer, validated: Validation): void {
     if (!validated.ok) {
-      this.#note(part, partition, validated)
+      this.#recordOutcome(part, partition, validated)
       return
     }
-    this.#keptSlices++
+    this.#frameReferences++
     const outcome = partition.append(records, {
       validated,
       origin: 'client',
       nowMs: this.#call.broker.world.clock.wallMs(),
-      released: () => this.#sliceReleased(),
+      released: () => this.#releaseFrameReference(),
       memory: this.#call.memory,
     })
-    this.#note(part, partition, outcome)
+    this.#recordOutcome(part, partition, outcome)
   }
 
   /** Drops the handler's reference to the frame. Must also run if an append threw. */
-  tried(): void {
-    this.#sliceReleased()
+  releaseRequest(): void {
+    this.#releaseFrameReference()
   }
 
   /** Call after the last append. Responds now, or when the last partition is acknowledged. */
-  begun(timeoutMs: number): void {
+  awaitAcks(timeoutMs: number): void {
     if (this.#acks === ACKS_NONE) {
-      this.#endWithoutAnswer()
+      this.#completeWithoutResponse()
       return
     }
     this.#settled()
-    if (this.#answered || this.#acks !== ACKS_ALL) return
+    if (this.#responded || this.#acks !== ACKS_ALL) return
     const timer = this.#call.broker.world.clock.schedule(Math.max(0, timeoutMs), () => this.#expire())
     this.#cancelTimer = () => timer.cancel()
   }
 
   #cancelTimer: () => void = () => {}
 
-  #note(part: Part, partition: Partition, outcome: AppendOutcome): void {
+  #recordOutcome(part: PartitionResult, partition: Partition, outcome: AppendOutcome): void {
     if (!outcome.ok) {
       const { partitions } = this.#call.broker
       part.errorCode = outcome.errorCode
@@ -196,8 +196,8 @@ class ProduceInFlight {
   }
 
   #settled(): void {
-    if (--this.#unsettled > 0 || this.#answered) return
-    this.#answer()
+    if (--this.#unsettled > 0 || this.#responded) return
+    this.#respond()
   }
 
   /**
@@ -205,30 +205,30 @@ class ProduceInFlight {
    * non-idempotent producers.
    */
   #expire(): void {
-    if (this.#answered) return
+    if (this.#responded) return
     for (const part of this.#parts) if (part.isWaiting) part.errorCode = errorCode.REQUEST_TIMED_OUT
-    this.#answer()
+    this.#respond()
   }
 
-  #sliceReleased(): void {
-    if (--this.#keptSlices === 0) this.#releaseFrame()
+  #releaseFrameReference(): void {
+    if (--this.#frameReferences === 0) this.#releaseFrame()
   }
 
   /** With acks=0, closing the connection is the only way to signal an error to the client. */
-  #endWithoutAnswer(): void {
+  #completeWithoutResponse(): void {
     const failed = this.#parts.find((part) => part.errorCode !== 0)
-    if (failed === undefined) this.#call.replyNothing()
+    if (failed === undefined) this.#call.completeWithoutResponse()
     else this.#call.connection.close(`a produce request with acks=0 failed with error ${failed.errorCode}`)
   }
 
-  #answer(): void {
-    this.#answered = true
+  #respond(): void {
+    this.#responded = true
     this.#cancelTimer()
     const responses: { name: string; topicId: string; partitionResponses: PartitionResponse[] }[] = []
     const { apiVersion } = this.#call
-    const tellsLeaders =
+    const hasLeaderHints =
       apiVersion >= FIRST_VERSION_WITH_LEADERS && this.#parts.some((part) => part.errorCode !== 0)
-    const leaders = tellsLeaders ? new CurrentLeaders(this.#call) : null
+    const leaders = hasLeaderHints ? new CurrentLeaders(this.#call) : null
     let topic: TopicData | null = null
     for (const part of this.#parts) {
       if (part.topic !== topic) {
@@ -242,7 +242,7 @@ class ProduceInFlight {
 }
 
 function partitionResponse(
-  part: Part,
+  part: PartitionResult,
   apiVersion: number,
   leaders: CurrentLeaders | null,
 ): PartitionResponse {
@@ -263,7 +263,7 @@ function partitionResponse(
   }
 }
 
-function refuseAll(request: ProduceRequest, call: Call<ProduceResponseInput>, code: number): void {
+function failAll(request: ProduceRequest, call: Call<ProduceResponseInput>, code: number): void {
   call.reply({
     responses: request.topicData.map((topic) => ({
       name: topic.name,
@@ -296,12 +296,12 @@ export const produceHandler = serve(
   produce,
   (request, call) => {
     if (request.acks < ACKS_ALL || request.acks > 1) {
-      refuseAll(request, call, errorCode.INVALID_REQUIRED_ACKS)
+      failAll(request, call, errorCode.INVALID_REQUIRED_ACKS)
       return
     }
     if (lacksTransactionalId(request)) {
-      if (request.acks === ACKS_NONE) call.hangUp('transactional records without a transactional id')
-      else refuseAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      if (request.acks === ACKS_NONE) call.disconnect('transactional records without a transactional id')
+      else failAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
       return
     }
     const inFlight = new ProduceInFlight(call, request.acks)
@@ -310,10 +310,10 @@ export const produceHandler = serve(
         for (const data of topic.partitionData) inFlight.append(topic, data.index, data.records)
       }
     } finally {
-      inFlight.tried()
+      inFlight.releaseRequest()
     }
-    if (inFlight.deferredAppends.length === 0) inFlight.begun(request.timeoutMs)
-    else goOnLater(call, Promise.all(inFlight.deferredAppends), () => inFlight.begun(request.timeoutMs))
+    if (inFlight.deferredAppends.length === 0) inFlight.awaitAcks(request.timeoutMs)
+    else continueAfter(call, Promise.all(inFlight.deferredAppends), () => inFlight.awaitAcks(request.timeoutMs))
   },
   { advertised: { min: 0, max: produce.versions.max } },
 )

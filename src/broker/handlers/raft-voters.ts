@@ -15,46 +15,46 @@ import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
 import { VotersRefused } from '../quorum/voters/voter-change-error.ts'
 import { serveByController } from './common/handler.ts'
 
-interface Verdict {
+interface ChangeResult {
   readonly errorCode: number
   readonly errorMessage: string | null
 }
 
 /** How many times a lagging node is checked within the request's timeout. */
-const CATCH_UP_LOOKS_MAX = 10
-const DONE: Verdict = { errorCode: 0, errorMessage: null }
+const CATCH_UP_ATTEMPTS_MAX = 10
+const DONE: ChangeResult = { errorCode: 0, errorMessage: null }
 
-function refused(code: number, errorMessage: string): Verdict {
+function failure(code: number, errorMessage: string): ChangeResult {
   return { errorCode: code, errorMessage }
 }
 
-interface Asked {
+interface VoterRequest {
   readonly clusterId: string | null
   readonly voterId: number
   readonly voterDirectoryId: string
 }
 
 /** Transient failures get a retriable error code, as in Kafka. */
-function willPass({ reason }: VotersRefused): boolean {
+function isRetriable({ reason }: VotersRefused): boolean {
   return reason === 'not-leader' || reason === 'change-in-progress' || reason === 'not-caught-up'
 }
 
-function validate({ clusterId, voterId }: Asked, ownClusterId: string | null): Verdict | null {
+function validate({ clusterId, voterId }: VoterRequest, ownClusterId: string | null): ChangeResult | null {
   if (clusterId !== null && clusterId !== ownClusterId)
-    return refused(errorCode.INCONSISTENT_CLUSTER_ID, 'the request is for another cluster')
-  return voterId < 0 ? refused(errorCode.INVALID_REQUEST, `${voterId} is not a valid voter id`) : null
+    return failure(errorCode.INCONSISTENT_CLUSTER_ID, 'the request is for another cluster')
+  return voterId < 0 ? failure(errorCode.INVALID_REQUEST, `${voterId} is not a valid voter id`) : null
 }
 
 /** Changes the voter set to the result of `next`. If `next` returns an error, returns that instead. */
 async function change(
   { quorum }: ControllerFacts,
-  request: Asked,
-  next: (voters: readonly QuorumReplica[]) => QuorumReplica[] | Verdict,
-  waitsForLaggard: (looks: number) => Promise<boolean> = async () => false,
-): Promise<Verdict> {
+  request: VoterRequest,
+  next: (voters: readonly QuorumReplica[]) => QuorumReplica[] | ChangeResult,
+  awaitCatchUp: (attempts: number) => Promise<boolean> = async () => false,
+): Promise<ChangeResult> {
   const invalid = validate(request, quorum.clusterId)
   if (invalid !== null) return invalid
-  for (let looks = 1; ; looks++) {
+  for (let attempts = 1; ; attempts++) {
     const voters = next(quorum.status.voters)
     if (!Array.isArray(voters)) return voters
     try {
@@ -64,28 +64,28 @@ async function change(
       return DONE
     } catch (error) {
       if (!(error instanceof VotersRefused)) throw error
-      const isLate = error.reason === 'not-caught-up'
-      if (!(isLate && (await waitsForLaggard(looks))))
-        return refused(
-          willPass(error) ? errorCode.REQUEST_TIMED_OUT : errorCode.INVALID_REQUEST,
+      const isLagging = error.reason === 'not-caught-up'
+      if (!(isLagging && (await awaitCatchUp(attempts))))
+        return failure(
+          isRetriable(error) ? errorCode.REQUEST_TIMED_OUT : errorCode.INVALID_REQUEST,
           error.message,
         )
     }
   }
 }
 
-function isSame(voter: QuorumReplica, { voterId, voterDirectoryId }: Asked): boolean {
+function isSame(voter: QuorumReplica, { voterId, voterDirectoryId }: VoterRequest): boolean {
   return voter.id === voterId && voter.directoryId === voterDirectoryId
 }
 
 /** Returns the observer to promote, with the endpoints from the request, or an error. */
-function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): QuorumReplica | Verdict {
+function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): QuorumReplica | ChangeResult {
   const { voters, observers } = quorum.status
   if (voters.some(({ id }) => id === request.voterId))
-    return refused(errorCode.DUPLICATE_VOTER, `node ${request.voterId} is already a voter`)
+    return failure(errorCode.DUPLICATE_VOTER, `node ${request.voterId} is already a voter`)
   const known = observers.find((observer) => isSame(observer, request))
   if (known === undefined)
-    return refused(
+    return failure(
       errorCode.INVALID_REQUEST,
       `node ${request.voterId} with that directory id is not an observer of the quorum`,
     )
@@ -96,11 +96,11 @@ function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): Qu
 async function unreachableVoter(
   facts: ControllerFacts,
   { listeners }: AddRaftVoterRequest,
-): Promise<Verdict | null> {
+): Promise<ChangeResult | null> {
   for (const { name, host, port } of listeners) {
     if (await facts.canReach(host, port)) continue
     const advice = `start it with --listen ${name}://${host}:${port}, an address that every voter can reach`
-    return refused(errorCode.INVALID_REQUEST, `cannot connect to ${host}:${port}; ${advice}`)
+    return failure(errorCode.INVALID_REQUEST, `cannot connect to ${host}:${port}; ${advice}`)
   }
   return null
 }
@@ -109,13 +109,13 @@ async function unreachableVoter(
  * Waits for the node to reach the current high watermark, for one share of the timeout. Returns false when no
  * attempts are left.
  */
-async function waitUntilNear(
+async function waitForCatchUp(
   { quorum }: ControllerFacts,
   { voterId, timeoutMs }: AddRaftVoterRequest,
-  looks: number,
+  attempts: number,
 ): Promise<boolean> {
-  if (looks >= CATCH_UP_LOOKS_MAX) return false
-  await quorum.whenServed(quorum.status.highWatermark, () => [voterId], timeoutMs / CATCH_UP_LOOKS_MAX)
+  if (attempts >= CATCH_UP_ATTEMPTS_MAX) return false
+  await quorum.whenServed(quorum.status.highWatermark, () => [voterId], timeoutMs / CATCH_UP_ATTEMPTS_MAX)
   return true
 }
 
@@ -136,10 +136,10 @@ export const addRaftVoterCommand: CommandOf<typeof addRaftVoter> = {
       const voter = newVoter(facts, request)
       return 'errorCode' in voter ? voter : [...voters, voter]
     }
-    const verdict = await change(facts, request, withNewVoter, (looks) =>
-      waitUntilNear(facts, request, looks),
+    const result = await change(facts, request, withNewVoter, (attempts) =>
+      waitForCatchUp(facts, request, attempts),
     )
-    return { throttleTimeMs: 0, ...verdict }
+    return { throttleTimeMs: 0, ...result }
   },
   refuse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
 }
@@ -148,12 +148,12 @@ export const removeRaftVoterCommand: CommandOf<typeof removeRaftVoter> = {
   api: removeRaftVoter,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
   async carryOut(request, facts) {
-    const verdict = await change(facts, request, (voters) =>
+    const result = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.filter((voter) => !isSame(voter, request))
-        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
+        : failure(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
     )
-    return { throttleTimeMs: 0, ...verdict }
+    return { throttleTimeMs: 0, ...result }
   },
   refuse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
 }
@@ -163,12 +163,12 @@ export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
   api: updateRaftVoter,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
   async carryOut(request, facts) {
-    const verdict = await change(facts, request, (voters) =>
+    const result = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.map((voter) => (isSame(voter, request) ? { ...voter, endpoints: request.listeners } : voter))
-        : refused(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
+        : failure(errorCode.VOTER_NOT_FOUND, `node ${request.voterId} with that directory id is not a voter`),
     )
-    return { throttleTimeMs: 0, errorCode: verdict.errorCode }
+    return { throttleTimeMs: 0, errorCode: result.errorCode }
   },
   refuse: (_request, code) => ({ throttleTimeMs: 0, errorCode: code }),
 }

@@ -3,7 +3,7 @@ import type { AlterConfigsRequest, AlterConfigsResponseInput } from '../../proto
 
 type Resource = Pick<AlterConfigsRequest['resources'][number], 'resourceType' | 'resourceName'>
 
-export function refusedResources(
+export function alterConfigsErrorResponse(
   { resources }: { readonly resources: readonly Resource[] },
   errorCode: number,
   errorMessage: string,

@@ -15,7 +15,7 @@ import type { Connection } from '../../runtime/network.ts'
 import { Seats } from '../../runtime/seats.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
-import type { Arrival, ArrivalRoom } from './large-request-admission.ts'
+import type { LargeRequest, LargeRequestAdmission } from './large-request-admission.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { Slab, SlabPool } from './slab-pool.ts'
 
@@ -25,25 +25,25 @@ export interface ConnectionHost {
   readonly log: Log
   readonly slabs: SlabPool
   readonly memory: MemoryBudget
-  readonly arrivals: ArrivalRoom
+  readonly arrivals: LargeRequestAdmission
   readonly metrics: { readonly bytesIn: Counter; readonly bytesOut: Counter }
   readonly frameSizeBytesMax: () => number
-  /** False while requests are only kept, until the broker is ready. */
+  /** False until the broker is ready. Until then, requests stay queued. */
   isServing(): boolean
-  /** True for a request that may be worked on together with others of its kind. */
+  /** True if the request may be in flight together with others of its kind. */
   mayOverlap(frame: Buffer): boolean
-  /** True for a request that must not begin yet; `beginWaiting` is called when it may. */
+  /** True if the request must not start yet. The host calls `resumeRequests` when it may. */
   isHeld(frame: Buffer): boolean
-  /** True for a request that counts also when its client has gone. */
+  /** True if the request must be processed even after its client disconnects. */
   outlivesClient(frame: Buffer): boolean
-  /** Works on a request; it completes the exchange at once or later. */
+  /** Processes a request, and completes the exchange now or later. */
   dispatch(connection: ClientConnection, exchange: Exchange): void
   connectionClosed(connection: ClientConnection): void
 }
 
-function answerBytes(exchange: Exchange): number {
+function responseBytes(exchange: Exchange): number {
   let sizeBytes = 0
-  for (const buffer of exchange.answer ?? []) sizeBytes += buffer.length
+  for (const buffer of exchange.response ?? []) sizeBytes += buffer.length
   return sizeBytes
 }
 
@@ -58,31 +58,31 @@ export class ClientConnection implements ExchangeOwner {
   softwareVersion = 'unknown'
   /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
-  requestsBegun = 0
+  requestsStarted = 0
   readonly #host: ConnectionHost
   readonly #receiver: FrameReceiver
   /** Requests in flight, in order. */
-  readonly #working: Exchange[] = []
+  readonly #inFlight: Exchange[] = []
   /** Requests that have not started. */
-  readonly #waiting: Exchange[] = []
+  readonly #queued: Exchange[] = []
   /** A partly received large request. `sinceMs` is null until it is admitted. */
-  #arrival: (Arrival & { sinceMs: number | null }) | null = null
+  #arrival: (LargeRequest & { sinceMs: number | null }) | null = null
   readonly #onClosed = new Seats<() => void>()
   readonly #onRequestWaiting = new Seats<() => void>()
-  #beginning = false
+  #starting = false
   /** Bytes of completed responses that are not flushed yet. */
-  #answeredBytes = 0
-  #begunInSlice = 0
-  #sliceBeganMs = 0
+  #unflushedBytes = 0
+  #startedInSlice = 0
+  #sliceStartMs = 0
   #nextSliceScheduled = false
   #flushScheduled = false
   #paused = false
   #closed = false
-  #closeWhenAnswered = false
+  #closeWhenDrained = false
   #lastProgressMs: number
   /** Total bytes written to the socket, and how many of them had been sent at `#lastProgressMs`. */
-  #givenBytes = 0
-  #takenBytes = 0
+  #writtenBytes = 0
+  #sentBytesAtProgress = 0
 
   constructor(id: number, listenerName: string, socket: Connection, host: ConnectionHost) {
     this.id = id
@@ -93,14 +93,14 @@ export class ClientConnection implements ExchangeOwner {
     this.#lastProgressMs = this.lastActiveMs
     this.#receiver = new FrameReceiver(
       host.slabs,
-      { frame: (bytes, slab) => this.#frame(bytes, slab), malformed: (reason) => this.close(reason) },
+      { frame: (bytes, slab) => this.#onFrame(bytes, slab), malformed: (reason) => this.close(reason) },
       host.frameSizeBytesMax,
     )
     socket.start({
       nextBuffer: () => this.#receiver.nextBuffer(),
-      received: (bytesRead) => this.#received(bytesRead),
-      drained: () => this.#drained(),
-      closed: (error) => this.#lost(error),
+      received: (bytesRead) => this.#onReceived(bytesRead),
+      drained: () => this.#onDrained(),
+      closed: (error) => this.#onDisconnected(error),
     })
   }
 
@@ -117,8 +117,8 @@ export class ClientConnection implements ExchangeOwner {
       callback()
       return () => {}
     }
-    const seat = this.#onClosed.take(callback)
-    return () => this.#onClosed.leave(seat)
+    const slot = this.#onClosed.take(callback)
+    return () => this.#onClosed.leave(slot)
   }
 
   /**
@@ -126,9 +126,9 @@ export class ClientConnection implements ExchangeOwner {
    * complete early. Returns a function that unsubscribes.
    */
   onRequestWaiting(callback: () => void): () => void {
-    if (this.#waiting.length > 0) callback()
-    const seat = this.#onRequestWaiting.take(callback)
-    return () => this.#onRequestWaiting.leave(seat)
+    if (this.#queued.length > 0) callback()
+    const slot = this.#onRequestWaiting.take(callback)
+    return () => this.#onRequestWaiting.leave(slot)
   }
 
   /** Closes immediately, dropping unsent responses and queued requests. */
@@ -139,21 +139,21 @@ export class ClientConnection implements ExchangeOwner {
       port: this.socket.remotePort,
       reason,
     })
-    for (const exchange of this.#waiting.splice(0)) exchange.releaseFrame()
+    for (const exchange of this.#queued.splice(0)) exchange.releaseFrame()
     this.socket.destroy()
-    this.#lost(null)
+    this.#onDisconnected(null)
   }
 
   /** Stops reading, and closes once all received requests have their responses. */
-  closeWhenAnswered(): void {
-    this.#closeWhenAnswered = true
-    this.#balance()
+  closeWhenDrained(): void {
+    this.#closeWhenDrained = true
+    this.updateFlowControl()
     this.#scheduleFlush()
   }
 
   /** True while a request is in flight or queued. */
   get busy(): boolean {
-    return this.#working.length > 0 || this.#waiting.length > 0
+    return this.#inFlight.length > 0 || this.#queued.length > 0
   }
 
   /** Milliseconds since the client last read any pending bytes, or 0 if none are pending. */
@@ -161,13 +161,13 @@ export class ClientConnection implements ExchangeOwner {
     const { unsentBytes } = this.socket
     if (unsentBytes === 0) return 0
     // A large response is a single write, which can take minutes even if the client reads steadily.
-    if (this.#givenBytes - unsentBytes > this.#takenBytes) this.#noteProgress(nowMs)
+    if (this.#writtenBytes - unsentBytes > this.#sentBytesAtProgress) this.#recordProgress(nowMs)
     return nowMs - this.#lastProgressMs
   }
 
-  #noteProgress(nowMs: number): void {
+  #recordProgress(nowMs: number): void {
     this.#lastProgressMs = nowMs
-    this.#takenBytes = this.#givenBytes - this.socket.unsentBytes
+    this.#sentBytesAtProgress = this.#writtenBytes - this.socket.unsentBytes
   }
 
   /**
@@ -183,11 +183,11 @@ export class ClientConnection implements ExchangeOwner {
       exchange.sent?.()
       return
     }
-    const sizeBytes = answerBytes(exchange)
-    this.#answeredBytes += sizeBytes
-    this.#host.memory.take(sizeBytes)
+    const sizeBytes = responseBytes(exchange)
+    this.#unflushedBytes += sizeBytes
+    this.#host.memory.reserve(sizeBytes)
     this.#scheduleFlush()
-    this.#begin()
+    this.#startQueued()
   }
 
   /**
@@ -196,38 +196,34 @@ export class ClientConnection implements ExchangeOwner {
    */
   setAside(wantedBytes: number): number {
     const sizeBytes = this.#host.memory.share(wantedBytes)
-    this.#host.memory.take(sizeBytes)
+    this.#host.memory.reserve(sizeBytes)
     return sizeBytes
   }
 
   giveBack(sizeBytes: number): void {
-    this.#host.memory.give(sizeBytes)
+    this.#host.memory.release(sizeBytes)
   }
 
   frameReleased(sizeBytes: number): void {
-    this.#host.memory.give(sizeBytes)
+    this.#host.memory.release(sizeBytes)
   }
 
   /** Starts the requests that the host was holding. */
-  beginWaiting(): void {
-    this.#begin()
+  resumeRequests(): void {
+    this.#startQueued()
   }
 
-  rebalance(): void {
-    this.#balance()
-  }
-
-  #received(bytesRead: number): void {
+  #onReceived(bytesRead: number): void {
     if (this.#closed) return
     this.#host.metrics.bytesIn.add(bytesRead)
     this.#receiver.received(bytesRead)
     if (this.#closed) return
-    this.#noteArrival()
-    this.#balance()
+    this.#trackLargeRequest()
+    this.updateFlowControl()
   }
 
   /** Keeps reading a large request only once memory is reserved for all of it. */
-  #noteArrival(): void {
+  #trackLargeRequest(): void {
     const { arrivingBytes } = this.#receiver
     const sizeBytes = arrivingBytes > limits.receiveSlabBytesMax ? arrivingBytes : 0
     if (sizeBytes === (this.#arrival?.sizeBytes ?? 0)) return
@@ -240,7 +236,7 @@ export class ClientConnection implements ExchangeOwner {
         // The wait for admission does not count as idle time.
         this.lastActiveMs = this.#host.clock.monotonicMs()
         arrival.sinceMs = this.lastActiveMs
-        this.#balance()
+        this.updateFlowControl()
       },
     }
     this.#arrival = arrival
@@ -253,73 +249,73 @@ export class ClientConnection implements ExchangeOwner {
     if (arrival !== null) this.#host.arrivals.leave(arrival)
   }
 
-  #drained(): void {
+  #onDrained(): void {
     this.#lastProgressMs = this.#host.clock.monotonicMs()
-    this.#begin()
-    this.#balance()
+    this.#startQueued()
+    this.updateFlowControl()
   }
 
-  #frame(bytes: Buffer, slab: Slab): void {
+  #onFrame(bytes: Buffer, slab: Slab): void {
     this.#endArrival()
     this.lastActiveMs = this.#host.clock.monotonicMs()
-    this.#host.memory.take(bytes.length)
-    this.#waiting.push(new Exchange(this, bytes, slab, this.lastActiveMs))
-    this.#begin()
-    if (this.#waiting.length > 0) for (const callback of this.#onRequestWaiting) callback()
+    this.#host.memory.reserve(bytes.length)
+    this.#queued.push(new Exchange(this, bytes, slab, this.lastActiveMs))
+    this.#startQueued()
+    if (this.#queued.length > 0) for (const callback of this.#onRequestWaiting) callback()
   }
 
-  #begin(): void {
-    if (this.#beginning) return
-    this.#beginning = true
-    while (this.#waiting.length > 0 && this.#mayBegin(this.#waiting[0] as Exchange)) {
+  #startQueued(): void {
+    if (this.#starting) return
+    this.#starting = true
+    while (this.#queued.length > 0 && this.#mayStart(this.#queued[0] as Exchange)) {
       if (this.#sliceIsOver()) break
-      const exchange = this.#waiting.shift() as Exchange
-      if (!this.#closed) this.#working.push(exchange)
-      this.requestsBegun++
+      const exchange = this.#queued.shift() as Exchange
+      if (!this.#closed) this.#inFlight.push(exchange)
+      this.requestsStarted++
       this.#host.dispatch(this, exchange)
     }
-    this.#beginning = false
-    if (this.#paused && !this.#closed) this.#balance()
+    this.#starting = false
+    if (this.#paused && !this.#closed) this.updateFlowControl()
   }
 
-  #mayBegin(next: Exchange): boolean {
+  #mayStart(next: Exchange): boolean {
     if (this.#closed) return true
     if (this.#host.isHeld(next.frame)) return false
-    if (this.#working.length >= limits.inFlightRequestsPerConnectionMax || this.#peerIsSlow()) return false
-    if (this.#working.length === 0) return true
-    const last = this.#working[this.#working.length - 1] as Exchange
-    if (last.answer !== null && this.#working.every((exchange) => exchange.answer !== null)) return true
+    if (this.#inFlight.length >= limits.inFlightRequestsPerConnectionMax || this.#peerIsSlow()) return false
+    if (this.#inFlight.length === 0) return true
+    const last = this.#inFlight[this.#inFlight.length - 1] as Exchange
+    if (last.response !== null && this.#inFlight.every((exchange) => exchange.response !== null)) return true
     return this.#host.mayOverlap(last.frame) && this.#host.mayOverlap(next.frame)
   }
 
   /** True if the client is not reading its responses. Starting another request would only add to them. */
   #peerIsSlow(): boolean {
-    const waitingBytes = this.#answeredBytes + this.socket.unsentBytes
+    const waitingBytes = this.#unflushedBytes + this.socket.unsentBytes
     return waitingBytes > 0 && waitingBytes > this.#host.memory.share(limits.unsentBytesPerConnectionPause)
   }
 
   /** True if this connection has used up its time slice. It continues on the next event loop turn. */
   #sliceIsOver(): boolean {
     const { clock } = this.#host
-    if (this.#begunInSlice === 0) {
-      this.#sliceBeganMs = clock.monotonicMs()
+    if (this.#startedInSlice === 0) {
+      this.#sliceStartMs = clock.monotonicMs()
       clock.endOfTurn(this.#endSlice)
     }
-    this.#begunInSlice++
-    if (this.#begunInSlice <= limits.requestsPerSliceMin) return false
-    if (clock.monotonicMs() - this.#sliceBeganMs < limits.requestSliceMs) return false
+    this.#startedInSlice++
+    if (this.#startedInSlice <= limits.requestsPerSliceMin) return false
+    if (clock.monotonicMs() - this.#sliceStartMs < limits.requestSliceMs) return false
     if (!this.#nextSliceScheduled) {
       this.#nextSliceScheduled = true
       clock.schedule(0, () => {
         this.#nextSliceScheduled = false
-        this.#begin()
+        this.#startQueued()
       })
     }
     return true
   }
 
   readonly #endSlice = (): void => {
-    this.#begunInSlice = 0
+    this.#startedInSlice = 0
   }
 
   #scheduleFlush(): void {
@@ -335,53 +331,54 @@ export class ClientConnection implements ExchangeOwner {
     if (this.#closed) return
     const buffers: Buffer[] = []
     const sentCallbacks: Array<() => void> = []
-    let answered = 0
+    let completed = 0
     let sizeBytes = 0
-    for (const exchange of this.#working) {
-      const answer = exchange.answer
-      if (answer === null) break
-      answered++
-      for (const buffer of answer) {
+    for (const exchange of this.#inFlight) {
+      const response = exchange.response
+      if (response === null) break
+      completed++
+      for (const buffer of response) {
         buffers.push(buffer)
         sizeBytes += buffer.length
       }
       if (exchange.sent !== undefined) sentCallbacks.push(exchange.sent)
     }
-    this.#working.splice(0, answered)
-    this.#answeredBytes -= sizeBytes
+    this.#inFlight.splice(0, completed)
+    this.#unflushedBytes -= sizeBytes
     if (buffers.length > 0) this.#send(buffers, sizeBytes, sentCallbacks)
     else for (const callback of sentCallbacks) callback()
-    if (this.#closeWhenAnswered && !this.busy) this.socket.end()
-    this.#balance()
+    if (this.#closeWhenDrained && !this.busy) this.socket.end()
+    this.updateFlowControl()
   }
 
   #send(buffers: Buffer[], sizeBytes: number, sentCallbacks: Array<() => void>): void {
     const { memory, metrics, clock } = this.#host
     metrics.bytesOut.add(sizeBytes)
-    if (this.socket.unsentBytes === 0) this.#noteProgress(clock.monotonicMs())
-    this.#givenBytes += sizeBytes
+    if (this.socket.unsentBytes === 0) this.#recordProgress(clock.monotonicMs())
+    this.#writtenBytes += sizeBytes
     this.socket.write(buffers, () => {
-      this.#noteProgress(clock.monotonicMs())
-      memory.give(sizeBytes)
+      this.#recordProgress(clock.monotonicMs())
+      memory.release(sizeBytes)
       for (const callback of sentCallbacks) callback()
-      this.#begin()
+      this.#startQueued()
     })
   }
 
-  #balance(): void {
+  /** Pauses or resumes reading, according to the limits. */
+  updateFlowControl(): void {
     if (this.#closed) return
-    const full =
-      this.#closeWhenAnswered ||
+    const shouldPause =
+      this.#closeWhenDrained ||
       this.#arrival?.sinceMs === null ||
-      this.#waiting.length >= limits.waitingRequestsPerConnectionMax ||
-      this.#working.length >= limits.inFlightRequestsPerConnectionMax ||
+      this.#queued.length >= limits.waitingRequestsPerConnectionMax ||
+      this.#inFlight.length >= limits.inFlightRequestsPerConnectionMax ||
       this.#peerIsSlow() ||
       this.#waitsForMemory
     // Register even if paused for another reason: when that reason ends, the lack of memory may remain.
-    if (full && this.#host.memory.exhausted) this.#host.memory.whenFree(this)
-    if (full === this.#paused) return
-    this.#paused = full
-    if (full) {
+    if (shouldPause && this.#host.memory.exhausted) this.#host.memory.whenFree(this)
+    if (shouldPause === this.#paused) return
+    this.#paused = shouldPause
+    if (shouldPause) {
       this.socket.pause()
       return
     }
@@ -399,11 +396,11 @@ export class ClientConnection implements ExchangeOwner {
     return memory.exhausted && (this.busy || this.socket.unsentBytes > 0 || !this.#host.isServing())
   }
 
-  #lost(error: Error | null): void {
+  #onDisconnected(error: Error | null): void {
     if (this.#closed) return
     this.#closed = true
-    this.#host.memory.give(this.#answeredBytes)
-    this.#answeredBytes = 0
+    this.#host.memory.release(this.#unflushedBytes)
+    this.#unflushedBytes = 0
     if (error !== null)
       this.#host.log.debug('Lost client connection', {
         peer: this.socket.remoteAddress,
@@ -411,17 +408,17 @@ export class ClientConnection implements ExchangeOwner {
       })
     this.#receiver.close()
     this.#endArrival()
-    for (const exchange of this.#working) exchange.sent?.()
-    this.#working.length = 0
-    const left = this.#waiting.splice(0)
+    for (const exchange of this.#inFlight) exchange.sent?.()
+    this.#inFlight.length = 0
+    const queued = this.#queued.splice(0)
     for (const callback of this.#onClosed) callback()
     this.#host.connectionClosed(this)
     // Still process an acks=0 Produce (KAFKA-3703) or a LeaveGroup that the client sent before it
     // disconnected.
-    for (const exchange of left) {
-      if (this.#host.outlivesClient(exchange.frame)) this.#waiting.push(exchange)
+    for (const exchange of queued) {
+      if (this.#host.outlivesClient(exchange.frame)) this.#queued.push(exchange)
       else exchange.releaseFrame()
     }
-    this.#begin()
+    this.#startQueued()
   }
 }

@@ -16,7 +16,7 @@ export class Exchange {
   readonly receivedMs: number
   readonly #owner: ExchangeOwner
   #slab: Slab | null
-  #answer: readonly Buffer[] | null = null
+  #response: readonly Buffer[] | null = null
   #sent: (() => void) | undefined
 
   constructor(owner: ExchangeOwner, frame: Buffer, slab: Slab, receivedMs: number) {
@@ -27,8 +27,8 @@ export class Exchange {
     slab.retain()
   }
 
-  get answer(): readonly Buffer[] | null {
-    return this.#answer
+  get response(): readonly Buffer[] | null {
+    return this.#response
   }
 
   get sent(): (() => void) | undefined {
@@ -53,9 +53,9 @@ export class Exchange {
    * `response` is empty for a request that gets none. `sent` is called when the socket has taken the bytes or
    * has closed.
    */
-  complete(answer: readonly Buffer[], sent?: () => void): void {
-    if (this.#answer !== null) throw new Error('The request was already completed')
-    this.#answer = answer
+  complete(response: readonly Buffer[], sent?: () => void): void {
+    if (this.#response !== null) throw new Error('The request was already completed')
+    this.#response = response
     this.#sent = sent
     this.#owner.completed(this)
   }

@@ -54,7 +54,7 @@ export class FrameReceiver {
     if (this.#broken) return
     this.#end += bytesRead
     this.#deliver()
-    if (!this.#broken) this.#makeRoom()
+    if (!this.#broken) this.#ensureSpace()
   }
 
   /** Releases the slab. The receiver must not be used afterwards. */
@@ -83,24 +83,24 @@ export class FrameReceiver {
   }
 
   /** Makes space for the next read. Copies only the partly received frame. */
-  #makeRoom(): void {
+  #ensureSpace(): void {
     const partialBytes = this.#end - this.#start
     if (partialBytes === 0 && this.#slab.unshared) {
       this.#start = 0
       this.#end = 0
     }
     const missingBytes = this.#missingBytes(partialBytes)
-    const roomBytes = this.#slab.buffer.length - this.#end
+    const freeBytes = this.#slab.buffer.length - this.#end
     const wantedBytes = partialBytes + missingBytes
     const oversized =
       this.#slab.buffer.length > limits.receiveSlabBytesMax && wantedBytes <= limits.receiveSlabBytesMax
-    if (roomBytes >= missingBytes && roomBytes > 0 && !oversized) return
+    if (freeBytes >= missingBytes && freeBytes > 0 && !oversized) return
     // A connection that fills its first slab is doing more than a handshake.
-    if (roomBytes === 0) this.#slabBytes = Math.max(this.#slabBytes, limits.receiveSlabBytes)
+    if (freeBytes === 0) this.#slabBytes = Math.max(this.#slabBytes, limits.receiveSlabBytes)
     this.#slabBytes = Math.min(this.#slabBytes, limits.receiveSlabBytesMax)
-    if (wantedBytes > this.#slabBytes) this.#slabBytes = this.#grown(wantedBytes, partialBytes)
+    if (wantedBytes > this.#slabBytes) this.#slabBytes = this.#nextSlabBytes(wantedBytes, partialBytes)
     // Too little of the frame has arrived to justify a larger slab, and the current one still has space.
-    if (!oversized && roomBytes > 0 && this.#slabBytes <= this.#slab.buffer.length && this.#start === 0)
+    if (!oversized && freeBytes > 0 && this.#slabBytes <= this.#slab.buffer.length && this.#start === 0)
       return
     this.#moveTo(this.#pool.lend(this.#slabBytes), partialBytes)
   }
@@ -110,7 +110,7 @@ export class FrameReceiver {
     return this.#slab.buffer.readInt32BE(this.#start) + SIZE_BYTES - partialBytes
   }
 
-  #grown(wantedBytes: number, partialBytes: number): number {
+  #nextSlabBytes(wantedBytes: number, partialBytes: number): number {
     return Math.min(wantedBytes, Math.max(this.#slabBytes, 2 * partialBytes))
   }
 

@@ -5,18 +5,18 @@
  * after its full declared size is reserved, which guarantees that every admitted request can finish. The
  * others wait in order and hold almost no memory. Small requests bypass admission.
  */
-export interface Arrival {
+export interface LargeRequest {
   /** The declared size. */
   readonly sizeBytes: number
   /** Called when the connection may read the rest of the request. */
   readonly admitted: () => void
 }
 
-export class ArrivalRoom {
+export class LargeRequestAdmission {
   readonly #sizeBytesMax: number
-  #takenBytes = 0
-  readonly #inside = new Set<Arrival>()
-  readonly #waiting = new Set<Arrival>()
+  #reservedBytes = 0
+  readonly #admitted = new Set<LargeRequest>()
+  readonly #waiting = new Set<LargeRequest>()
 
   constructor(sizeBytesMax: number) {
     this.#sizeBytesMax = sizeBytesMax
@@ -27,14 +27,14 @@ export class ArrivalRoom {
   }
 
   /** Calls `admitted` now or later. The reservation lasts until `leave`. */
-  enter(arrival: Arrival): void {
+  enter(arrival: LargeRequest): void {
     this.#waiting.add(arrival)
     this.#admit()
   }
 
   /** Call when the request is complete or its connection has closed. */
-  leave(arrival: Arrival): void {
-    if (this.#inside.delete(arrival)) this.#takenBytes -= arrival.sizeBytes
+  leave(arrival: LargeRequest): void {
+    if (this.#admitted.delete(arrival)) this.#reservedBytes -= arrival.sizeBytes
     else this.#waiting.delete(arrival)
     this.#admit()
   }
@@ -42,10 +42,10 @@ export class ArrivalRoom {
   #admit(): void {
     for (const arrival of this.#waiting) {
       // A request larger than the whole limit is admitted alone.
-      if (this.#inside.size > 0 && this.#takenBytes + arrival.sizeBytes > this.#sizeBytesMax) return
+      if (this.#admitted.size > 0 && this.#reservedBytes + arrival.sizeBytes > this.#sizeBytesMax) return
       this.#waiting.delete(arrival)
-      this.#inside.add(arrival)
-      this.#takenBytes += arrival.sizeBytes
+      this.#admitted.add(arrival)
+      this.#reservedBytes += arrival.sizeBytes
       arrival.admitted()
     }
   }

@@ -8,11 +8,11 @@ import type { World } from '../../runtime/world.ts'
 import type { Endpoint } from '../config/endpoints.ts'
 import { ClientConnection, type ConnectionHost } from './client-connection.ts'
 import type { Exchange } from './exchange.ts'
-import { ArrivalRoom } from './large-request-admission.ts'
+import { LargeRequestAdmission } from './large-request-admission.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import { SlabPool } from './slab-pool.ts'
 
-export interface ConnectionBounds {
+export interface ConnectionLimits {
   /** `max.connections` */
   readonly connectionsMax: () => number
   /** `max.connections.per.ip` */
@@ -25,8 +25,8 @@ export interface ConnectionBounds {
   readonly frameSizeBytesMax: () => number
 }
 
-export interface RequestTaker {
-  bringsRecords(frame: Buffer): boolean
+export interface RequestDispatcher {
+  isProduce(frame: Buffer): boolean
   outlivesClient(frame: Buffer): boolean
   dispatch(connection: ClientConnection, exchange: Exchange): void
 }
@@ -40,34 +40,34 @@ interface OpenListener {
 
 export class Listeners {
   readonly #world: ListenersWorld
-  readonly #bounds: ConnectionBounds
+  readonly #connectionLimits: ConnectionLimits
   readonly #host: ConnectionHost
   readonly #memory = new MemoryBudget(limits.requestMemoryBytesMax)
-  readonly #arrivals = new ArrivalRoom(limits.arrivingRequestsBytesMax)
+  readonly #arrivals = new LargeRequestAdmission(limits.arrivingRequestsBytesMax)
   readonly #connections = new Set<ClientConnection>()
   readonly #perAddress = new Map<string, number>()
   readonly #listeners: OpenListener[] = []
   #nextId = 1
   #sweep: Timer | null = null
-  #refusedSinceTold = 0
+  #rejectedSinceSweep = 0
   #isClosed = false
-  readonly #taker: RequestTaker
+  readonly #dispatcher: RequestDispatcher
   /**
    * Which requests stay queued: all until the broker is ready, and Produce requests at the start of a
    * controlled shutdown.
    */
-  #held: 'all' | 'records' | 'none' = 'all'
-  #holdEnds: Timer | null = null
+  #held: 'all' | 'produce' | 'none' = 'all'
+  #holdTimer: Timer | null = null
 
   constructor(
     world: ListenersWorld,
     metrics: MetricsRegistry,
-    bounds: ConnectionBounds,
-    taker: RequestTaker,
+    connectionLimits: ConnectionLimits,
+    dispatcher: RequestDispatcher,
   ) {
     this.#world = world
-    this.#bounds = bounds
-    this.#taker = taker
+    this.#connectionLimits = connectionLimits
+    this.#dispatcher = dispatcher
     this.#host = {
       clock: world.clock,
       log: world.log,
@@ -78,14 +78,14 @@ export class Listeners {
         bytesIn: metrics.counter('kafka_network_bytes_in_total', 'Bytes received from clients.'),
         bytesOut: metrics.counter('kafka_network_bytes_out_total', 'Bytes sent to clients.'),
       },
-      frameSizeBytesMax: bounds.frameSizeBytesMax,
+      frameSizeBytesMax: connectionLimits.frameSizeBytesMax,
       isServing: () => this.#held !== 'all',
       // Produce requests may overlap, because their appends stay in order.
-      mayOverlap: (frame) => taker.bringsRecords(frame),
-      isHeld: (frame) => this.#held === 'all' || (this.#held === 'records' && taker.bringsRecords(frame)),
-      outlivesClient: (frame) => taker.outlivesClient(frame),
+      mayOverlap: (frame) => dispatcher.isProduce(frame),
+      isHeld: (frame) => this.#held === 'all' || (this.#held === 'produce' && dispatcher.isProduce(frame)),
+      outlivesClient: (frame) => dispatcher.outlivesClient(frame),
       dispatch: (connection, exchange) => this.#dispatch(connection, exchange),
-      connectionClosed: (connection) => this.#closed(connection),
+      connectionClosed: (connection) => this.#onClosed(connection),
     }
     metrics.gauge('kafka_network_connections', 'Open client connections.', () => this.#connections.size)
     metrics.gauge(
@@ -127,25 +127,25 @@ export class Listeners {
    */
   holdRecords(forMs: number): void {
     if (this.#held !== 'none') return
-    this.#held = 'records'
-    this.#holdEnds = this.#world.clock.schedule(forMs, () => this.takeRecords())
+    this.#held = 'produce'
+    this.#holdTimer = this.#world.clock.schedule(forMs, () => this.takeRecords())
   }
 
   takeRecords(): void {
-    if (this.#held === 'records') this.#endHold()
+    if (this.#held === 'produce') this.#endHold()
   }
 
   #endHold(): void {
     this.#held = 'none'
-    this.#holdEnds?.cancel()
-    for (const connection of this.#connections) connection.beginWaiting()
+    this.#holdTimer?.cancel()
+    for (const connection of this.#connections) connection.resumeRequests()
   }
 
   #dispatch(connection: ClientConnection, exchange: Exchange): void {
     // Only requests of disconnected clients get here before `admit`. Drop them: the broker may never become
     // ready, and they would hold memory until then.
     if (this.#held === 'all') exchange.releaseFrame()
-    else this.#taker.dispatch(connection, exchange)
+    else this.#dispatcher.dispatch(connection, exchange)
   }
 
   get opened(): readonly Endpoint[] {
@@ -161,9 +161,9 @@ export class Listeners {
     this.#isClosed = true
     this.#sweep?.cancel()
     const closing = this.#listeners.map(({ listener }) => listener.close())
-    const answers = this.#held !== 'all'
+    const isServing = this.#held !== 'all'
     for (const connection of this.#connections) {
-      if (answers && (connection.busy || connection.socket.unsentBytes > 0)) connection.closeWhenAnswered()
+      if (isServing && (connection.busy || connection.socket.unsentBytes > 0)) connection.closeWhenDrained()
       else connection.close('broker shutdown')
     }
     this.#world.clock.schedule(graceMs, () => {
@@ -176,11 +176,11 @@ export class Listeners {
     const address = socket.remoteAddress
     const fromAddress = this.#perAddress.get(address) ?? 0
     if (
-      fromAddress >= this.#bounds.connectionsPerAddressMax() ||
-      (this.#connections.size >= this.#bounds.connectionsMax() && !this.#makeWay(listenerName))
+      fromAddress >= this.#connectionLimits.connectionsPerAddressMax() ||
+      (this.#connections.size >= this.#connectionLimits.connectionsMax() && !this.#evictForBroker(listenerName))
     ) {
       socket.destroy()
-      if (this.#refusedSinceTold++ === 0) {
+      if (this.#rejectedSinceSweep++ === 0) {
         this.#world.log.warn('Rejecting connections: max.connections or max.connections.per.ip is reached', {
           address,
           connections: this.#connections.size,
@@ -198,18 +198,18 @@ export class Listeners {
    * Closes the least recently active client connection for a broker, so that clients cannot block replication
    * (KIP-402).
    */
-  #makeWay(listenerName: string): boolean {
-    if (!this.#bounds.isForBrokers(listenerName)) return false
-    let silent: ClientConnection | null = null
+  #evictForBroker(listenerName: string): boolean {
+    if (!this.#connectionLimits.isForBrokers(listenerName)) return false
+    let idlest: ClientConnection | null = null
     for (const connection of this.#connections) {
       if (connection.listenerName === listenerName) continue
-      if (silent === null || connection.lastActiveMs < silent.lastActiveMs) silent = connection
+      if (idlest === null || connection.lastActiveMs < idlest.lastActiveMs) idlest = connection
     }
-    silent?.close('evicted for an inter-broker connection')
-    return silent !== null
+    idlest?.close('evicted for an inter-broker connection')
+    return idlest !== null
   }
 
-  #closed(connection: ClientConnection): void {
+  #onClosed(connection: ClientConnection): void {
     if (!this.#connections.delete(connection)) return
     const address = connection.socket.remoteAddress
     const left = (this.#perAddress.get(address) ?? 1) - 1
@@ -226,15 +226,15 @@ export class Listeners {
 
   #sweepConnections(): void {
     const nowMs = this.#world.clock.monotonicMs()
-    const idleMsMax = this.#bounds.idleMsMax()
+    const idleMsMax = this.#connectionLimits.idleMsMax()
     const stallMsMax = this.#memory.exhausted ? limits.sendStallMsExhausted : limits.sendStallMs
-    this.#refusedSinceTold = 0
+    this.#rejectedSinceSweep = 0
     for (const connection of this.#connections) {
       if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
       else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > limits.arrivalMsContended)
         connection.close('timed out receiving a large request')
       else if (connection.busy) continue
-      else if (connection.requestsBegun === 0 && nowMs - connection.lastActiveMs > limits.firstRequestMs)
+      else if (connection.requestsStarted === 0 && nowMs - connection.lastActiveMs > limits.firstRequestMs)
         connection.close('timed out waiting for the first request')
       else if (idleMsMax >= 0 && nowMs - connection.lastActiveMs > idleMsMax) connection.close('idle')
     }

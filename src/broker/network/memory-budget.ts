@@ -8,7 +8,7 @@
 import { limits } from '../../runtime/limits.ts'
 
 export interface Reader {
-  rebalance(): void
+  updateFlowControl(): void
 }
 
 export class MemoryBudget {
@@ -40,19 +40,19 @@ export class MemoryBudget {
     )
   }
 
-  take(sizeBytes: number): void {
+  reserve(sizeBytes: number): void {
     this.#usedBytes += sizeBytes
     if (this.#usedBytes > this.#sizeBytesMax) this.#exhausted = true
   }
 
-  give(sizeBytes: number): void {
+  release(sizeBytes: number): void {
     this.#usedBytes -= sizeBytes
     if (this.#usedBytes < 0) throw new Error('Released more memory than was reserved')
     if (!this.#exhausted || this.#usedBytes > this.#sizeBytesMax / 2) return
     this.#exhausted = false
     const parked = [...this.#parked]
     this.#parked.clear()
-    for (const reader of parked) reader.rebalance()
+    for (const reader of parked) reader.updateFlowControl()
   }
 
   /** Calls the reader's `updateFlowControl` when memory is available again. */

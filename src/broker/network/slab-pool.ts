@@ -30,7 +30,7 @@ export class Slab {
   release(): void {
     if (this.#references <= 0) throw new Error('Slab released twice')
     this.#references--
-    if (this.#references === 0) this.#pool.takeBack(this.buffer)
+    if (this.#references === 0) this.#pool.recycle(this.buffer)
   }
 }
 
@@ -49,7 +49,7 @@ export class SlabPool {
     return new Slab(spare, this)
   }
 
-  takeBack(buffer: Buffer): void {
+  recycle(buffer: Buffer): void {
     this.#lentBytes -= buffer.length
     if (this.#freeBytes + buffer.length > limits.slabPoolBytesMax) return
     this.#freeBytes += buffer.length

@@ -17,9 +17,9 @@ export interface Call<Response, Services = unknown> {
   /** Sends the response. `sent` is called when the socket has taken the bytes or has closed. */
   reply(body: Response, sent?: () => void): void
   /** Completes a request that gets no response: Produce with acks=0. */
-  replyNothing(): void
+  completeWithoutResponse(): void
   /** Closes the connection, as Kafka does when no response can carry the error. */
-  hangUp(reason: string): void
+  disconnect(reason: string): void
   /** Keeps the request's buffer from being reused. Returns a function that releases it, to be called once. */
   keepFrame(): () => void
   /** The memory that holds the request, for a user that must retain it after the release. */

@@ -105,11 +105,11 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
     this.#complete(response, sent)
   }
 
-  replyNothing(): void {
+  completeWithoutResponse(): void {
     this.#complete([])
   }
 
-  hangUp(reason: string): void {
+  disconnect(reason: string): void {
     this.connection.close(reason)
     // A handler that kept the frame may still be writing batches from it.
     if (!this.#frameKept) this.#exchange.releaseFrame()
@@ -142,40 +142,40 @@ export class Dispatcher<Services extends DispatcherServices> {
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
     // Metrics come first, so that they also count the requests that another interceptor rejects.
     this.#interceptors = [requestMetrics(broker.metrics, clock, handlers), ...interceptors]
-    this.#rejections = new FloodWarnings(clock, log, 'request refused')
+    this.#rejections = new FloodWarnings(clock, log, 'Closed a connection after an invalid request')
   }
 
-  bringsRecords(frame: Buffer): boolean {
+  isProduce(frame: Buffer): boolean {
     return frame.length >= 2 && frame.readInt16BE(0) === produce.key
   }
 
   /** A client may send Produce or LeaveGroup and disconnect at once. It may have retried any other request elsewhere. */
   outlivesClient(frame: Buffer): boolean {
-    return this.bringsRecords(frame) || (frame.length >= 2 && frame.readInt16BE(0) === leaveGroup.key)
+    return this.isProduce(frame) || (frame.length >= 2 && frame.readInt16BE(0) === leaveGroup.key)
   }
 
   dispatch(connection: ClientConnection, exchange: Exchange): void {
     const header = decodeRequestHeader(exchange.frame)
     if (!header.ok) {
-      this.#reject(connection, exchange, `unreadable request header: ${header.error.message}`)
+      this.#reject(connection, exchange, `malformed request header: ${header.error.message}`)
       return
     }
     const { apiKey, apiVersion } = header.value
     const handler = this.#handlers.get(apiKey)
     if (handler === undefined) {
-      this.#reject(connection, exchange, `API ${apiKey} is not served`)
+      this.#reject(connection, exchange, `API ${apiKey} is not supported`)
       return
     }
     const { api, versions } = handler
     if (apiVersion < versions.min || apiVersion > versions.max) {
       if (apiKey === apiVersions.key)
         this.#replyUnsupportedVersion(handler, header.value.correlationId, exchange)
-      else this.#reject(connection, exchange, `${api.name} version ${apiVersion} is not served`)
+      else this.#reject(connection, exchange, `${api.name} version ${apiVersion} is not supported`)
       return
     }
     const request = compile(api.request, apiVersion).decode(exchange.frame, header.position)
     if (!request.ok) {
-      this.#reject(connection, exchange, `unreadable ${api.name} request: ${request.error.message}`)
+      this.#reject(connection, exchange, `malformed ${api.name} request: ${request.error.message}`)
       return
     }
     const call = new DispatchedCall(api, header.value, connection, exchange, this.#broker, this.#interceptors)
@@ -183,7 +183,7 @@ export class Dispatcher<Services extends DispatcherServices> {
       if (this.#admits(request.value, call)) handler.handle(request.value, call)
     } catch (error) {
       logInternalError(this.#broker, api, error)
-      call.hangUp('internal error')
+      call.disconnect('internal error')
     }
     if (!call.frameKept) exchange.releaseFrame()
   }

@@ -7,7 +7,7 @@ import { type ClassicGroup, type Member, metadataFor, noBytes } from './classic-
 /** First version of JoinGroup whose protocol name may be null. */
 const NULLABLE_PROTOCOL_NAME = 7
 
-export function joinGroupRefusal(
+export function joinGroupError(
   errorCode: number,
   apiVersion: number,
   memberId: string,
@@ -26,8 +26,8 @@ export function joinGroupRefusal(
 }
 
 /** Only the leader receives the member list, from which it computes the assignment. */
-export function joinGroupAnswer(group: ClassicGroup, member: Member): JoinGroupResponseInput {
-  const leads = group.leaderId === member.id
+export function joinGroupResponse(group: ClassicGroup, member: Member): JoinGroupResponseInput {
+  const isLeader = group.leaderId === member.id
   return {
     throttleTimeMs: 0,
     errorCode: 0,
@@ -37,7 +37,7 @@ export function joinGroupAnswer(group: ClassicGroup, member: Member): JoinGroupR
     leader: group.leaderId ?? '',
     skipAssignment: false,
     memberId: member.id,
-    members: leads ? memberList(group) : [],
+    members: isLeader ? memberList(group) : [],
   }
 }
 
@@ -50,11 +50,11 @@ export function memberList(group: ClassicGroup): JoinGroupResponseInput['members
   }))
 }
 
-export function syncGroupRefusal(errorCode: number): SyncGroupResponseInput {
+export function syncGroupError(errorCode: number): SyncGroupResponseInput {
   return { throttleTimeMs: 0, errorCode, protocolType: null, protocolName: null, assignment: noBytes }
 }
 
-export function syncGroupAnswer(group: ClassicGroup, member: Member): SyncGroupResponseInput {
+export function syncGroupResponse(group: ClassicGroup, member: Member): SyncGroupResponseInput {
   return {
     throttleTimeMs: 0,
     errorCode: 0,
@@ -64,6 +64,6 @@ export function syncGroupAnswer(group: ClassicGroup, member: Member): SyncGroupR
   }
 }
 
-export function heartbeatAnswer(errorCode: number): HeartbeatResponseInput {
+export function heartbeatResponse(errorCode: number): HeartbeatResponseInput {
   return { throttleTimeMs: 0, errorCode }
 }

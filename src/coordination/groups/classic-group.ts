@@ -94,7 +94,7 @@ export function newGroup(id: string): ClassicGroup {
 /** Adds or replaces a member. The first member becomes the leader. */
 export function withMember(group: ClassicGroup, member: Member): ClassicGroup {
   const before = group.members.get(member.id)
-  const joiningCount = group.joiningCount - waits(before) + waits(member)
+  const joiningCount = group.joiningCount - joiningCountOf(before) + joiningCountOf(member)
   return {
     ...group,
     members: group.members.with(member.id, member),
@@ -119,11 +119,11 @@ export function withoutMember(group: ClassicGroup, member: Member): ClassicGroup
         ? group.instances.without(member.instanceId)
         : group.instances,
     leaderId: group.leaderId === member.id ? (nextLeader ?? null) : group.leaderId,
-    joiningCount: group.joiningCount - waits(member),
+    joiningCount: group.joiningCount - joiningCountOf(member),
   }
 }
 
-function waits(member: Member | undefined): number {
+function joiningCountOf(member: Member | undefined): number {
   return member === undefined || member.joining === null ? 0 : 1
 }
 

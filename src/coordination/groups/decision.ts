@@ -16,12 +16,12 @@ import type { ClassicGroup } from './classic-group.ts'
 import type { GroupRecord } from './record.ts'
 
 /** A command that a client request waits on. The host assigns the token. */
-interface Asked {
+interface ClientRequest {
   readonly token: number
   readonly apiVersion: number
 }
 
-export interface JoinGroupCommand extends Asked {
+export interface JoinGroupCommand extends ClientRequest {
   readonly type: 'join-group'
   readonly request: JoinGroupRequest
   /** From the request header, or empty. */
@@ -32,33 +32,33 @@ export interface JoinGroupCommand extends Asked {
   readonly newMemberUuid: string
 }
 
-export interface SyncGroupCommand extends Asked {
+export interface SyncGroupCommand extends ClientRequest {
   readonly type: 'sync-group'
   readonly request: SyncGroupRequest
 }
 
-export interface HeartbeatCommand extends Asked {
+export interface HeartbeatCommand extends ClientRequest {
   readonly type: 'heartbeat'
   readonly request: HeartbeatRequest
 }
 
-export interface LeaveGroupCommand extends Asked {
+export interface LeaveGroupCommand extends ClientRequest {
   readonly type: 'leave-group'
   readonly request: LeaveGroupRequest
 }
 
-export interface OffsetCommitCommand extends Asked {
+export interface OffsetCommitCommand extends ClientRequest {
   readonly type: 'offset-commit'
   readonly request: OffsetCommitRequest
 }
 
-export interface OffsetDeleteCommand extends Asked {
+export interface OffsetDeleteCommand extends ClientRequest {
   readonly type: 'offset-delete'
   readonly request: OffsetDeleteRequest
 }
 
 /** Lists only this coordinator's groups. The handler merges the results of several coordinators. */
-export interface DeleteGroupsCommand extends Asked {
+export interface DeleteGroupsCommand extends ClientRequest {
   readonly type: 'delete-groups'
   readonly groupIds: readonly string[]
 }
@@ -118,7 +118,7 @@ export interface GroupsDecision {
 export interface GroupsContext {
   readonly nowMs: number
   readonly config: GroupsConfig
-  readonly topics: TopicFacts
+  readonly topics: TopicLookup
 }
 
 export interface GroupsConfig {
@@ -137,7 +137,7 @@ export interface GroupsConfig {
 }
 
 /** Topic lookups in the metadata image. */
-export interface TopicFacts {
+export interface TopicLookup {
   idOf(topic: string): string | undefined
   nameOf(topicId: string): string | undefined
   hasPartition(topic: string, partition: number): boolean

@@ -5,7 +5,7 @@
  * for static members, which need not rejoin.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import { joinGroupAnswer, joinGroupRefusal, syncGroupRefusal } from './answers.ts'
+import { joinGroupResponse, joinGroupError, syncGroupError } from './answers.ts'
 import {
   type ClassicGroup,
   hasAllMembersJoined,
@@ -17,175 +17,175 @@ import {
   withoutMember,
 } from './classic-group.ts'
 import { timerKey } from './decision.ts'
-import { cancelTimer, type GroupWork, keepGroup, renewSession, setTimer, suspendSession } from './work.ts'
+import { cancelTimer, type GroupDraft, persistGroup, renewSession, setTimer, suspendSession } from './work.ts'
 
 /** Moves the group to PreparingRebalance, which makes every member rejoin. */
-export function prepareRebalance(work: GroupWork): void {
-  if (work.group.phase === 'CompletingRebalance') {
-    refuseParkedSyncs(work, errorCode.REBALANCE_IN_PROGRESS)
+export function prepareRebalance(draft: GroupDraft): void {
+  if (draft.group.phase === 'CompletingRebalance') {
+    failParkedSyncs(draft, errorCode.REBALANCE_IN_PROGRESS)
     // The abandoned generation assigned nothing, so DescribeGroups must not show the assignments of the one before.
-    for (const member of work.group.members.values())
+    for (const member of draft.group.members.values())
       if (member.assignment.length > 0)
-        work.group = withMember(work.group, { ...member, assignment: noBytes })
+        draft.group = withMember(draft.group, { ...member, assignment: noBytes })
   }
-  cancelTimer(work, timerKey.sync(work.group.id))
-  const isInitialRebalance = work.group.phase === 'Empty'
-  work.group = { ...work.group, phase: 'PreparingRebalance', isInitialRebalance, newMemberAdded: false }
-  if (isInitialRebalance) waitForMore(work)
-  else completeJoinOrWait(work)
+  cancelTimer(draft, timerKey.sync(draft.group.id))
+  const isInitialRebalance = draft.group.phase === 'Empty'
+  draft.group = { ...draft.group, phase: 'PreparingRebalance', isInitialRebalance, newMemberAdded: false }
+  if (isInitialRebalance) startInitialDelay(draft)
+  else completeJoinOrWait(draft)
 }
 
 /** Delays the first rebalance of an empty group, so that members that start together share it. */
-function waitForMore(work: GroupWork): void {
-  const delayMs = work.context.config.initialRebalanceDelayMs
+function startInitialDelay(draft: GroupDraft): void {
+  const delayMs = draft.context.config.initialRebalanceDelayMs
   if (delayMs === 0) {
-    completeJoin(work)
+    completeJoin(draft)
     return
   }
-  const remainingMs = Math.max(rebalanceTimeoutMs(work.group) - delayMs, 0)
-  setInitialDelay(work, delayMs, remainingMs)
+  const remainingMs = Math.max(rebalanceTimeoutMs(draft.group) - delayMs, 0)
+  setInitialDelay(draft, delayMs, remainingMs)
 }
 
-function setInitialDelay(work: GroupWork, delayMs: number, remainingMs: number): void {
-  const { id: groupId } = work.group
+function setInitialDelay(draft: GroupDraft, delayMs: number, remainingMs: number): void {
+  const { id: groupId } = draft.group
   const command = { type: 'initial-delay-ended', groupId, remainingMs } as const
-  setTimer(work, timerKey.join(groupId), delayMs, command)
+  setTimer(draft, timerKey.join(groupId), delayMs, command)
 }
 
 /** Extends the delay if a member joined during it and time remains. Otherwise completes the join phase. */
-export function endInitialDelay(work: GroupWork, remainingMs: number): void {
-  if (!work.group.newMemberAdded || remainingMs === 0) {
-    completeJoin(work)
+export function endInitialDelay(draft: GroupDraft, remainingMs: number): void {
+  if (!draft.group.newMemberAdded || remainingMs === 0) {
+    completeJoin(draft)
     return
   }
-  work.group = { ...work.group, newMemberAdded: false }
-  const delayMs = Math.min(work.context.config.initialRebalanceDelayMs, remainingMs)
-  setInitialDelay(work, delayMs, remainingMs - delayMs)
+  draft.group = { ...draft.group, newMemberAdded: false }
+  const delayMs = Math.min(draft.context.config.initialRebalanceDelayMs, remainingMs)
+  setInitialDelay(draft, delayMs, remainingMs - delayMs)
 }
 
-function completeJoinOrWait(work: GroupWork): void {
-  if (hasAllMembersJoined(work.group)) completeJoin(work)
-  else waitForMembers(work)
+function completeJoinOrWait(draft: GroupDraft): void {
+  if (hasAllMembersJoined(draft.group)) completeJoin(draft)
+  else waitForMembers(draft)
 }
 
-function waitForMembers(work: GroupWork): void {
-  const { id: groupId } = work.group
+function waitForMembers(draft: GroupDraft): void {
+  const { id: groupId } = draft.group
   const command = { type: 'join-phase-ended', groupId } as const
-  setTimer(work, timerKey.join(groupId), rebalanceTimeoutMs(work.group), command)
+  setTimer(draft, timerKey.join(groupId), rebalanceTimeoutMs(draft.group), command)
 }
 
-export function completeJoinIfAllJoined(work: GroupWork): void {
-  const { group } = work
+export function completeJoinIfAllJoined(draft: GroupDraft): void {
+  const { group } = draft
   if (group.phase !== 'PreparingRebalance' || group.isInitialRebalance) return
-  if (hasAllMembersJoined(group)) completeJoin(work)
+  if (hasAllMembersJoined(group)) completeJoin(draft)
 }
 
 /**
  * Starts the next generation. Dynamic members that did not rejoin are removed, and static members stay. If
  * only absent static members remain, the join phase continues until their sessions expire.
  */
-export function completeJoin(work: GroupWork): void {
-  for (const member of work.group.members.values()) {
+export function completeJoin(draft: GroupDraft): void {
+  for (const member of draft.group.members.values()) {
     if (member.joining !== null || member.instanceId !== null) continue
-    suspendSession(work, member.id)
-    work.group = withoutMember(work.group, member)
+    suspendSession(draft, member.id)
+    draft.group = withoutMember(draft.group, member)
   }
-  if (work.group.members.size === 0) {
-    becomeEmpty(work)
+  if (draft.group.members.size === 0) {
+    becomeEmpty(draft)
     return
   }
-  const leaderId = presentLeader(work.group)
+  const leaderId = joinedLeader(draft.group)
   if (leaderId === null) {
-    waitForMembers(work)
+    waitForMembers(draft)
     return
   }
-  cancelTimer(work, timerKey.join(work.group.id))
-  beginGeneration(work, leaderId)
+  cancelTimer(draft, timerKey.join(draft.group.id))
+  beginGeneration(draft, leaderId)
 }
 
 /** Returns the leader if it has rejoined, or else the first member that has. */
-function presentLeader(group: ClassicGroup): string | null {
+function joinedLeader(group: ClassicGroup): string | null {
   const leader = group.leaderId === null ? undefined : group.members.get(group.leaderId)
   if (leader !== undefined && leader.joining !== null) return leader.id
   for (const member of group.members.values()) if (member.joining !== null) return member.id
   return null
 }
 
-function becomeEmpty(work: GroupWork): void {
-  cancelTimer(work, timerKey.join(work.group.id))
-  work.group = {
-    ...work.group,
+function becomeEmpty(draft: GroupDraft): void {
+  cancelTimer(draft, timerKey.join(draft.group.id))
+  draft.group = {
+    ...draft.group,
     phase: 'Empty',
     isInitialRebalance: false,
-    generation: work.group.generation + 1,
+    generation: draft.group.generation + 1,
     protocolName: null,
     leaderId: null,
   }
-  keepGroup(work)
+  persistGroup(draft)
 }
 
-function beginGeneration(work: GroupWork, leaderId: string): void {
-  const led = { ...work.group, leaderId }
-  work.group = {
+function beginGeneration(draft: GroupDraft, leaderId: string): void {
+  const led = { ...draft.group, leaderId }
+  draft.group = {
     ...led,
     phase: 'CompletingRebalance',
     isInitialRebalance: false,
     generation: led.generation + 1,
     protocolName: selectProtocol(led),
   }
-  for (const member of work.group.members.values()) {
+  for (const member of draft.group.members.values()) {
     const { joining } = member
     if (joining !== null) {
-      const body = joinGroupAnswer(work.group, member)
-      work.replies.push({ token: joining.token, api: 'join-group', body })
+      const body = joinGroupResponse(draft.group, member)
+      draft.replies.push({ token: joining.token, api: 'join-group', body })
     }
     // An absent static member is not expected to sync. Only its session timeout removes it.
     const settled = { ...member, joining: null, isNew: false, hasSynced: joining === null }
-    work.group = withMember(work.group, settled)
-    renewSession(work, settled)
+    draft.group = withMember(draft.group, settled)
+    renewSession(draft, settled)
   }
-  const { id: groupId, generation } = work.group
+  const { id: groupId, generation } = draft.group
   const command = { type: 'sync-phase-ended', groupId, generation } as const
-  setTimer(work, timerKey.sync(groupId), rebalanceTimeoutMs(work.group), command)
+  setTimer(draft, timerKey.sync(groupId), rebalanceTimeoutMs(draft.group), command)
 }
 
 /** Fails every parked SyncGroup and resumes those members' sessions. */
-export function refuseParkedSyncs(work: GroupWork, code: number): void {
-  for (const member of work.group.members.values()) {
+export function failParkedSyncs(draft: GroupDraft, code: number): void {
+  for (const member of draft.group.members.values()) {
     if (member.syncing === null) continue
-    const body = syncGroupRefusal(code)
-    work.replies.push({ token: member.syncing.token, api: 'sync-group', body })
-    work.group = withMember(work.group, { ...member, syncing: null })
-    renewSession(work, member)
+    const body = syncGroupError(code)
+    draft.replies.push({ token: member.syncing.token, api: 'sync-group', body })
+    draft.group = withMember(draft.group, { ...member, syncing: null })
+    renewSession(draft, member)
   }
 }
 
 /** Removes a member and fails its parked requests with `code`. */
-export function removeMember(work: GroupWork, member: Member, code: number): void {
-  suspendSession(work, member.id)
-  answerParked(work, member, code)
-  work.group = withoutMember(work.group, member)
+export function removeMember(draft: GroupDraft, member: Member, code: number): void {
+  suspendSession(draft, member.id)
+  failParkedRequests(draft, member, code)
+  draft.group = withoutMember(draft.group, member)
 }
 
-export function answerParked(work: GroupWork, member: Member, code: number): void {
+export function failParkedRequests(draft: GroupDraft, member: Member, code: number): void {
   if (member.joining !== null) {
     const { token, apiVersion } = member.joining
     const memberId = code === errorCode.UNKNOWN_MEMBER_ID ? '' : member.id
-    work.replies.push({ token, api: 'join-group', body: joinGroupRefusal(code, apiVersion, memberId) })
+    draft.replies.push({ token, api: 'join-group', body: joinGroupError(code, apiVersion, memberId) })
   }
   if (member.syncing !== null) {
-    work.replies.push({ token: member.syncing.token, api: 'sync-group', body: syncGroupRefusal(code) })
+    draft.replies.push({ token: member.syncing.token, api: 'sync-group', body: syncGroupError(code) })
   }
 }
 
-export function rebalanceAfterRemoval(work: GroupWork): void {
-  switch (work.group.phase) {
+export function rebalanceAfterRemoval(draft: GroupDraft): void {
+  switch (draft.group.phase) {
     case 'Stable':
     case 'CompletingRebalance':
-      prepareRebalance(work)
+      prepareRebalance(draft)
       return
     case 'PreparingRebalance':
-      completeJoinIfAllJoined(work)
+      completeJoinIfAllJoined(draft)
       return
     case 'Empty':
       return

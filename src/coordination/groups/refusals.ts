@@ -2,27 +2,27 @@
  * Builds the error response for any group request, for example while the coordinator is loading or is on
  * another broker.
  */
-import { joinGroupRefusal, syncGroupRefusal } from './answers.ts'
-import { offsetCommitRefusal } from './decide/offset-commit.ts'
+import { joinGroupError, syncGroupError } from './answers.ts'
+import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
 
-type Asked = Extract<GroupCommand, { readonly token: number }>
+type RequestCommand = Extract<GroupCommand, { readonly token: number }>
 
-export function refuseCommand(command: Asked, code: number): GroupReply {
+export function errorReply(command: RequestCommand, code: number): GroupReply {
   const { token } = command
   switch (command.type) {
     case 'join-group': {
-      const body = joinGroupRefusal(code, command.apiVersion, command.request.memberId)
+      const body = joinGroupError(code, command.apiVersion, command.request.memberId)
       return { token, api: 'join-group', body }
     }
     case 'sync-group':
-      return { token, api: 'sync-group', body: syncGroupRefusal(code) }
+      return { token, api: 'sync-group', body: syncGroupError(code) }
     case 'heartbeat':
       return { token, api: 'heartbeat', body: { throttleTimeMs: 0, errorCode: code } }
     case 'leave-group':
       return { token, api: 'leave-group', body: { throttleTimeMs: 0, errorCode: code, members: [] } }
     case 'offset-commit':
-      return { token, api: 'offset-commit', body: offsetCommitRefusal(command.request, code) }
+      return { token, api: 'offset-commit', body: offsetCommitError(command.request, code) }
     case 'offset-delete':
       return { token, api: 'offset-delete', body: { throttleTimeMs: 0, errorCode: code, topics: [] } }
     case 'delete-groups': {

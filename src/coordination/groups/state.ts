@@ -67,8 +67,8 @@ export function committedOffset(
  * The tombstone can be missing, because the coordinator may have been loading or leaderless when the topic
  * was deleted.
  */
-export function isOfFormerTopic({ topicId }: CommittedOffset, presentId: string | undefined): boolean {
-  return presentId !== undefined && topicId !== ZERO_UUID && topicId !== presentId
+export function isOfDeletedTopic({ topicId }: CommittedOffset, currentId: string | undefined): boolean {
+  return currentId !== undefined && topicId !== ZERO_UUID && topicId !== currentId
 }
 
 /** Whether an open transaction has written an offset of this partition for the group. */

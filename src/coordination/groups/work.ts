@@ -8,7 +8,7 @@ import type { GroupEvent, GroupReply, GroupsContext, GroupsDecision, TimerChange
 import { timerKey } from './decision.ts'
 import type { GroupMetadataValue, GroupRecord } from './record.ts'
 
-export interface GroupWork {
+export interface GroupDraft {
   group: ClassicGroup
   readonly context: GroupsContext
   readonly records: GroupRecord[]
@@ -16,39 +16,39 @@ export interface GroupWork {
   readonly timers: TimerChange[]
 }
 
-export function workOn(group: ClassicGroup, context: GroupsContext): GroupWork {
+export function draftOf(group: ClassicGroup, context: GroupsContext): GroupDraft {
   return { group, context, records: [], replies: [], timers: [] }
 }
 
 /** Includes the group in `changes` only if it differs from `before`. */
-export function finished(work: GroupWork, before: ClassicGroup | undefined): GroupsDecision {
-  const { group, records, replies, timers } = work
+export function toDecision(draft: GroupDraft, before: ClassicGroup | undefined): GroupsDecision {
+  const { group, records, replies, timers } = draft
   const changes = group === before ? [] : [{ groupId: group.id, group }]
   return { records, changes, replies, timers }
 }
 
-export function answered(...replies: GroupReply[]): GroupsDecision {
+export function replyOnly(...replies: GroupReply[]): GroupsDecision {
   return { records: [], changes: [], replies, timers: [] }
 }
 
 /** The decision for a stale timer. */
-export const nothing: GroupsDecision = { records: [], changes: [], replies: [], timers: [] }
+export const noChange: GroupsDecision = { records: [], changes: [], replies: [], timers: [] }
 
-export function setTimer(work: GroupWork, key: string, delayMs: number, command: GroupEvent): void {
-  work.timers.push({ type: 'set', key, delayMs, command })
+export function setTimer(draft: GroupDraft, key: string, delayMs: number, command: GroupEvent): void {
+  draft.timers.push({ type: 'set', key, delayMs, command })
 }
 
-export function cancelTimer(work: GroupWork, key: string): void {
-  work.timers.push({ type: 'cancel', key })
+export function cancelTimer(draft: GroupDraft, key: string): void {
+  draft.timers.push({ type: 'cancel', key })
 }
 
-export function renewSession(work: GroupWork, member: Member): void {
-  expectMember(work, member, member.sessionTimeoutMs)
+export function renewSession(draft: GroupDraft, member: Member): void {
+  setSessionTimer(draft, member, member.sessionTimeoutMs)
 }
 
-export function expectMember(work: GroupWork, member: Member, delayMs: number): void {
-  const { id: groupId } = work.group
-  setTimer(work, timerKey.session(groupId, member.id), delayMs, {
+export function setSessionTimer(draft: GroupDraft, member: Member, delayMs: number): void {
+  const { id: groupId } = draft.group
+  setTimer(draft, timerKey.session(groupId, member.id), delayMs, {
     type: 'session-expired',
     groupId,
     memberId: member.id,
@@ -56,19 +56,19 @@ export function expectMember(work: GroupWork, member: Member, delayMs: number): 
 }
 
 /** A member cannot heartbeat while it waits for a response, so its session must not expire. */
-export function suspendSession(work: GroupWork, memberId: string): void {
-  cancelTimer(work, timerKey.session(work.group.id, memberId))
+export function suspendSession(draft: GroupDraft, memberId: string): void {
+  cancelTimer(draft, timerKey.session(draft.group.id, memberId))
 }
 
-export function forgetPendingMember(work: GroupWork, memberId: string): void {
-  const { group } = work
-  cancelTimer(work, timerKey.session(group.id, memberId))
-  work.group = { ...group, pendingMembers: group.pendingMembers.without(memberId) }
+export function removePendingMember(draft: GroupDraft, memberId: string): void {
+  const { group } = draft
+  cancelTimer(draft, timerKey.session(group.id, memberId))
+  draft.group = { ...group, pendingMembers: group.pendingMembers.without(memberId) }
 }
 
 /** Adds a record with the group's current state. */
-export function keepGroup(work: GroupWork): void {
-  const { group, context } = work
+export function persistGroup(draft: GroupDraft): void {
+  const { group, context } = draft
   const members = [...group.members.values()].map((member) => ({
     memberId: member.id,
     groupInstanceId: member.instanceId,
@@ -87,8 +87,8 @@ export function keepGroup(work: GroupWork): void {
     currentStateTimestamp: BigInt(context.nowMs),
     members,
   }
-  work.group = { ...group, stateChangedMs: context.nowMs }
-  store(work, stored)
+  draft.group = { ...group, stateChangedMs: context.nowMs }
+  store(draft, stored)
 }
 
 /**
@@ -96,15 +96,15 @@ export function keepGroup(work: GroupWork): void {
  * still holds the previous generation, so after a reload the coordinator would otherwise accept the old
  * incarnation and fence the new one.
  */
-export function keepNewLife(work: GroupWork, { instanceId, id }: Member): void {
-  const { stored } = work.group
+export function persistStaticMemberId(draft: GroupDraft, { instanceId, id }: Member): void {
+  const { stored } = draft.group
   const former = stored?.members.find(({ groupInstanceId }) => groupInstanceId === instanceId)
   if (instanceId === null || stored === null || former === undefined) return
   const members = stored.members.map((member) => (member === former ? { ...member, memberId: id } : member))
-  store(work, { ...stored, members, leader: stored.leader === former.memberId ? id : stored.leader })
+  store(draft, { ...stored, members, leader: stored.leader === former.memberId ? id : stored.leader })
 }
 
-function store(work: GroupWork, stored: GroupMetadataValue): void {
-  work.group = { ...work.group, stored }
-  work.records.push({ type: 'GroupMetadata', key: { group: work.group.id }, value: stored })
+function store(draft: GroupDraft, stored: GroupMetadataValue): void {
+  draft.group = { ...draft.group, stored }
+  draft.records.push({ type: 'GroupMetadata', key: { group: draft.group.id }, value: stored })
 }

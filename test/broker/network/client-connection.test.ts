@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ClientConnection, type ConnectionHost } from '../../../src/broker/network/client-connection.ts'
 import type { Exchange } from '../../../src/broker/network/exchange.ts'
-import { ArrivalRoom } from '../../../src/broker/network/large-request-admission.ts'
+import { LargeRequestAdmission } from '../../../src/broker/network/large-request-admission.ts'
 import { MemoryBudget } from '../../../src/broker/network/memory-budget.ts'
 import { SlabPool } from '../../../src/broker/network/slab-pool.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -24,7 +24,7 @@ function open(memoryBytesMax = 1_000_000) {
   const begun: { label: string; exchange: Exchange }[] = []
   const metrics = new MetricsRegistry()
   const memory = new MemoryBudget(memoryBytesMax)
-  const arrivals = new ArrivalRoom(limits.frameSizeBytesMax)
+  const arrivals = new LargeRequestAdmission(limits.frameSizeBytesMax)
   const host: ConnectionHost = {
     clock: {
       wallMs: () => 0,
@@ -167,7 +167,7 @@ describe('ClientConnection', () => {
 
   it('reads on while the memory is used up by others', () => {
     const { socket, memory, labels, answer, turn } = open(100)
-    memory.take(1_000)
+    memory.reserve(1_000)
     socket.feed(frame(OTHER, 'small'))
     expect(labels()).toEqual(['small'])
     answer('small')
@@ -193,10 +193,10 @@ describe('ClientConnection', () => {
     arrivals.enter(other)
     const large = frame(PRODUCE, 'x'.repeat(limits.receiveSlabBytesMax))
     socket.feed(Buffer.concat([frame(PRODUCE, 'a'), large.subarray(0, 1_000)]))
-    memory.take(1_000_000)
+    memory.reserve(1_000_000)
     arrivals.leave(other)
     expect(socket.paused).toBe(true)
-    memory.give(1_000_000)
+    memory.release(1_000_000)
     expect(socket.paused).toBe(false)
   })
 

@@ -108,6 +108,6 @@ describe('SlabPool', () => {
     const slab = new SlabPool().lend(100)
     slab.release()
     expect(() => slab.release()).toThrow('twice')
-    expect(() => slab.retain()).toThrow('again')
+    expect(() => slab.retain()).toThrow('after its release')
   })
 })

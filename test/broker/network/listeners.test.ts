@@ -35,7 +35,7 @@ async function open() {
       frameSizeBytesMax: () => limits.frameSizeBytesMax,
     },
     {
-      bringsRecords: (frame) => frame.readInt16BE(0) === 0,
+      isProduce: (frame) => frame.readInt16BE(0) === 0,
       outlivesClient: (frame) => frame.readInt16BE(0) === 0,
       dispatch: (_, exchange) => served.push(exchange),
     },

@@ -11,7 +11,7 @@ describe('MemoryBudget', () => {
     const shares: number[] = []
     for (let user = 0; user < 40; user++) {
       const share = memory.share(GREEDY_BYTES)
-      memory.take(share)
+      memory.reserve(share)
       shares.push(share)
     }
     expect(shares[0]).toBe((64 * MiB) / limits.memoryShareDivisor)
@@ -21,7 +21,7 @@ describe('MemoryBudget', () => {
 
   it('never refuses what little somebody needs, and never gives more than is wanted', () => {
     const memory = new MemoryBudget(MiB)
-    memory.take(2 * MiB)
+    memory.reserve(2 * MiB)
     expect(memory.exhausted).toBe(true)
     expect(memory.share(GREEDY_BYTES)).toBe(limits.memoryShareBytesMin)
     expect(memory.share(100)).toBe(100)
@@ -30,14 +30,14 @@ describe('MemoryBudget', () => {
   it('wakes those who wait when half of it is free, once', () => {
     const memory = new MemoryBudget(100)
     let woken = 0
-    memory.take(101)
-    memory.whenFree({ rebalance: () => woken++ })
-    memory.give(50)
+    memory.reserve(101)
+    memory.whenFree({ updateFlowControl: () => woken++ })
+    memory.release(50)
     expect([woken, memory.exhausted]).toEqual([0, true])
-    memory.give(1)
+    memory.release(1)
     expect([woken, memory.exhausted]).toEqual([1, false])
-    memory.give(50)
+    memory.release(50)
     expect(woken).toBe(1)
-    expect(() => memory.give(1)).toThrow('more memory is given back')
+    expect(() => memory.release(1)).toThrow('Released more memory')
   })
 })

@@ -7,9 +7,9 @@ import type { GroupCommand, GroupsContext } from '../../../src/coordination/grou
 import { describeGroup } from '../../../src/coordination/groups/describe/describe-groups.ts'
 import { findCoordinator } from '../../../src/coordination/groups/describe/find-coordinator.ts'
 import {
-  askedGroups,
+  requestedGroups,
   fetchOffsets,
-  offsetFetchAnswer,
+  offsetFetchResponse,
 } from '../../../src/coordination/groups/describe/offset-fetch.ts'
 import type { GroupRecord } from '../../../src/coordination/groups/record.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
@@ -128,10 +128,10 @@ describe('recorded exchanges', () => {
     )
     compareAll(offsetFetch, 10, (request, apiVersion) => {
       const { requireStable } = request
-      const groups = askedGroups(request, apiVersion).map((asked) =>
+      const groups = requestedGroups(request, apiVersion).map((asked) =>
         fetchOffsets(state, asked, requireStable, apiVersion, context.topics),
       )
-      return offsetFetchAnswer(groups, apiVersion)
+      return offsetFetchResponse(groups, apiVersion)
     })
   })
 

@@ -17,7 +17,7 @@ import type {
 } from '../../../src/coordination/groups/decision.ts'
 import { parkedTokens, timersAfterLoad } from '../../../src/coordination/groups/loaded.ts'
 import { storedValueVersion } from '../../../src/coordination/groups/record.ts'
-import { refuseCommand } from '../../../src/coordination/groups/refusals.ts'
+import { errorReply } from '../../../src/coordination/groups/refusals.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../src/protocol/stored/groups.ts'
@@ -86,7 +86,7 @@ export class HistoryHost {
   request(command: Asked): GroupsDecision | null {
     this.#waiting.set(command.token, command)
     const decision = this.#execute(command)
-    if (decision === null) this.#reply(refuseCommand(command, errorCode.COORDINATOR_NOT_AVAILABLE))
+    if (decision === null) this.#reply(errorReply(command, errorCode.COORDINATOR_NOT_AVAILABLE))
     return decision
   }
 
@@ -133,7 +133,7 @@ export class HistoryHost {
       if (decided.lateMs > this.nowMs) return
       for (const { token } of decided.replies) {
         const asked = this.#waiting.get(token)
-        if (asked !== undefined) this.#reply(refuseCommand(asked, errorCode.COORDINATOR_NOT_AVAILABLE))
+        if (asked !== undefined) this.#reply(errorReply(asked, errorCode.COORDINATOR_NOT_AVAILABLE))
       }
       decided.replies = []
     }
@@ -159,7 +159,7 @@ export class HistoryHost {
     this.#committedEnd = kept.length
     this.state = this.#fromLog
     this.#changeTimers(timersAfterLoad(this.state))
-    for (const command of former) this.#answer(refuseCommand(command, errorCode.NOT_COORDINATOR))
+    for (const command of former) this.#answer(errorReply(command, errorCode.NOT_COORDINATOR))
   }
 
   get uncommittedCount(): number {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { applyDecision } from '../../../src/coordination/groups/apply.ts'
 import { decide } from '../../../src/coordination/groups/decide.ts'
-import { askedGroups } from '../../../src/coordination/groups/describe/offset-fetch.ts'
+import { requestedGroups } from '../../../src/coordination/groups/describe/offset-fetch.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
 import { coordinationLimits } from '../../../src/coordination/limits.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -56,7 +56,7 @@ it('looks for the offset of a partition once, however often it is asked for', ()
       groups: groups.map((groupId) => ({ groupId, ...member, topics })),
       requireStable: false,
     }
-    return askedGroups(request, apiVersion).map((group) =>
+    return requestedGroups(request, apiVersion).map((group) =>
       group.topics?.flatMap(({ partitionIndexes }) => partitionIndexes),
     )
   }

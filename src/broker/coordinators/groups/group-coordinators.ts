@@ -1,5 +1,5 @@
 /** The group coordinators of this broker: one for each `__consumer_offsets` partition that it leads. */
-import type { GroupReply, GroupsContext, TopicFacts } from '../../../coordination/groups/decision.ts'
+import type { GroupReply, GroupsContext, TopicLookup } from '../../../coordination/groups/decision.ts'
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image.ts'
 import { CoordinatorRegistry, type CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
@@ -41,7 +41,7 @@ function groupsContext({ world, settings, quorum }: CoordinatorServices): Groups
   }
 }
 
-export function topicLookup(image: MetadataImage): TopicFacts {
+export function topicLookup(image: MetadataImage): TopicLookup {
   return {
     idOf: (topic) => image.topicIds.get(topic),
     nameOf: (topicId) => image.topics.get(topicId)?.name,

@@ -10,7 +10,7 @@ import type {
 } from '../../../coordination/groups/decision.ts'
 import { timersAfterLoad } from '../../../coordination/groups/loaded.ts'
 import { type GroupRecord, storedValueVersion } from '../../../coordination/groups/record.ts'
-import { refuseCommand } from '../../../coordination/groups/refusals.ts'
+import { errorReply } from '../../../coordination/groups/refusals.ts'
 import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'
@@ -57,7 +57,7 @@ export function groupStateMachine(context: () => GroupsContext): StateMachine<Gr
     replay,
     replayTransactionEnd: applyTransactionEnd,
     timersAfterLoad,
-    errorReply: refuseCommand,
+    errorReply: errorReply,
     repliesImmediately: assignsMemberId,
   }
 }

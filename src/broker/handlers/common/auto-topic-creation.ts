@@ -16,7 +16,7 @@ import type { BrokerServices } from './services.ts'
 /** The minimum of a topic's `segment.bytes`. `offsets.topic.segment.bytes` may be set lower. */
 const SEGMENT_BYTES_MIN = 1_048_576
 
-export interface WantedTopic {
+export interface TopicSpec {
   readonly name: string
   /** -1 selects the broker's default. */
   readonly partitions: number
@@ -27,10 +27,10 @@ export interface WantedTopic {
 /** Returns the error code of each topic that could not be created. */
 export async function createMissingTopics(
   broker: BrokerServices,
-  wanted: readonly WantedTopic[],
+  specs: readonly TopicSpec[],
 ): Promise<ReadonlyMap<string, number>> {
   const request: CreateTopicsRequest = {
-    topics: wanted.map((topic) => ({
+    topics: specs.map((topic) => ({
       name: topic.name,
       numPartitions: topic.partitions,
       replicationFactor: topic.replicationFactor,
@@ -45,8 +45,8 @@ export async function createMissingTopics(
   for (const { name, errorCode: code } of reply.topics) {
     if (code === 0 || code === errorCode.TOPIC_ALREADY_EXISTS) continue
     // A full disk or an unreachable controller may recover, so return a code that clients retry.
-    const mayComeLater = code === errorCode.KAFKA_STORAGE_ERROR || code === errorCode.REQUEST_TIMED_OUT
-    failures.set(name, mayComeLater ? errorCode.LEADER_NOT_AVAILABLE : code)
+    const isRetriable = code === errorCode.KAFKA_STORAGE_ERROR || code === errorCode.REQUEST_TIMED_OUT
+    failures.set(name, isRetriable ? errorCode.LEADER_NOT_AVAILABLE : code)
   }
   return failures
 }
@@ -59,7 +59,7 @@ export async function ensureOffsetsTopic(broker: BrokerServices): Promise<void> 
 /**
  * Kafka's definition of `__consumer_offsets`, with the replication factor capped at the number of brokers.
  */
-export function offsetsTopic(broker: BrokerServices): WantedTopic {
+export function offsetsTopic(broker: BrokerServices): TopicSpec {
   const { settings, quorum } = broker
   return {
     name: OFFSETS_TOPIC,

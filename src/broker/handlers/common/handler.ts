@@ -36,32 +36,32 @@ export function serve<Q extends Fields, R extends Fields>(
 /** Forwards the API's requests to the active controller. */
 export function serveByController<Q extends Fields, R extends Fields>(
   command: ControllerCommand<Q, R>,
-  answerFor: (response: StructInput<R>, apiVersion: number) => StructInput<R> = (response) => response,
+  mapResponse: (response: StructInput<R>, apiVersion: number) => StructInput<R> = (response) => response,
 ): Handler {
   return serve(command.api, (request, call) => {
     const { broker, apiVersion } = call
-    const answer = broker.controller.call(command, apiVersion, request)
-    answerLater(
+    const pending = broker.controller.call(command, apiVersion, request)
+    replyAsync(
       call,
-      answer.then((response) => answerFor(response, apiVersion)),
+      pending.then((response) => mapResponse(response, apiVersion)),
     )
   })
 }
 
 /** Responds with the promise's result. A rejection is handled as in `continueAfter`. */
-export function answerLater<Response>(call: Call<Response>, answer: Promise<Response>): void {
-  goOnLater(call, answer, (body) => call.reply(body))
+export function replyAsync<Response>(call: Call<Response>, pending: Promise<Response>): void {
+  continueAfter(call, pending, (body) => call.reply(body))
 }
 
 /** Continues a request when `work` resolves. A rejection is a bug: it is logged and closes the connection. */
-export function goOnLater<Response, Result>(
+export function continueAfter<Response, Result>(
   call: Call<Response>,
   work: Promise<Result>,
-  goOn: (result: Result) => void,
+  next: (result: Result) => void,
 ): void {
-  work.then(goOn, (error: unknown) => {
+  work.then(next, (error: unknown) => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
     call.broker.world.log.error('a request failed by a bug', { error: text })
-    call.hangUp('internal error')
+    call.disconnect('internal error')
   })
 }

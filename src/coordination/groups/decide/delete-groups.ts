@@ -11,7 +11,7 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
   const changes: GroupChange[] = []
   const timers: TimerChange[] = []
   const results = [...new Set(command.groupIds)].map((groupId) => {
-    const code = refusalCode(state, groupId)
+    const code = validateDelete(state, groupId)
     const group = state.groups.get(groupId)
     if (code === 0 && group !== undefined) {
       for (const tombstone of tombstonesOf(state, groupId)) records.push(tombstone)
@@ -26,7 +26,7 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
   return { records, changes, timers, replies: [{ token: command.token, api: 'delete-groups', body }] }
 }
 
-function refusalCode(state: GroupsState, groupId: string): number {
+function validateDelete(state: GroupsState, groupId: string): number {
   const group = state.groups.get(groupId)
   if (group === undefined) return errorCode.GROUP_ID_NOT_FOUND
   // An open transaction could still commit offsets, which would recreate the group.

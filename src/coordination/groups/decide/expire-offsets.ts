@@ -17,11 +17,11 @@ export function decideExpireOffsets(state: GroupsState, context: GroupsContext):
   const changes: GroupChange[] = []
   for (const group of state.groups.values()) {
     const expired = expiredOffsets(state, group, context)
-    for (const { topic, partition } of expired.gone) {
+    for (const { topic, partition } of expired.toDelete) {
       records.push(offsetTombstone(group.id, topic, partition))
     }
-    const isLeftOver = group.phase === 'Empty' && group.pendingMembers.size === 0
-    if (isLeftOver && expired.kept === 0 && !hasPendingOffsets(state, group.id)) {
+    const isUnused = group.phase === 'Empty' && group.pendingMembers.size === 0
+    if (isUnused && expired.kept === 0 && !hasPendingOffsets(state, group.id)) {
       records.push(groupTombstone(group.id))
       changes.push({ groupId: group.id, group: null })
     }
@@ -30,40 +30,40 @@ export function decideExpireOffsets(state: GroupsState, context: GroupsContext):
 }
 
 interface Expired {
-  readonly gone: readonly { readonly topic: string; readonly partition: number }[]
+  readonly toDelete: readonly { readonly topic: string; readonly partition: number }[]
   readonly kept: number
 }
 
 function expiredOffsets(state: GroupsState, group: ClassicGroup, context: GroupsContext): Expired {
-  const gone: { topic: string; partition: number }[] = []
+  const toDelete: { topic: string; partition: number }[] = []
   let kept = 0
   const subscribed = group.phase === 'Stable' ? subscribedTopics(group) : null
   for (const [topic, partitions] of state.offsets.get(group.id) ?? []) {
     for (const [partition, committed] of partitions) {
-      const ends = endMs(group, committed, context, subscribed, topic)
-      const isOver = ends !== null && ends <= context.nowMs
-      if (isOver && !hasPendingOffset(state, group.id, topic, partition)) gone.push({ topic, partition })
+      const expiresMs = expiryMs(group, committed, context, subscribed, topic)
+      const isExpired = expiresMs !== null && expiresMs <= context.nowMs
+      if (isExpired && !hasPendingOffset(state, group.id, topic, partition)) toDelete.push({ topic, partition })
       else kept++
     }
   }
-  return { gone, kept }
+  return { toDelete, kept }
 }
 
 /** Returns null while the group still uses the offset. */
-function endMs(
+function expiryMs(
   group: ClassicGroup,
   committed: CommittedOffset,
   context: GroupsContext,
   subscribed: ReadonlySet<string> | null,
   topic: string,
 ): number | null {
-  const since = unneededSinceMs(group, committed, subscribed, topic)
+  const since = retentionStartMs(group, committed, subscribed, topic)
   if (since === null) return null
   if (committed.expireTimestampMs >= 0) return committed.expireTimestampMs
   return since + context.config.offsetsRetentionMs
 }
 
-function unneededSinceMs(
+function retentionStartMs(
   group: ClassicGroup,
   committed: CommittedOffset,
   subscribed: ReadonlySet<string> | null,

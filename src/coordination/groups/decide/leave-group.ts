@@ -10,7 +10,7 @@ import type { GroupsContext, GroupsDecision, LeaveGroupCommand } from '../decisi
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, rebalanceAfterRemoval, removeMember } from '../rebalance.ts'
 import type { GroupsState } from '../state.ts'
-import { answered, finished, forgetPendingMember, type GroupWork, workOn } from '../work.ts'
+import { replyOnly, toDecision, removePendingMember, type GroupDraft, draftOf } from '../work.ts'
 
 /** First version with an error code per member. */
 const ERRORS_BY_MEMBER = 3
@@ -28,39 +28,39 @@ export function decideLeaveGroup(
   const { request, token, apiVersion } = command
   if (request.groupId === '') {
     const body = { throttleTimeMs: 0, errorCode: errorCode.INVALID_GROUP_ID, members: [] }
-    return answered({ token, api: 'leave-group', body })
+    return replyOnly({ token, api: 'leave-group', body })
   }
   const leaving: readonly Leaving[] =
     apiVersion < ERRORS_BY_MEMBER ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members
   const group = state.groups.get(request.groupId)
   if (group === undefined) {
     const codes = leaving.map(() => errorCode.UNKNOWN_MEMBER_ID)
-    return answered({ token, api: 'leave-group', body: answer(leaving, codes, apiVersion) })
+    return replyOnly({ token, api: 'leave-group', body: leaveGroupResponse(leaving, codes, apiVersion) })
   }
-  const work = workOn(group, context)
-  const codes = leaving.map((member) => leave(work, member))
-  if (work.group.members.size < group.members.size) rebalanceAfterRemoval(work)
+  const draft = draftOf(group, context)
+  const codes = leaving.map((member) => leave(draft, member))
+  if (draft.group.members.size < group.members.size) rebalanceAfterRemoval(draft)
   // A pending member has no assignment, but the join phase may have been waiting for it.
-  else if (codes.includes(0)) completeJoinIfAllJoined(work)
-  work.replies.push({ token, api: 'leave-group', body: answer(leaving, codes, apiVersion) })
-  return finished(work, group)
+  else if (codes.includes(0)) completeJoinIfAllJoined(draft)
+  draft.replies.push({ token, api: 'leave-group', body: leaveGroupResponse(leaving, codes, apiVersion) })
+  return toDecision(draft, group)
 }
 
-function leave(work: GroupWork, { memberId, groupInstanceId }: Leaving): number {
-  const { group } = work
+function leave(draft: GroupDraft, { memberId, groupInstanceId }: Leaving): number {
+  const { group } = draft
   if (group.pendingMembers.has(memberId)) {
-    forgetPendingMember(work, memberId)
+    removePendingMember(draft, memberId)
     return 0
   }
   const byInstance = memberId === '' && groupInstanceId !== null
   const id = byInstance ? (group.instances.get(groupInstanceId) ?? '') : memberId
   const member = memberOf(group, id, groupInstanceId)
   if (typeof member === 'number') return member
-  removeMember(work, member, errorCode.UNKNOWN_MEMBER_ID)
+  removeMember(draft, member, errorCode.UNKNOWN_MEMBER_ID)
   return 0
 }
 
-function answer(
+function leaveGroupResponse(
   leaving: readonly Leaving[],
   codes: readonly number[],
   apiVersion: number,

@@ -16,12 +16,12 @@ import type { GroupsContext, GroupsDecision, OffsetCommitCommand } from '../deci
 import { memberOf } from '../membership.ts'
 import type { GroupRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
-import { renewSession, workOn } from '../work.ts'
+import { renewSession, draftOf } from '../work.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
-const KNOWS_MISSING_GROUP = 9
+const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
 /** First version that names topics by id. */
-const NAMES_TOPICS_BY_ID = 10
+const FIRST_VERSION_WITH_TOPIC_IDS = 10
 
 type RequestedTopic = OffsetCommitRequest['topics'][number]
 type RequestedPartition = RequestedTopic['partitions'][number]
@@ -33,25 +33,25 @@ export function decideOffsetCommit(
 ): GroupsDecision {
   const { request, token } = command
   const group = state.groups.get(request.groupId)
-  const refusal = fenceCode(state, group, command)
+  const groupError = validateCommit(state, group, command)
   const records: GroupRecord[] = []
-  const topics = request.topics.map((topic) => committedTopic(topic, refusal, command, context, records))
-  const work = group === undefined || refusal !== 0 ? undefined : workOn(group, context)
+  const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
+  const draft = group === undefined || groupError !== 0 ? undefined : draftOf(group, context)
   const member = group?.members.get(request.memberId)
   const isAlive = group?.phase === 'Stable' || group?.phase === 'PreparingRebalance'
-  if (work !== undefined && member !== undefined && isAlive && member.joining === null) {
-    renewSession(work, member)
+  if (draft !== undefined && member !== undefined && isAlive && member.joining === null) {
+    renewSession(draft, member)
   }
   return {
     records,
     changes: [],
     replies: [{ token, api: 'offset-commit', body: { throttleTimeMs: 0, topics } }],
-    timers: work?.timers ?? [],
+    timers: draft?.timers ?? [],
   }
 }
 
 /** Fails every partition with `code`. */
-export function offsetCommitRefusal(request: OffsetCommitRequest, code: number): OffsetCommitResponseInput {
+export function offsetCommitError(request: OffsetCommitRequest, code: number): OffsetCommitResponseInput {
   const topics = request.topics.map((topic) => ({
     name: topic.name,
     topicId: topic.topicId,
@@ -61,7 +61,7 @@ export function offsetCommitRefusal(request: OffsetCommitRequest, code: number):
 }
 
 /** Returns the error code for the whole request, or 0 if the client may commit. */
-function fenceCode(
+function validateCommit(
   state: GroupsState,
   group: ClassicGroup | undefined,
   { request, apiVersion }: OffsetCommitCommand,
@@ -70,7 +70,7 @@ function fenceCode(
   if (group === undefined) {
     if (state.foreign.has(request.groupId)) return errorCode.UNKNOWN_MEMBER_ID
     if (generation < 0) return 0
-    return apiVersion >= KNOWS_MISSING_GROUP ? errorCode.GROUP_ID_NOT_FOUND : errorCode.ILLEGAL_GENERATION
+    return apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND ? errorCode.GROUP_ID_NOT_FOUND : errorCode.ILLEGAL_GENERATION
   }
   if (generation < 0 && group.phase === 'Empty') return 0
   if (generation < 0 && memberId === '' && groupInstanceId === null) return errorCode.UNKNOWN_MEMBER_ID
@@ -83,16 +83,16 @@ function fenceCode(
 /** Adds the topic's valid offsets to `records`, and returns the topic's response. */
 function committedTopic(
   topic: RequestedTopic,
-  refusal: number,
+  groupError: number,
   command: OffsetCommitCommand,
   context: GroupsContext,
   records: GroupRecord[],
 ) {
-  const byId = command.apiVersion >= NAMES_TOPICS_BY_ID
+  const byId = command.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const name = byId ? context.topics.nameOf(topic.topicId) : topic.name
   const topicId = byId ? topic.topicId : (context.topics.idOf(topic.name) ?? ZERO_UUID)
   const partitions = topic.partitions.map((partition) => {
-    const code = partitionCode(name, partition, byId, refusal, context)
+    const code = partitionCode(name, partition, byId, groupError, context)
     if (code === 0 && name !== undefined) {
       records.push(offsetRecord(command.request, name, topicId, partition, context.nowMs))
     }
@@ -105,13 +105,13 @@ function partitionCode(
   name: string | undefined,
   { partitionIndex, committedMetadata }: RequestedPartition,
   byId: boolean,
-  refusal: number,
+  groupError: number,
   { topics, config }: GroupsContext,
 ): number {
   if (name === undefined) return byId ? errorCode.UNKNOWN_TOPIC_ID : errorCode.UNKNOWN_TOPIC_OR_PARTITION
   if (!topics.hasPartition(name, partitionIndex)) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
   // As in Kafka, an unknown partition is reported even when the group rejects the commit.
-  if (refusal !== 0) return refusal
+  if (groupError !== 0) return groupError
   if ((committedMetadata ?? '').length > config.offsetMetadataBytesMax) {
     return errorCode.OFFSET_METADATA_TOO_LARGE
   }
@@ -137,7 +137,7 @@ function offsetRecord(
       leaderEpoch: expires ? -1 : partition.committedLeaderEpoch,
       metadata: partition.committedMetadata ?? '',
       commitTimestamp,
-      expireTimestamp: expires ? endOf(commitTimestamp, retentionTimeMs) : -1n,
+      expireTimestamp: expires ? expiryTimestamp(commitTimestamp, retentionTimeMs) : -1n,
       topicId: expires ? ZERO_UUID : topicId,
     },
   }
@@ -146,6 +146,6 @@ function offsetRecord(
 const INT64_MAX = 2n ** 63n - 1n
 
 /** Saturates, because a client that wants no expiry sends the int64 maximum as the retention time. */
-function endOf(sinceMs: bigint, retentionMs: bigint): bigint {
+function expiryTimestamp(sinceMs: bigint, retentionMs: bigint): bigint {
   return retentionMs > INT64_MAX - sinceMs ? INT64_MAX : sinceMs + retentionMs
 }

@@ -10,19 +10,19 @@ import type { GroupsContext, GroupsDecision, OffsetDeleteCommand } from '../deci
 import type { GroupRecord } from '../record.ts'
 import { committedOffset, type GroupsState } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
-import { answered } from '../work.ts'
+import { replyOnly } from '../work.ts'
 
 export function decideOffsetDelete(
   state: GroupsState,
   { request, token }: OffsetDeleteCommand,
   context: GroupsContext,
 ): GroupsDecision {
-  const refused = (code: number) =>
-    answered({ token, api: 'offset-delete', body: { errorCode: code, throttleTimeMs: 0, topics: [] } })
-  if (request.groupId === '') return refused(errorCode.INVALID_GROUP_ID)
+  const reject = (code: number) =>
+    replyOnly({ token, api: 'offset-delete', body: { errorCode: code, throttleTimeMs: 0, topics: [] } })
+  if (request.groupId === '') return reject(errorCode.INVALID_GROUP_ID)
   const group = state.groups.get(request.groupId)
-  if (group === undefined) return refused(errorCode.GROUP_ID_NOT_FOUND)
-  if (group.phase !== 'Empty' && !isConsumerGroup(group)) return refused(errorCode.NON_EMPTY_GROUP)
+  if (group === undefined) return reject(errorCode.GROUP_ID_NOT_FOUND)
+  if (group.phase !== 'Empty' && !isConsumerGroup(group)) return reject(errorCode.NON_EMPTY_GROUP)
   const records: GroupRecord[] = []
   const topics = request.topics.map(({ name, partitions }) => ({
     name,

@@ -5,24 +5,24 @@
  * current assignment again.
  */
 import { errorCode } from '../../../protocol/errors.ts'
-import { syncGroupAnswer, syncGroupRefusal } from '../answers.ts'
+import { syncGroupResponse, syncGroupError } from '../answers.ts'
 import { type ClassicGroup, type Member, noBytes, withMember } from '../classic-group.ts'
 import { type GroupsContext, type GroupsDecision, type SyncGroupCommand, timerKey } from '../decision.ts'
 import { memberOf } from '../membership.ts'
 import type { GroupsState } from '../state.ts'
 import {
-  answered,
+  replyOnly,
   cancelTimer,
-  finished,
-  type GroupWork,
-  keepGroup,
+  toDecision,
+  type GroupDraft,
+  persistGroup,
   renewSession,
   suspendSession,
-  workOn,
+  draftOf,
 } from '../work.ts'
 
 /** First version that requires the protocol type and name (KIP-559). */
-const NAMES_PROTOCOL = 5
+const FIRST_VERSION_WITH_PROTOCOL = 5
 
 export function decideSyncGroup(
   state: GroupsState,
@@ -30,34 +30,34 @@ export function decideSyncGroup(
   context: GroupsContext,
 ): GroupsDecision {
   const { request } = command
-  if (request.groupId === '') return refused(command, errorCode.INVALID_GROUP_ID)
+  if (request.groupId === '') return reject(command, errorCode.INVALID_GROUP_ID)
   if (
-    command.apiVersion >= NAMES_PROTOCOL &&
+    command.apiVersion >= FIRST_VERSION_WITH_PROTOCOL &&
     (request.protocolType === null || request.protocolName === null)
   ) {
-    return refused(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
+    return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
   const group = state.groups.get(request.groupId)
   const member = memberOf(group, request.memberId, request.groupInstanceId)
   if (group === undefined || typeof member === 'number') {
-    return refused(command, typeof member === 'number' ? member : errorCode.UNKNOWN_MEMBER_ID)
+    return reject(command, typeof member === 'number' ? member : errorCode.UNKNOWN_MEMBER_ID)
   }
   const mismatch = mismatchCode(group, command)
-  if (mismatch !== 0) return refused(command, mismatch)
+  if (mismatch !== 0) return reject(command, mismatch)
   switch (group.phase) {
     case 'Empty':
-      return refused(command, errorCode.UNKNOWN_MEMBER_ID)
+      return reject(command, errorCode.UNKNOWN_MEMBER_ID)
     case 'PreparingRebalance':
-      return refused(command, errorCode.REBALANCE_IN_PROGRESS)
+      return reject(command, errorCode.REBALANCE_IN_PROGRESS)
     case 'CompletingRebalance':
       return syncing(group, member, command, context)
     case 'Stable':
-      return assignedAgain(group, member, command, context)
+      return replyWithCurrentAssignment(group, member, command, context)
   }
 }
 
-function refused(command: SyncGroupCommand, code: number): GroupsDecision {
-  return answered({ token: command.token, api: 'sync-group', body: syncGroupRefusal(code) })
+function reject(command: SyncGroupCommand, code: number): GroupsDecision {
+  return replyOnly({ token: command.token, api: 'sync-group', body: syncGroupError(code) })
 }
 
 function mismatchCode(group: ClassicGroup, { request }: SyncGroupCommand): number {
@@ -73,51 +73,51 @@ function syncing(
   command: SyncGroupCommand,
   context: GroupsContext,
 ): GroupsDecision {
-  const work = workOn(group, context)
+  const draft = draftOf(group, context)
   // If a SyncGroup is already parked, the client has abandoned it.
   if (member.syncing !== null) {
-    const body = syncGroupRefusal(errorCode.REBALANCE_IN_PROGRESS)
-    work.replies.push({ token: member.syncing.token, api: 'sync-group', body })
+    const body = syncGroupError(errorCode.REBALANCE_IN_PROGRESS)
+    draft.replies.push({ token: member.syncing.token, api: 'sync-group', body })
   }
   const { token, apiVersion } = command
-  work.group = withMember(work.group, { ...member, syncing: { token, apiVersion }, hasSynced: true })
-  suspendSession(work, member.id)
-  if (group.leaderId === member.id) assign(work, command)
-  endSyncPhaseIfAllSynced(work)
-  return finished(work, group)
+  draft.group = withMember(draft.group, { ...member, syncing: { token, apiVersion }, hasSynced: true })
+  suspendSession(draft, member.id)
+  if (group.leaderId === member.id) assign(draft, command)
+  endSyncPhaseIfAllSynced(draft)
+  return toDecision(draft, group)
 }
 
 /** Applies the leader's assignment. A member that the leader omitted gets an empty one. */
-function assign(work: GroupWork, { request }: SyncGroupCommand): void {
+function assign(draft: GroupDraft, { request }: SyncGroupCommand): void {
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
-  work.group = { ...work.group, phase: 'Stable' }
-  for (const member of work.group.members.values()) {
+  draft.group = { ...draft.group, phase: 'Stable' }
+  for (const member of draft.group.members.values()) {
     const assigned = { ...member, assignment: assignments.get(member.id) ?? noBytes, syncing: null }
     if (member.syncing !== null) {
-      const body = syncGroupAnswer(work.group, assigned)
-      work.replies.push({ token: member.syncing.token, api: 'sync-group', body })
-      renewSession(work, assigned)
+      const body = syncGroupResponse(draft.group, assigned)
+      draft.replies.push({ token: member.syncing.token, api: 'sync-group', body })
+      renewSession(draft, assigned)
     }
-    work.group = withMember(work.group, assigned)
+    draft.group = withMember(draft.group, assigned)
   }
-  keepGroup(work)
+  persistGroup(draft)
 }
 
-function assignedAgain(
+function replyWithCurrentAssignment(
   group: ClassicGroup,
   member: Member,
   command: SyncGroupCommand,
   context: GroupsContext,
 ): GroupsDecision {
-  const work = workOn(group, context)
-  if (!member.hasSynced) work.group = withMember(work.group, { ...member, hasSynced: true })
-  renewSession(work, member)
-  work.replies.push({ token: command.token, api: 'sync-group', body: syncGroupAnswer(group, member) })
-  endSyncPhaseIfAllSynced(work)
-  return finished(work, group)
+  const draft = draftOf(group, context)
+  if (!member.hasSynced) draft.group = withMember(draft.group, { ...member, hasSynced: true })
+  renewSession(draft, member)
+  draft.replies.push({ token: command.token, api: 'sync-group', body: syncGroupResponse(group, member) })
+  endSyncPhaseIfAllSynced(draft)
+  return toDecision(draft, group)
 }
 
-function endSyncPhaseIfAllSynced(work: GroupWork): void {
-  for (const member of work.group.members.values()) if (!member.hasSynced) return
-  cancelTimer(work, timerKey.sync(work.group.id))
+function endSyncPhaseIfAllSynced(draft: GroupDraft): void {
+  for (const member of draft.group.members.values()) if (!member.hasSynced) return
+  cancelTimer(draft, timerKey.sync(draft.group.id))
 }

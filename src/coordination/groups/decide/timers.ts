@@ -11,11 +11,11 @@ import {
   endInitialDelay,
   prepareRebalance,
   rebalanceAfterRemoval,
-  refuseParkedSyncs,
+  failParkedSyncs,
   removeMember,
 } from '../rebalance.ts'
 import type { GroupsState } from '../state.ts'
-import { finished, nothing, workOn } from '../work.ts'
+import { toDecision, noChange, draftOf } from '../work.ts'
 
 type Timed<T extends GroupEvent['type']> = Extract<GroupEvent, { readonly type: T }>
 
@@ -26,15 +26,15 @@ export function decideSessionExpired(
 ): GroupsDecision {
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
-  if (group === undefined || member === undefined) return nothing
+  if (group === undefined || member === undefined) return noChange
   // A member with a parked request cannot heartbeat. Only a new member expires then, because its client may
   // have retried under another id.
-  const waits = member.joining !== null || member.syncing !== null
-  if (waits && !member.isNew) return nothing
-  const work = workOn(group, context)
-  removeMember(work, member, errorCode.UNKNOWN_MEMBER_ID)
-  rebalanceAfterRemoval(work)
-  return finished(work, group)
+  const isParked = member.joining !== null || member.syncing !== null
+  if (isParked && !member.isNew) return noChange
+  const draft = draftOf(group, context)
+  removeMember(draft, member, errorCode.UNKNOWN_MEMBER_ID)
+  rebalanceAfterRemoval(draft)
+  return toDecision(draft, group)
 }
 
 export function decidePendingMemberExpired(
@@ -43,11 +43,11 @@ export function decidePendingMemberExpired(
   context: GroupsContext,
 ): GroupsDecision {
   const group = state.groups.get(command.groupId)
-  if (group === undefined || !group.pendingMembers.has(command.memberId)) return nothing
-  const work = workOn(group, context)
-  work.group = { ...group, pendingMembers: group.pendingMembers.without(command.memberId) }
-  completeJoinIfAllJoined(work)
-  return finished(work, group)
+  if (group === undefined || !group.pendingMembers.has(command.memberId)) return noChange
+  const draft = draftOf(group, context)
+  draft.group = { ...group, pendingMembers: group.pendingMembers.without(command.memberId) }
+  completeJoinIfAllJoined(draft)
+  return toDecision(draft, group)
 }
 
 export function decideInitialDelayEnded(
@@ -56,10 +56,10 @@ export function decideInitialDelayEnded(
   context: GroupsContext,
 ): GroupsDecision {
   const group = state.groups.get(command.groupId)
-  if (group?.phase !== 'PreparingRebalance' || !group.isInitialRebalance) return nothing
-  const work = workOn(group, context)
-  endInitialDelay(work, command.remainingMs)
-  return finished(work, group)
+  if (group?.phase !== 'PreparingRebalance' || !group.isInitialRebalance) return noChange
+  const draft = draftOf(group, context)
+  endInitialDelay(draft, command.remainingMs)
+  return toDecision(draft, group)
 }
 
 export function decideJoinPhaseEnded(
@@ -68,10 +68,10 @@ export function decideJoinPhaseEnded(
   context: GroupsContext,
 ): GroupsDecision {
   const group = state.groups.get(command.groupId)
-  if (group?.phase !== 'PreparingRebalance' || group.isInitialRebalance) return nothing
-  const work = workOn(group, context)
-  completeJoin(work)
-  return finished(work, group)
+  if (group?.phase !== 'PreparingRebalance' || group.isInitialRebalance) return noChange
+  const draft = draftOf(group, context)
+  completeJoin(draft)
+  return toDecision(draft, group)
 }
 
 /** Removes the members that did not sync, possibly including the leader, and makes the others rejoin. */
@@ -81,13 +81,13 @@ export function decideSyncPhaseEnded(
   context: GroupsContext,
 ): GroupsDecision {
   const group = state.groups.get(command.groupId)
-  if (group === undefined || group.generation !== command.generation) return nothing
-  if (group.phase !== 'CompletingRebalance' && group.phase !== 'Stable') return nothing
-  const late = [...group.members.values()].filter((member) => !member.hasSynced)
-  if (late.length === 0) return nothing
-  const work = workOn(group, context)
-  refuseParkedSyncs(work, errorCode.REBALANCE_IN_PROGRESS)
-  for (const member of late) removeMember(work, member, errorCode.UNKNOWN_MEMBER_ID)
-  prepareRebalance(work)
-  return finished(work, group)
+  if (group === undefined || group.generation !== command.generation) return noChange
+  if (group.phase !== 'CompletingRebalance' && group.phase !== 'Stable') return noChange
+  const unsynced = [...group.members.values()].filter((member) => !member.hasSynced)
+  if (unsynced.length === 0) return noChange
+  const draft = draftOf(group, context)
+  failParkedSyncs(draft, errorCode.REBALANCE_IN_PROGRESS)
+  for (const member of unsynced) removeMember(draft, member, errorCode.UNKNOWN_MEMBER_ID)
+  prepareRebalance(draft)
+  return toDecision(draft, group)
 }

@@ -13,7 +13,7 @@ import type { GroupsState } from '../state.ts'
 export type DescribedGroup = DescribeGroupsResponseInput['groups'][number]
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
-const KNOWS_MISSING_GROUP = 6
+const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 6
 
 /** `operations` is the bit set of authorized operations, or null if the client did not request it. */
 export function describeGroup(
@@ -49,17 +49,17 @@ function members(group: ClassicGroup, isStable: boolean): DescribedGroup['member
 }
 
 function missingGroup(groupId: string, apiVersion: number, operations: number | null): DescribedGroup {
-  const isTold = apiVersion >= KNOWS_MISSING_GROUP
+  const isError = apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND
   return {
     ...emptyDescription(groupId),
-    errorCode: isTold ? errorCode.GROUP_ID_NOT_FOUND : 0,
-    errorMessage: isTold ? `Group ${groupId} not found.` : null,
+    errorCode: isError ? errorCode.GROUP_ID_NOT_FOUND : 0,
+    errorMessage: isError ? `Group ${groupId} not found.` : null,
     groupState: 'Dead',
-    authorizedOperations: isTold ? operationsNotAsked : (operations ?? operationsNotAsked),
+    authorizedOperations: isError ? operationsNotAsked : (operations ?? operationsNotAsked),
   }
 }
 
-export function refusedDescription(groupId: string, code: number): DescribedGroup {
+export function describeGroupError(groupId: string, code: number): DescribedGroup {
   return { ...emptyDescription(groupId), errorCode: code }
 }
 

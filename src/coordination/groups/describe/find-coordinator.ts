@@ -34,7 +34,7 @@ export function coordinatorTopic(kind: number): string | undefined {
   }
 }
 
-interface Found {
+interface CoordinatorResult {
   readonly key: string
   readonly nodeId: number
   readonly host: string
@@ -49,12 +49,12 @@ export function findCoordinator(
   request: FindCoordinatorRequest,
   apiVersion: number,
   view: EndpointView,
-  refusal: (key: string) => number = () => 0,
+  keyError: (key: string) => number = () => 0,
 ): FindCoordinatorResponseInput {
   const keys = apiVersion < BATCHES_KEYS ? [request.key] : request.coordinatorKeys
-  const found = keys.map((key): Found => {
-    const code = refusal(key)
-    return code === 0 ? coordinatorOf(image, request.keyType, key, view) : nobody(key, code)
+  const found = keys.map((key): CoordinatorResult => {
+    const code = keyError(key)
+    return code === 0 ? coordinatorOf(image, request.keyType, key, view) : noCoordinator(key, code)
   })
   const [first] = found
   if (apiVersion >= BATCHES_KEYS || first === undefined) return { throttleTimeMs: 0, coordinators: found }
@@ -62,26 +62,26 @@ export function findCoordinator(
   return { throttleTimeMs: 0, ...only }
 }
 
-function coordinatorOf(image: MetadataImage, kind: number, key: string, view: EndpointView): Found {
+function coordinatorOf(image: MetadataImage, kind: number, key: string, view: EndpointView): CoordinatorResult {
   const name = coordinatorTopic(kind)
-  if (name === undefined) return nobody(key, errorCode.INVALID_REQUEST)
+  if (name === undefined) return noCoordinator(key, errorCode.INVALID_REQUEST)
   // A share partition key is `group:topicId:partition`.
   if (kind === coordinatorKind.share && key.split(':').length !== 3) {
-    return nobody(key, errorCode.INVALID_REQUEST)
+    return noCoordinator(key, errorCode.INVALID_REQUEST)
   }
   const topic = topicByName(image, name)
   if (topic === undefined || topic.partitions.size === 0) {
-    return nobody(key, errorCode.COORDINATOR_NOT_AVAILABLE)
+    return noCoordinator(key, errorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const partition = topic.partitions.get(coordinatorPartition(key, topic.partitions.size))
   const leader = partition === undefined ? undefined : image.brokers.get(partition.leader)
   const endpoint = leader === undefined ? undefined : clientEndpoint(leader, view)
   if (leader === undefined || endpoint === undefined || !isReachable(image, leader.id, view)) {
-    return nobody(key, errorCode.COORDINATOR_NOT_AVAILABLE)
+    return noCoordinator(key, errorCode.COORDINATOR_NOT_AVAILABLE)
   }
   return { key, nodeId: leader.id, ...endpoint, errorCode: 0, errorMessage: null }
 }
 
-function nobody(key: string, code: number): Found {
+function noCoordinator(key: string, code: number): CoordinatorResult {
   return { key, nodeId: -1, host: '', port: -1, errorCode: code, errorMessage: null }
 }

@@ -7,18 +7,18 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
-import type { TopicFacts } from '../decision.ts'
-import { committedOffset, type GroupsState, hasPendingOffset, isOfFormerTopic } from '../state.ts'
+import type { TopicLookup } from '../decision.ts'
+import { committedOffset, type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
 
 /** First version with several groups per request (KIP-709). */
 const BATCHES_GROUPS = 8
 /** First version that names topics by id. */
-const NAMES_TOPICS_BY_ID = 10
+const FIRST_VERSION_WITH_TOPIC_IDS = 10
 /** First version with a group-level error code. */
 const HAS_GROUP_ERROR = 2
 
 /** One group of a request, in a form common to all versions. Null `topics` requests all topics. */
-export interface AskedGroup {
+export interface RequestedGroup {
   readonly groupId: string
   readonly topics:
     | readonly {
@@ -34,20 +34,20 @@ type TopicBody = NonNullable<GroupBody['topics']>[number]
 type PartitionBody = NonNullable<TopicBody['partitions']>[number]
 
 /** Preserves the request order. */
-export function askedGroups(request: OffsetFetchRequest, apiVersion: number): AskedGroup[] {
-  if (apiVersion >= BATCHES_GROUPS) return eachOnce(request.groups)
+export function requestedGroups(request: OffsetFetchRequest, apiVersion: number): RequestedGroup[] {
+  if (apiVersion >= BATCHES_GROUPS) return deduplicate(request.groups)
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null
-  return eachOnce([{ groupId: request.groupId, topics }])
+  return deduplicate([{ groupId: request.groupId, topics }])
 }
 
 /**
  * Drops repeated groups and partitions. With offset metadata, a response can be a thousand times the size of
  * its request.
  */
-function eachOnce(groups: readonly AskedGroup[]): AskedGroup[] {
-  const asked = new Set<string>()
-  const isNew = (key: string): boolean => asked.size < asked.add(key).size
-  return groups.flatMap(({ groupId, topics }): AskedGroup[] => {
+function deduplicate(groups: readonly RequestedGroup[]): RequestedGroup[] {
+  const requested = new Set<string>()
+  const isNew = (key: string): boolean => requested.size < requested.add(key).size
+  return groups.flatMap(({ groupId, topics }): RequestedGroup[] => {
     if (topics === null) return isNew(groupId) ? [{ groupId, topics }] : []
     const once = topics.map(({ name, topicId, partitionIndexes }) => ({
       name,
@@ -62,25 +62,25 @@ function eachOnce(groups: readonly AskedGroup[]): AskedGroup[] {
 
 export function fetchOffsets(
   state: GroupsState,
-  asked: AskedGroup,
+  requested: RequestedGroup,
   requireStable: boolean,
   apiVersion: number,
-  facts: TopicFacts,
+  lookup: TopicLookup,
 ): GroupBody {
-  const byId = apiVersion >= NAMES_TOPICS_BY_ID
+  const byId = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics =
-    asked.topics === null
-      ? allTopics(state, asked.groupId, requireStable, byId, facts)
-      : asked.topics.map((topic) => {
-          const name = byId ? facts.nameOf(topic.topicId) : topic.name
+    requested.topics === null
+      ? allTopics(state, requested.groupId, requireStable, byId, lookup)
+      : requested.topics.map((topic) => {
+          const name = byId ? lookup.nameOf(topic.topicId) : topic.name
           const partitions = topic.partitionIndexes.map((partition) =>
             name === undefined
               ? noOffset(partition, errorCode.UNKNOWN_TOPIC_ID)
-              : offsetOf(state, asked.groupId, name, partition, requireStable, facts),
+              : offsetOf(state, requested.groupId, name, partition, requireStable, lookup),
           )
           return { name: topic.name, topicId: topic.topicId, partitions }
         })
-  return { groupId: asked.groupId, topics, errorCode: 0 }
+  return { groupId: requested.groupId, topics, errorCode: 0 }
 }
 
 function allTopics(
@@ -88,16 +88,16 @@ function allTopics(
   groupId: string,
   requireStable: boolean,
   byId: boolean,
-  facts: TopicFacts,
+  lookup: TopicLookup,
 ): TopicBody[] {
   const bodies: TopicBody[] = []
   for (const [name, offsets] of state.offsets.get(groupId) ?? []) {
-    const topicId = facts.idOf(name) ?? ZERO_UUID
+    const topicId = lookup.idOf(name) ?? ZERO_UUID
     // A deleted topic has no id to put in the response.
     if (byId && topicId === ZERO_UUID) continue
     const partitions = [...offsets]
-      .filter(([, committed]) => !isOfFormerTopic(committed, facts.idOf(name)))
-      .map(([partition]) => offsetOf(state, groupId, name, partition, requireStable, facts))
+      .filter(([, committed]) => !isOfDeletedTopic(committed, lookup.idOf(name)))
+      .map(([partition]) => offsetOf(state, groupId, name, partition, requireStable, lookup))
     if (partitions.length > 0) bodies.push({ name, topicId, partitions })
   }
   return bodies
@@ -109,13 +109,13 @@ function offsetOf(
   topic: string,
   partitionIndex: number,
   requireStable: boolean,
-  facts: TopicFacts,
+  lookup: TopicLookup,
 ): PartitionBody {
   if (requireStable && hasPendingOffset(state, groupId, topic, partitionIndex)) {
     return noOffset(partitionIndex, errorCode.UNSTABLE_OFFSET_COMMIT)
   }
   const committed = committedOffset(state, groupId, topic, partitionIndex)
-  if (committed === undefined || isOfFormerTopic(committed, facts.idOf(topic)))
+  if (committed === undefined || isOfDeletedTopic(committed, lookup.idOf(topic)))
     return noOffset(partitionIndex, 0)
   return {
     partitionIndex,
@@ -131,19 +131,19 @@ function noOffset(partitionIndex: number, code: number): PartitionBody {
 }
 
 /** Fails a whole group. Before version 2, the code goes into every partition. */
-export function refusedOffsets(asked: AskedGroup, code: number, apiVersion: number): GroupBody {
+export function fetchOffsetsError(requested: RequestedGroup, code: number, apiVersion: number): GroupBody {
   const topics =
     apiVersion >= HAS_GROUP_ERROR
       ? []
-      : (asked.topics ?? []).map((topic) => ({
+      : (requested.topics ?? []).map((topic) => ({
           name: topic.name,
           topicId: topic.topicId,
           partitions: topic.partitionIndexes.map((partition) => noOffset(partition, code)),
         }))
-  return { groupId: asked.groupId, topics, errorCode: code }
+  return { groupId: requested.groupId, topics, errorCode: code }
 }
 
-export function offsetFetchAnswer(
+export function offsetFetchResponse(
   groups: readonly GroupBody[],
   apiVersion: number,
 ): OffsetFetchResponseInput {
