@@ -1,8 +1,8 @@
 /**
- * Administration of the cluster: its quorum, its brokers, where partitions lie and who leads them.
+ * Admin operations on the cluster: the quorum, brokers, reassignments and leader elections.
  *
- * Each call answers when the controller has carried out what was asked, or throws a `ClientError` with its words. Moves of
- * replicas only begin with the call: `movesUnderWay` tells what is left of them.
+ * Each call resolves when the controller has applied the change, or throws a `ClientError` with the
+ * controller's message. `reassign` only starts reassignments, and `listReassignments` reports their progress.
  */
 import { errorCode } from '../protocol/errors.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
@@ -28,7 +28,7 @@ export type QuorumDescription = DescribeQuorumResponse['topics'][number]['partit
 export type QuorumNode = DescribeQuorumResponse['nodes'][number]
 export type MovesUnderWay = ListPartitionReassignmentsResponse['topics']
 
-/** All registered brokers, the fenced ones too. */
+/** Includes fenced brokers. */
 export async function describeBrokers(cluster: Cluster): Promise<DescribeClusterResponse['brokers']> {
   return cluster.retrying(async () => {
     const answer = await cluster.request(null, describeCluster, {
@@ -40,7 +40,7 @@ export async function describeBrokers(cluster: Cluster): Promise<DescribeCluster
   })
 }
 
-/** The metadata quorum as its leader knows it. */
+/** The metadata quorum as its leader sees it. */
 export async function quorumOf(
   cluster: Cluster,
 ): Promise<{ readonly quorum: QuorumDescription; readonly nodes: readonly QuorumNode[] }> {
@@ -56,8 +56,8 @@ export async function quorumOf(
 }
 
 /**
- * Begins to move partitions; `replicas` null takes a move back. With `goneIsDone` a partition that was deleted since the
- * moves were planned is no failure.
+ * Starts reassignments. Null `replicas` cancels one. With `ignoreDeleted`, a partition that no longer exists
+ * is not an error.
  */
 export async function reassign(
   cluster: Cluster,
@@ -76,7 +76,7 @@ export async function reassign(
     timeoutMs: TIMEOUT_MS,
     topics,
   })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the moves', answer.errorMessage)
+  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the reassignments', answer.errorMessage)
   for (const { name, partitions } of answer.responses)
     for (const { partitionIndex, errorCode: code, errorMessage } of partitions) {
       if (goneIsDone && code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
@@ -90,12 +90,12 @@ export async function movesUnderWay(cluster: Cluster): Promise<MovesUnderWay> {
       timeoutMs: TIMEOUT_MS,
       topics: null,
     })
-    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the moves', answer.errorMessage)
+    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the reassignments', answer.errorMessage)
     return answer.topics
   })
 }
 
-/** The moves of `moves` that are not done. */
+/** Returns those of `moves` that are still in progress. */
 export async function unfinished(
   cluster: Cluster,
   moves: readonly PartitionMove[],
@@ -113,7 +113,7 @@ export interface ElectionResult {
   readonly errorMessage: string | null
 }
 
-/** Elects preferred leaders, or any active replica where `unclean`; null: of all partitions. */
+/** Elects preferred leaders, or any live replica if `unclean`. Null `partitions` means all partitions. */
 export async function elect(
   cluster: Cluster,
   partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
@@ -130,7 +130,7 @@ export async function elect(
   )
 }
 
-/** Makes a node that follows the quorum one of its voters. */
+/** Promotes an observer of the quorum to voter. */
 export async function addVoter(
   cluster: Cluster,
   voter: { readonly id: number; readonly directoryId: string; readonly host: string; readonly port: number },
@@ -154,21 +154,21 @@ export async function removeVoter(cluster: Cluster, id: number, directoryId: str
   if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `node ${id}`, answer.errorMessage)
 }
 
-/** The cluster forgets a broker that has stopped for good. */
+/** Removes the registration of a decommissioned broker. */
 export async function unregister(cluster: Cluster, brokerId: number): Promise<void> {
   const answer = await cluster.request(null, unregisterBroker, { brokerId })
   if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `broker ${brokerId}`, answer.errorMessage)
 }
 
-/** Whether every log directory that a broker can use is cordoned: nothing new is placed on it. */
+/** True if every online log directory of the broker is cordoned, so that it receives no new replicas. */
 export async function isCordoned(cluster: Cluster, brokerId: number): Promise<boolean> {
   const { results } = await cluster.request(brokerId, describeLogDirs, { topics: [] })
-  // One that has failed gets nothing in any case, and never says that it is cordoned.
+  // A failed directory receives no replicas anyway, and never reports that it is cordoned.
   const usable = results.filter(({ errorCode: code }) => code === 0)
   return usable.length > 0 && usable.every((directory) => directory.isCordoned)
 }
 
-/** The log directories of one broker and what lies in them. */
+/** Describes a broker's log directories and their replicas. */
 export async function logDirectories(
   cluster: Cluster,
   brokerId: number,

@@ -1,4 +1,4 @@
-/** Administration of settings: read them with their sources, change single ones. */
+/** Admin operations on configs: describe them with their sources, and alter them incrementally. */
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
 import { answeredError, ClientError } from './client-error.ts'
@@ -18,7 +18,7 @@ const sources: Readonly<Record<number, string>> = {
 
 export interface ConfigEntry {
   readonly name: string
-  /** null: not told, because it is secret or not set. */
+  /** Null if the config is sensitive or unset. */
   readonly value: string | null
   readonly source: string
   readonly readOnly: boolean
@@ -30,7 +30,7 @@ export type ConfigChange =
 
 const OPERATIONS = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
-/** A broker's settings must be asked of that broker; all others of any. */
+/** A broker's own configs must be requested from that broker. Null means any broker. */
 function nodeFor(kind: ResourceKind, name: string): number | null {
   if (kind !== 'broker' || name === '') return null
   if (!/^\d+$/.test(name)) throw new ClientError('UNSUPPORTED', `"${name}" is not the id of a broker`, false)

@@ -1,7 +1,7 @@
 /**
- * Administration of consumer groups: list, describe with lag, move offsets, delete.
+ * Admin operations on consumer groups: list, describe with lag, reset offsets, and delete.
  *
- * Offsets of a group can be moved only while it has no members, as Kafka has it.
+ * As in Kafka, offsets can be reset only while the group is empty.
  */
 import { compile } from '../protocol/codec/compile.ts'
 import { consumerProtocolAssignment } from '../protocol/consumer-protocol.ts'
@@ -25,7 +25,7 @@ export interface GroupListing {
 export interface GroupOffset {
   readonly topic: string
   readonly partition: number
-  /** null: nothing was committed. */
+  /** Null if the group has no committed offset. */
   readonly committedOffset: number | null
   readonly logEndOffset: number
   readonly lag: number | null
@@ -44,10 +44,10 @@ export interface GroupDescription {
 
 const COMMIT_VERSION_BY_NAME = 9
 const DESCRIBE_VERSION_CLASSIC = 5
-/** After these nobody knows whether the broker has done what it was asked. */
+/** After these errors, the broker may or may not have executed the request. */
 const UNANSWERED: readonly ClientErrorCode[] = ['CONNECTION_LOST', 'TIMED_OUT']
 
-/** A broker that has just died, or reads its groups anew, must not cost the others' lists. */
+/** Retries, so that a broker that has just died or is loading its groups does not fail the listing. */
 export function listAllGroups(cluster: Cluster): Promise<GroupListing[]> {
   return cluster.retrying(() => listOnce(cluster))
 }
@@ -84,12 +84,14 @@ function partitionsOf(assignment: Buffer): AssignedPartition[] {
   )
 }
 
-/** Asks the coordinator of a group, whoever that is by now; the answer's error is thrown in `ask`. */
+/**
+ * Runs `send` against the group's current coordinator, with retries. `send` must throw the response's error.
+ */
 function atCoordinator<T>(cluster: Cluster, groupId: string, ask: (node: number) => Promise<T>): Promise<T> {
   return cluster.retrying(() => cluster.atCoordinator(groupId, ask))
 }
 
-/** State, members and lag of a group; throws GROUP_ID_NOT_FOUND when there is no such group. */
+/** Throws GROUP_ID_NOT_FOUND for an unknown group. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const group = await atCoordinator(cluster, groupId, async (node) => {
     const answer = await cluster.request(
@@ -99,7 +101,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       { versionMax: DESCRIBE_VERSION_CLASSIC },
     )
     const [described] = answer.groups
-    if (described === undefined) throw new ClientError('BAD_ANSWER', 'the answer names no group', false)
+    if (described === undefined) throw new ClientError('BAD_ANSWER', 'the DescribeGroups response contains no group', false)
     if (described.errorCode !== 0)
       throw answeredError(described.errorCode, `group ${groupId}`, described.errorMessage)
     return described

@@ -1,7 +1,8 @@
 /**
- * Administration of topics: list, create, delete, grow, and cut records off.
+ * Admin operations on topics: describe, create, delete, add partitions, and delete records.
  *
- * Each call answers when the cluster serves what was asked, or throws a `ClientError` with the broker's words.
+ * Each call resolves when the cluster has applied the change, or throws a `ClientError` with the broker's
+ * message.
  */
 import { errorCode } from '../protocol/errors.ts'
 import { createPartitions } from '../protocol/messages/create-partitions.ts'
@@ -17,7 +18,7 @@ import type { Cluster, TopicMetadata } from './cluster.ts'
 
 export interface NewTopic {
   readonly name: string
-  /** -1: the broker's default. */
+  /** -1 selects the broker's default. */
   readonly partitions: number
   readonly replicationFactor: number
   readonly configs: Readonly<Record<string, string>>
@@ -25,7 +26,7 @@ export interface NewTopic {
 
 const TIMEOUT_MS = 30_000
 
-/** All topics, or those named; throws when a named one is missing. */
+/** Null `names` means all topics. Throws if a named topic does not exist. */
 export async function describeTopics(
   cluster: Cluster,
   names: readonly string[] | null,
@@ -40,7 +41,10 @@ export async function describeTopics(
 
 export type PartitionDescription = DescribeTopicPartitionsResponse['topics'][number]['partitions'][number]
 
-/** Every partition of a topic with who may lead it (KIP-966), page by page; throws when there is no such topic. */
+/**
+ * Pages through a topic's partitions, including their eligible leader replicas (KIP-966). Throws for an
+ * unknown topic.
+ */
 export async function describePartitions(cluster: Cluster, name: string): Promise<PartitionDescription[]> {
   const found: PartitionDescription[] = []
   let cursor: DescribeTopicPartitionsResponse['nextCursor'] = null
@@ -101,7 +105,7 @@ export async function deleteTopic(cluster: Cluster, name: string): Promise<void>
     throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
 }
 
-/** Grows a topic to `count` partitions in all. */
+/** `count` is the new total. */
 export async function addPartitions(cluster: Cluster, name: string, count: number): Promise<void> {
   const answer = await cluster.request(null, createPartitions, {
     topics: [{ name, count, assignments: null }],
@@ -114,7 +118,7 @@ export async function addPartitions(cluster: Cluster, name: string, count: numbe
     throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
 }
 
-/** Removes the records of a partition before an offset; the answer is its new first offset. */
+/** Returns the partition's new low watermark. */
 export async function deleteRecordsBefore(
   cluster: Cluster,
   topic: string,

@@ -1,10 +1,10 @@
 /**
- * The cluster as a client sees it: which brokers there are, who leads what, and a connection to each.
+ * A client's view of the cluster: cached metadata and a connection to each broker.
  *
- * Knowledge is fetched when it is missing or has proved wrong, never on a timer, and then from another broker than before:
- * one that is cut off from the others goes on telling what was true. Who leads by an older leader epoch than was heard of
- * leads no more (KIP-320). Retriable failures are retried with growing pauses until the deadline of the call; all others
- * reach the caller at once.
+ * Metadata is fetched when it is missing or has proved stale, never on a timer. After stale metadata the
+ * client switches to another broker, because an isolated broker keeps returning its old view. A leader with
+ * an older leader epoch than one already seen is ignored (KIP-320). Retriable errors are retried with
+ * exponential back-off until the call's deadline. Other errors are thrown immediately.
  */
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
@@ -30,7 +30,7 @@ export interface ClusterOptions {
   readonly clientId?: string
   readonly connectTimeoutMs?: number
   readonly requestTimeoutMs?: number
-  /** How long retriable failures are retried. */
+  /** How long to retry retriable errors. */
   readonly retryMs?: number
 }
 
@@ -41,7 +41,7 @@ export interface Node {
   readonly rack: string | null
 }
 
-/** Who leads a partition (-1: nobody), and in which leader epoch. */
+/** `leaderId` is -1 if the partition has no leader. */
 export interface Leadership {
   readonly leaderId: number
   readonly leaderEpoch: number
@@ -52,7 +52,10 @@ export type TopicMetadata = MetadataResponse['topics'][number]
 const GROUP = 0
 const PAUSE_MS_FIRST = 50
 const PAUSE_MS_MAX = 1_000
-/** A broker that is frozen takes connections and says nothing. */
+/**
+ * How long to wait for a handshake before also trying the next broker. A frozen broker accepts connections
+ * but never responds.
+ */
 const GREETING_MS = 1_000
 const ANY_NODE = -1
 const NOBODY = -1
@@ -71,11 +74,14 @@ export class Cluster {
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #coordinators = new Map<string, number>()
   readonly #topics = new Map<string, TopicMetadata>()
-  /** Those that have not been greeted back. */
+  /** Connections whose handshake is in progress. */
   readonly #greeting = new Set<BrokerConnection>()
-  /** The newest leader epoch that was heard of, by topic id and partition. */
+  /** The highest leader epoch seen, by topic id and partition. */
   readonly #leaderEpochs = new Map<string, number>()
-  /** Who of all that may be asked is asked first. */
+  /**
+   * Selects the first candidate for requests that any broker can serve. Incrementing it rotates to the next
+   * broker.
+   */
   #firstAsked = 0
   #nodes = new Map<number, Node>()
   #controllerId = ANY_NODE
@@ -106,8 +112,8 @@ export class Cluster {
   }
 
   /**
-   * Runs `attempt` again after retriable failures, with growing pauses, until the time is up; once in any case, for a frozen
-   * broker may have used it up by its silence, and another one have its place.
+   * Retries `attempt` on retriable errors, with exponential back-off, for `retryMs`. Unless `retryMs` is 0 it
+   * retries at least once, because a frozen broker may have used up the whole time.
    */
   async retrying<T>(attempt: () => Promise<T>, retryMs = this.#retryMs): Promise<T> {
     const deadlineMs = this.world.clock.monotonicMs() + retryMs
@@ -131,7 +137,7 @@ export class Cluster {
     })
   }
 
-  /** Asks a node, or any one that answers. */
+  /** Sends a request to a broker, or to any reachable broker if `nodeId` is null. */
   async request<Q extends Fields, R extends Fields>(
     nodeId: number | null,
     api: Api<Q, R>,
@@ -143,13 +149,13 @@ export class Cluster {
     try {
       return await connection.request(api, body, options)
     } catch (error) {
-      // Many may have waited for the same one: together they pass it by once.
+      // Concurrent requests that fail on the same broker rotate only once.
       if (nodeId === null && firstAsked === this.#firstAsked) this.#firstAsked++
       throw error
     }
   }
 
-  /** A connection to a node; null for any. */
+  /** Returns a connection to a broker, or to any broker if `nodeId` is null. */
   async connection(nodeId: number | null): Promise<BrokerConnection> {
     if (nodeId === null || nodeId === ANY_NODE) return this.#anyConnection()
     let node = this.#nodes.get(nodeId)
@@ -158,11 +164,11 @@ export class Cluster {
       node = this.#nodes.get(nodeId)
     }
     if (node === undefined)
-      throw new ClientError('BROKER_NOT_AVAILABLE', `broker ${nodeId} is not in the cluster now`, true)
+      throw new ClientError('BROKER_NOT_AVAILABLE', `broker ${nodeId} is not in the cluster metadata`, true)
     return this.#dial(node.host, node.port)
   }
 
-  /** Learns about topics (null: all of them). Creates missing ones only if told to. */
+  /** Fetches metadata for `topics`, or for all topics if null. Creates missing topics if `create` is true. */
   async refresh(topics: readonly string[] | null, create = false): Promise<MetadataResponse> {
     const answer = await this.request(null, metadata, {
       topics: topics?.map((name) => ({ name })) ?? null,
@@ -179,7 +185,7 @@ export class Cluster {
     return answer
   }
 
-  /** Nobody instead of a leader that another one has followed. */
+  /** Marks a partition as leaderless if its leader epoch is older than one already seen. */
   #withoutDeposed(topic: TopicMetadata): TopicMetadata {
     const partitions = topic.partitions.map((partition) => {
       const key = `${topic.topicId} ${partition.partitionIndex}`
@@ -189,7 +195,7 @@ export class Cluster {
       this.#leaderEpochs.set(key, partition.leaderEpoch)
       return partition
     })
-    // Who was heard of first goes first: its topic may be gone.
+    // Evict the oldest entries first, because their topics are the most likely to be deleted.
     for (const first of this.#leaderEpochs.keys()) {
       if (this.#leaderEpochs.size <= limits.leaderEpochsKeptMax) break
       this.#leaderEpochs.delete(first)
@@ -197,7 +203,7 @@ export class Cluster {
     return { ...topic, partitions }
   }
 
-  /** One topic with its partitions, from memory if it is there. */
+  /** Returns a topic's metadata, from the cache if possible. */
   async topic(name: string, create = false): Promise<TopicMetadata> {
     const known = this.#topics.get(name)
     if (known !== undefined) return known
@@ -211,7 +217,10 @@ export class Cluster {
     })
   }
 
-  /** One that is cut off from the others has not heard of a new topic: there is none only when nobody knows it. */
+  /**
+   * An isolated broker does not know about a new topic, so report a topic as unknown only after trying every
+   * broker.
+   */
   async #find(name: string, create: boolean): Promise<TopicMetadata | undefined> {
     for (let asked = 1; ; asked++) {
       const { topics } = await this.refresh([name], create)
@@ -222,23 +231,24 @@ export class Cluster {
     }
   }
 
-  /** After so many questions every broker that is known was asked. */
+  /** The number of rotations that covers every known broker. */
   get #askedMax(): number {
     return this.#bootstrap.length + this.#nodes.size
   }
 
-  /** The node that leads a partition. */
+  /** Returns the id of a partition's leader. */
   async leader(topic: string, partition: number): Promise<number> {
     return (await this.leadership(topic, partition)).leaderId
   }
 
-  /** The node that leads a partition, and in which leader epoch; -1 where brokers do not tell it. */
+  /** Returns a partition's leader and leader epoch. The epoch is -1 if the broker does not report it. */
   async leadership(topic: string, partition: number): Promise<Leadership> {
     return this.retrying(async () => {
       const find = async () =>
         (await this.topic(topic)).partitions.find((candidate) => candidate.partitionIndex === partition)
       let found = await find()
-      // The topic may have grown since it was looked at, and one that is cut off has not heard of it.
+      // Partitions may have been added since the topic was cached, and an isolated broker would not know
+      // them.
       for (let asked = 0; found === undefined && asked < this.#askedMax; asked++) {
         this.forget(topic)
         found = await find()
@@ -258,8 +268,8 @@ export class Cluster {
   }
 
   /**
-   * Asks the node that leads a partition. Whatever fails there, a connection too, may mean that another leads now: the
-   * next attempt looks it up.
+   * Runs `send` against a partition's leader. Any failure may mean a leader change, so it invalidates the
+   * topic's metadata.
    */
   async atLeader<T>(topic: string, partition: number, ask: (leader: number) => Promise<T>): Promise<T> {
     const leader = await this.leader(topic, partition)
@@ -271,12 +281,14 @@ export class Cluster {
     }
   }
 
-  /** What was known of a topic has proved wrong. Who told it is passed by once, however many find out. */
+  /**
+   * Invalidates a topic's metadata. Rotates to the next broker only once, however many callers find it stale.
+   */
   forget(topic: string): void {
     if (this.#topics.delete(topic)) this.#firstAsked++
   }
 
-  /** The node that coordinates a group. */
+  /** Returns the id of a group's coordinator. */
   async coordinator(group: string): Promise<number> {
     const known = this.#coordinators.get(group)
     if (known !== undefined) return known
@@ -300,8 +312,8 @@ export class Cluster {
   }
 
   /**
-   * Asks the node that coordinates a group. Whatever fails there, a connection too, may mean that another one does now: the
-   * next attempt looks it up.
+   * Runs `send` against a group's coordinator. Any failure may mean a coordinator change, so it invalidates
+   * the cached one.
    */
   async atCoordinator<T>(group: string, ask: (node: number) => Promise<T>): Promise<T> {
     const node = await this.coordinator(group)
@@ -313,7 +325,7 @@ export class Cluster {
     }
   }
 
-  /** Who was told to coordinate a group has proved wrong. */
+  /** Invalidates a group's cached coordinator. */
   forgetCoordinator(group: string): void {
     this.#coordinators.delete(group)
     this.#firstAsked++
@@ -330,7 +342,10 @@ export class Cluster {
     }
   }
 
-  /** The first that greets. One after the other is asked; who takes its time is not the only one that is waited for. */
+  /**
+   * Tries the brokers in turn and returns the first to complete its handshake. A slow attempt continues while
+   * the next one starts.
+   */
   async #anyConnection(): Promise<BrokerConnection> {
     const all = [...this.#bootstrap, ...this.#nodes.values()]
     const firstAsked = this.#firstAsked
@@ -352,7 +367,7 @@ export class Cluster {
     return Promise.any(dialled).catch(() => Promise.reject(failure))
   }
 
-  /** What comes first of it; null when nothing does before a frozen broker is given up on. */
+  /** Returns the first result, or null after `HANDSHAKE_WAIT_MS`. */
   async #soon<T>(results: readonly Promise<T | null>[]): Promise<T | null> {
     const { promise: late, resolve } = Promise.withResolvers<null>()
     const timer = this.world.clock.schedule(GREETING_MS, () => resolve(null))
@@ -369,9 +384,9 @@ export class Cluster {
     const known = this.#connections.get(key)
     if (known !== undefined) return known
     const forget = (): void => {
-      // One that is lost while it greets is told of twice, and another may have its place by then.
+      // A failed handshake calls this twice, and a new connection may have taken the key in between.
       if (this.#connections.get(key) === opening) this.#connections.delete(key)
-      // Who is sent records that want no answer, and leads no more, can only hang up.
+      // With acks=0, a disconnect is the only sign that the broker is no longer the leader.
       if (this.#topics.size > 0) this.#firstAsked++
       this.#topics.clear()
     }

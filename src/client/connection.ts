@@ -1,8 +1,8 @@
 /**
- * One connection to a broker: requests out, answers matched to them, in order.
+ * One connection to a broker. Sends requests and matches responses to them by correlation id.
  *
- * Versions are agreed once, right after dialling (KIP-35). Every request has a deadline; a connection whose
- * broker missed one is closed, for its later answers can no longer be told apart from late ones.
+ * API versions are negotiated once, after connecting (KIP-35). Every request has a timeout. A timeout closes
+ * the connection, because later responses would be queued behind the missing one.
  */
 import { compile } from '../protocol/codec/compile.ts'
 import { decodeResponse, encodeRequest } from '../protocol/header.ts'
@@ -26,9 +26,9 @@ interface Waiting {
   readonly timer: Timer
 }
 
-/** First release in which brokers understand the flexible form of ApiVersions; older ones answer version 0. */
+/** The first flexible version of ApiVersions. Older brokers respond at version 0. */
 const VERSIONS_FOR_GREETING = 3
-/** A broker that was said good-bye to has so long to close its side. */
+/** How long the broker has to close its side after `close`. */
 const FAREWELL_MS = 1_000
 const SOFTWARE_NAME = 'sluice'
 const SOFTWARE_VERSION = '0.1.0'
@@ -43,7 +43,9 @@ export class BrokerConnection {
   readonly #served = new Map<number, VersionRange>()
   #nextCorrelationId = 1
   #window: Buffer<ArrayBufferLike> = Buffer.allocUnsafe(limits.receiveSlabBytes)
-  /** First byte of the window that belongs to no whole answer, and first that nothing was read into. */
+  /**
+   * `#start` is the first byte that is not part of a complete response. `#filled` is the first unused byte.
+   */
   #start = 0
   #filled = 0
   #lost: ClientError | null = null
@@ -75,7 +77,7 @@ export class BrokerConnection {
     })
   }
 
-  /** Dials and agrees on versions. Rejects with a `ClientError` that names the address. */
+  /** Connects and negotiates API versions. Rejects with a `ClientError` that names the address. */
   static async open(
     network: Network,
     clock: Clock,
@@ -101,7 +103,7 @@ export class BrokerConnection {
     try {
       await connection.#greet()
     } catch (error) {
-      // Nobody else knows of it, and an open socket keeps the process alive.
+      // The caller never receives this connection, and an open socket would keep the process alive.
       if (connection.isOpen) connection.close()
       throw error
     }
@@ -112,7 +114,7 @@ export class BrokerConnection {
     return this.#lost === null
   }
 
-  /** Highest version of an API that both sides have, at most `versionMax`; null when there is none. */
+  /** The highest version that both sides support, up to `versionMax`. Null if there is none. */
   versionOf(api: Api<Fields, Fields>, versionMax = Number.POSITIVE_INFINITY): number | null {
     const served = this.#served.get(api.key)
     if (served === undefined) return null
@@ -121,7 +123,7 @@ export class BrokerConnection {
     return version < Math.max(api.versions.min, served.min) ? null : version
   }
 
-  /** Sends a request at the best version. `timeoutMs` counts from now. */
+  /** Sends a request at the highest common version. */
   async request<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     body: StructInput<Q>,
@@ -129,11 +131,11 @@ export class BrokerConnection {
   ): Promise<StructValue<R>> {
     const version = this.versionOf(api as unknown as Api, options.versionMax)
     if (version === null)
-      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not serve ${api.name}`, false)
+      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
     return this.#exchange(api, version, body, options.timeoutMs ?? this.#options.requestTimeoutMs)
   }
 
-  /** Sends a request that is never answered (produce with acks=0); resolves when it has left. */
+  /** Sends a request that gets no response (Produce with acks=0). Resolves when it is written. */
   async post<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     body: StructInput<Q>,
@@ -141,18 +143,17 @@ export class BrokerConnection {
   ): Promise<void> {
     const version = this.versionOf(api as unknown as Api, options.versionMax)
     if (version === null)
-      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not serve ${api.name}`, false)
+      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
     if (this.#lost !== null) throw this.#lost
     const frame = encodeRequest(api, version, this.#takeCorrelationId(), this.#options.clientId, body)
-    const timer = this.#giveUpAfter(this.#options.requestTimeoutMs, `take ${api.name}`)
+    const timer = this.#giveUpAfter(this.#options.requestTimeoutMs, `accept ${api.name}`)
     await new Promise<void>((resolve) => this.#socket.write(frame, resolve))
     timer.cancel()
-    // It was called back for want of a connection: given up, or gone.
+    // The write callback also runs when the connection times out or closes.
     if (this.#lost !== null) throw this.#lost
   }
 
   close(): void {
-    // Gone already, or let go of.
     if (this.#lost !== null) return
     this.#fail(new ClientError('CLOSED', 'the connection was closed by this client', false))
     this.#socket.end()
@@ -183,9 +184,9 @@ export class BrokerConnection {
     if (this.#lost !== null) return Promise.reject(this.#lost)
     const correlationId = this.#takeCorrelationId()
     return new Promise((resolve, reject) => {
-      // Before anything waits for its answer: what cannot be written is never answered.
+      // Encode first, so that an encoding error leaves no pending entry or timer behind.
       const frame = encodeRequest(api, version, correlationId, this.#options.clientId, body)
-      const timer = this.#giveUpAfter(timeoutMs, `answer ${api.name}`)
+      const timer = this.#giveUpAfter(timeoutMs, `respond to ${api.name}`)
       this.#waiting.set(correlationId, {
         timer,
         failed: reject,
@@ -199,7 +200,7 @@ export class BrokerConnection {
     })
   }
 
-  /** Of an int32, and never 0 again. */
+  /** Wraps from the int32 maximum to 1. */
   #takeCorrelationId(): number {
     const correlationId = this.#nextCorrelationId
     this.#nextCorrelationId = correlationId === 2 ** 31 - 1 ? 1 : correlationId + 1
@@ -210,7 +211,8 @@ export class BrokerConnection {
     return this.#clock.schedule(timeoutMs, () => {
       const message = `${this.host}:${this.port} did not ${wanted} within ${timeoutMs} ms`
       this.#fail(new ClientError('TIMED_OUT', message, true))
-      // Records that were given up must not arrive when the network is whole again, behind those that were sent since.
+      // Reset the connection. Otherwise timed-out records could arrive after the network recovers, behind
+      // newer ones.
       this.#socket.abort()
     })
   }
@@ -222,14 +224,14 @@ export class BrokerConnection {
   ): StructValue<R> | ClientError {
     const decoded = decodeResponse(api, version, frame)
     if (decoded.ok) return decoded.value.body
-    // A broker that does not know our ApiVersions answers in version 0, whatever was asked (KIP-511).
+    // A broker that does not support the requested ApiVersions version responds at version 0 (KIP-511).
     if (api.key === apiVersions.key && version > 0) {
       const fallback = compile(api.response, 0).decode(frame, 4)
       if (fallback.ok) return fallback.value
     }
     return new ClientError(
       'BAD_ANSWER',
-      `${this.host}:${this.port} answered ${api.name} in a form that cannot be read: ${decoded.error.message}`,
+      `${this.host}:${this.port} sent a malformed ${api.name} response: ${decoded.error.message}`,
       false,
     )
   }
@@ -267,14 +269,18 @@ export class BrokerConnection {
     waiting.answered(frame)
   }
 
-  /** Answers may still point into the window, so it is never written over: what does not fit any more moves to a new one. */
+  /**
+   * Decoded responses may point into the buffer, so it is never overwritten. A partial response moves to a
+   * new buffer.
+   */
   #makeRoom(): void {
     const left = this.#filled - this.#start
     const missing = left >= 4 ? 4 + this.#window.readInt32BE(this.#start) - left : 1
     const room = this.#window.length - this.#filled
-    // One that has the answer from its first byte on is filled first: a large answer may come in thousands of pieces.
+    // Fill a buffer that starts with the partial response before growing it: a large response may arrive in
+    // thousands of reads.
     if (room >= missing || (room > 0 && this.#start === 0)) return
-    // A size is believed as its bytes arrive.
+    // Allocate only as bytes arrive, whatever size was declared.
     const sizeBytes = Math.max(limits.receiveSlabBytes, Math.min(left + missing, 2 * left))
     const window = Buffer.allocUnsafeSlow(sizeBytes)
     this.#window.copy(window, 0, this.#start, this.#filled)

@@ -1,9 +1,8 @@
 /**
- * Reads a topic's records in order of their partitions: alone from chosen offsets, or as a member of a group
- * that commits what was handled.
+ * Consumes records, either from explicit offsets or as a member of a consumer group.
  *
- * The handler's promise is awaited before more is fetched, so memory stays bounded by one answer. In a group,
- * offsets are committed after the handler, never before it: at least once.
+ * The next fetch waits for the handler, which bounds memory to one round of responses. In a group, offsets
+ * are committed after the handler returns, which gives at-least-once delivery.
  */
 import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import { answeredError, ClientError } from './client-error.ts'
@@ -25,11 +24,11 @@ export interface ConsumerOptions {
   readonly readCommitted?: boolean
   readonly sessionTimeoutMs?: number
   readonly rebalanceTimeoutMs?: number
-  /** How often the leader of a group looks whether topics have grown. */
+  /** How often the group leader checks for new partitions. */
   readonly growthLookMs?: number
-  /** Ends the reading after so many records; those behind them are neither handled nor committed. */
+  /** Stops after this many records. Later records are neither handled nor committed. */
   readonly recordsMax?: number
-  /** Ends the reading with an error when nothing but failures came for so long; it goes on for ever, unless told. */
+  /** Throws after this long with only retriable errors. The default is to retry forever. */
   readonly patienceMs?: number
 }
 
@@ -37,13 +36,13 @@ interface Position extends AssignedPartition {
   readonly offset: number
 }
 
-/** Handles what came; false ends the reading. */
+/** Returns false to stop consuming. */
 export type RecordHandler = (fetched: FetchedPartition) => Promise<boolean>
 
-/** The last version with one group by name. */
+/** The last version with a single group per request. */
 const OFFSET_FETCH_VERSION = 7
 const SESSION_MS = 30_000
-/** Between two heartbeats; less where a session would not last for three. */
+/** The heartbeat interval, capped at a third of the session timeout. */
 const HEARTBEAT_MS_MAX = 3_000
 const GROWTH_LOOK_MS = 30_000
 const RETRY_PAUSE_MS = 100
@@ -61,7 +60,7 @@ function fetcherOptions(options: ConsumerOptions): FetcherOptions {
   }
 }
 
-/** Committed offsets of a group for some partitions; -1 where there is none. */
+/** Null `partitions` means all. A partition without a committed offset has -1. */
 export async function committedOffsets(
   cluster: Cluster,
   groupId: string,
@@ -79,7 +78,7 @@ export async function committedOffsets(
       { groupId, topics },
       { versionMax: OFFSET_FETCH_VERSION },
     )
-    // Who took a place that could not be told for none would begin anew, and commit that.
+    // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
     const refused = answer.topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
     const code = answer.errorCode !== 0 ? answer.errorCode : (refused?.errorCode ?? 0)
     if (code !== 0) throw answeredError(code, `group ${groupId}`)
@@ -109,12 +108,15 @@ export class Consumer {
     this.#recordsLeft = options.recordsMax ?? Number.POSITIVE_INFINITY
   }
 
-  /** Lets the reading end after the answer under way. */
+  /** Stops consuming after the fetch in flight. */
   stop(): void {
     this.#stopped = true
   }
 
-  /** Reads partitions from given offsets on, until the handler, `stop`, or `goesOn` at what is reached, ends it. */
+  /**
+   * Consumes from the given offsets until `stop` is called, or until the handler or `shouldContinue` returns
+   * false.
+   */
   async readFrom(
     positions: readonly { topic: string; partition: number; offset: number }[],
     handle: RecordHandler,
@@ -129,7 +131,7 @@ export class Consumer {
     }
   }
 
-  /** Reads as a member of a group, through all its rebalances, until the handler or `stop` ends it. */
+  /** Consumes as a group member, across rebalances, until `stop` is called or the handler returns false. */
   async readAsMember(
     groupId: string,
     topics: readonly string[],
@@ -146,14 +148,14 @@ export class Consumer {
       let goesOn = true
       while (goesOn && !this.#stopped) goesOn = await this.#generation(groupId, member, handle, idle)
     } catch (error) {
-      // Who was told to stop waits for nobody: what could not be committed any more is handled again.
+      // After `stop`, do not wait for an unavailable broker. Uncommitted records will be delivered again.
       if (!this.#stopped || !(error instanceof ClientError) || !error.retriable) throw error
     } finally {
       await member.leave().catch(() => {})
     }
   }
 
-  /** One generation; false when reading is to end. */
+  /** Consumes for one generation. Returns true to rejoin and false to stop. */
   async #generation(
     groupId: string,
     member: GroupMember,
@@ -163,7 +165,8 @@ export class Consumer {
     const share = await this.#patiently(() => member.join())
     const fetcher = new Fetcher(this.#cluster, fetcherOptions(this.#options))
     const { committed, chosen } = await this.#stayingIn(member, this.#places(groupId, share))
-    // Kept before anything is read: a later generation that began at the end anew would skip what came meanwhile.
+    // Commit the initial offsets before consuming. Otherwise a later generation would reset to the end again
+    // and skip records.
     if (!(await this.#patiently(() => member.commit(chosen.filter(isPlaced))))) return true
     let unplaced = chosen.filter((position) => !isPlaced(position))
     fetcher.assign([...committed, ...chosen])
@@ -198,7 +201,7 @@ export class Consumer {
     return false
   }
 
-  /** Asks again where nobody answers, for as long as patience lasts and the reading is to go on. */
+  /** Retries retriable errors until the retry timeout elapses or the consumer stops. */
   async #patiently<T>(ask: () => Promise<T>): Promise<T> {
     const { clock } = this.#cluster.world
     const deadlineMs = clock.monotonicMs() + (this.#options.patienceMs ?? Number.POSITIVE_INFINITY)
@@ -213,7 +216,7 @@ export class Consumer {
     }
   }
 
-  /** False when the reading is to end after that. */
+  /** Returns false to stop consuming. */
   async #handleAll(fetched: readonly FetchedPartition[], handle: RecordHandler): Promise<boolean> {
     let goesOn = this.#recordsLeft > 0
     for (const part of fetched) goesOn = (await handle(part)) && goesOn
@@ -221,8 +224,8 @@ export class Consumer {
   }
 
   /**
-   * Work may take longer than a session, and so may a broker that does not answer. What the heartbeats hear meanwhile, the
-   * commit after it hears too.
+   * Sends heartbeats while `work` runs, because a handler or a slow broker can outlast the session. Heartbeat
+   * errors are ignored: the next commit reports the same condition.
    */
   async #stayingIn<T>(member: GroupMember, work: Promise<T>): Promise<T> {
     const { clock } = this.#cluster.world
@@ -240,7 +243,7 @@ export class Consumer {
     }
   }
 
-  /** What of it is still to be handled. */
+  /** Trims the fetched records to `recordsMax`. */
   #upToMost(fetched: readonly FetchedPartition[]): FetchedPartition[] {
     const wanted: FetchedPartition[] = []
     for (const part of fetched) {
@@ -258,7 +261,9 @@ export class Consumer {
     return wanted
   }
 
-  /** Where the group goes on in its share, and where it begins in what it has kept nothing of. */
+  /**
+   * Returns the committed offsets of the assignment, and initial offsets for the partitions that have none.
+   */
   async #places(
     groupId: string,
     share: readonly AssignedPartition[],
@@ -269,14 +274,16 @@ export class Consumer {
     return { committed, chosen }
   }
 
-  /** Where the group goes on in those partitions for which it has kept that. */
   async #committed(groupId: string, share: readonly AssignedPartition[]): Promise<Position[]> {
     if (share.length === 0) return []
     const answered = await committedOffsets(this.#cluster, groupId, share)
     return answered.filter(({ offset }) => offset !== NO_OFFSET)
   }
 
-  /** Unknown while nobody leads the partition: the rest must not wait for it, and its first fetch finds out. */
+  /**
+   * Returns NO_OFFSET for a leaderless partition, so that it does not block the others. Its first fetch then
+   * resolves the offset.
+   */
   async #firstOffset({ topic, partition }: AssignedPartition): Promise<Position> {
     const { fromBeginning = false, readCommitted } = this.#options
     const start = fromBeginning ? EARLIEST : LATEST
@@ -289,7 +296,7 @@ export class Consumer {
   }
 }
 
-/** A fetch from no offset is out of range, after which the reader goes to where the group shall begin. */
+/** A fetch at NO_OFFSET is out of range, which makes the fetcher reset the position. */
 function isPlaced({ offset }: Position): boolean {
   return offset !== NO_OFFSET
 }

@@ -1,11 +1,9 @@
 /**
- * Reads partitions from their leaders, one fetch request for each broker at a time.
+ * Fetches partitions from their leaders, with one Fetch request in flight per broker.
  *
- * The owner says which partitions from which offsets; records come back with their partition, in order. A
- * partition that moved, or whose offset is gone, is put right before the next turn: by looking up its leader
- * again, or by the owner's rule for lost offsets. Every fetch names the leader epoch in which it takes the broker for
- * the leader (KIP-320): a follower serves consumers too (KIP-392), so one that was deposed would go on answering, from
- * a log that may end earlier and begin later than the leader's.
+ * Before the next poll, the fetcher looks up a changed leader and resets an out-of-range offset according to
+ * `resetTo`. Every fetch carries the expected leader epoch (KIP-320). Without it, a deposed leader would keep
+ * serving as a follower (KIP-392), from a log that may start later and end earlier than the leader's.
  */
 import { errorCode } from '../protocol/errors.ts'
 import { type FetchRequestInput, type FetchResponse, fetch } from '../protocol/messages/fetch.ts'
@@ -14,7 +12,7 @@ import { answeredError, ClientError } from './client-error.ts'
 import type { Cluster, Leadership } from './cluster.ts'
 import { decodeRecordSet, type ReceivedRecord } from './record-set.ts'
 
-/** Special times of ListOffsets. */
+/** Special timestamps of ListOffsets. */
 export const LATEST = -1n
 export const EARLIEST = -2n
 
@@ -22,7 +20,9 @@ export interface FetchedPartition {
   readonly topic: string
   readonly partition: number
   readonly records: readonly ReceivedRecord[]
-  /** Where the reading goes on; behind the last record there may be some that are not for readers. */
+  /**
+   * The next fetch offset. It can be past the last record, because control and aborted records are skipped.
+   */
   readonly nextOffset: number
   readonly highWatermark: number
 }
@@ -33,9 +33,9 @@ export interface FetcherOptions {
   readonly maxBytes: number
   readonly maxBytesPerPartition: number
   readonly readCommitted: boolean
-  /** What to do when the offset is out of range; null: fail. */
+  /** Where to reset an out-of-range offset. Null throws instead. */
   readonly resetTo: typeof LATEST | typeof EARLIEST | null
-  /** How long nothing but failures may come that pass in time; for ever, unless told. */
+  /** `poll` throws after this long with only retriable errors. The default is to retry forever. */
   readonly patienceMs?: number
 }
 
@@ -45,16 +45,15 @@ interface Position {
   offset: number
 }
 
-/** What is to be read of a leader in one turn. */
 interface Wanted {
   readonly position: Position
   readonly leaderEpoch: number
 }
 
-/** The last version by name: it needs no look-up of topic ids. */
+/** The last version that names topics, which avoids looking up topic ids. */
 const VERSION_BY_NAME = 12
 const ANSWER_SLACK_MS = 10_000
-/** After a refusal, which comes at once: a broker that leads by now may still have to hear of it. */
+/** Error responses return immediately, and a new leader may not know yet that it leads. */
 const RETRY_PAUSE_MS = 100
 
 function keyOf(topic: string, partition: number): string {
@@ -62,8 +61,8 @@ function keyOf(topic: string, partition: number): string {
 }
 
 /**
- * Finds an offset by time, or one of the special ones. -1 where no record is as young. For who reads only what is committed the
- * latest is where the first open transaction begins: he gets no further.
+ * Finds an offset by timestamp, or a special offset. Returns -1 if no record is that recent. With
+ * `readCommitted`, LATEST is the last stable offset.
  */
 export async function lookUpOffset(
   cluster: Cluster,
@@ -80,7 +79,7 @@ export async function lookUpOffset(
         topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
       })
       const found = answer.topics[0]?.partitions[0]
-      if (found === undefined) throw new ClientError('BAD_ANSWER', 'the answer names no partition', false)
+      if (found === undefined) throw new ClientError('BAD_ANSWER', 'the ListOffsets response contains no partition', false)
       if (found.errorCode !== 0) throw answeredError(found.errorCode, `${topic}-${partition}`)
       return Number(found.offset)
     }),
@@ -91,9 +90,9 @@ export class Fetcher {
   readonly #cluster: Cluster
   readonly #options: FetcherOptions
   #positions = new Map<string, Position>()
-  /** Why some partition could not be read in the last turn. */
+  /** The error of a partition that could not be fetched in the last poll. */
   #failure: ClientError | null = null
-  /** Since when nothing but failures came. */
+  /** Start of the current run of failed polls. */
   #failingSinceMs: number | null = null
 
   constructor(cluster: Cluster, options: FetcherOptions) {
@@ -101,7 +100,7 @@ export class Fetcher {
     this.#options = options
   }
 
-  /** Reads these partitions from these offsets on; all others are forgotten. */
+  /** Replaces the assignment. */
   assign(positions: readonly { topic: string; partition: number; offset: number }[]): void {
     this.#positions = new Map(
       positions.map((position) => [keyOf(position.topic, position.partition), { ...position }]),
@@ -113,12 +112,14 @@ export class Fetcher {
     return [...this.#positions.values()]
   }
 
-  /** Whether some partition could not be read in the last turn, so that its silence means nothing. */
+  /**
+   * True if a partition failed in the last poll. An empty result then does not mean that it has no records.
+   */
   get hasFailed(): boolean {
     return this.#failure !== null
   }
 
-  /** Waits for records of any partition, at most `maxWaitMs`; empty when none came. */
+  /** Waits up to `maxWaitMs` for records from any partition. */
   async poll(): Promise<FetchedPartition[]> {
     this.#failure = null
     const fetched = await this.#turn()
@@ -126,7 +127,7 @@ export class Fetcher {
     return fetched
   }
 
-  /** Throws why nothing can be read when that has lasted too long. */
+  /** Throws the last error if polls have failed for longer than the retry timeout. */
   #bear(hasRead: boolean): void {
     const failure = this.#failure
     const nowMs = this.#cluster.world.clock.monotonicMs()
@@ -156,7 +157,7 @@ export class Fetcher {
       }
     })
     const fetched = (await Promise.all(answers)).flat()
-    // Only now: what was read beside something that failed has not been handed out, and is read again.
+    // Advance only now. If any fetch threw, the other results were not returned and must be fetched again.
     for (const { topic, partition, nextOffset } of fetched) {
       const position = this.#positions.get(keyOf(topic, partition))
       if (position !== undefined) position.offset = nextOffset
@@ -164,7 +165,7 @@ export class Fetcher {
     return fetched
   }
 
-  /** Who leads what is to be read. What nobody leads now is left out: the rest must not wait for it. */
+  /** Groups the positions by leader. Skips leaderless partitions, so that they do not block the others. */
   async #byLeader(): Promise<Map<number, Wanted[]>> {
     const byLeader = new Map<number, Wanted[]>()
     for (const [topic, positions] of Map.groupBy(this.#positions.values(), (position) => position.topic)) {
@@ -191,7 +192,7 @@ export class Fetcher {
       const known = new Map(partitions.map((partition) => [partition.partitionIndex, partition]))
       const leaders: [Position, Leadership][] = []
       for (const position of positions) {
-        // It may have come since the topic was looked at.
+        // The partition may have been added since the topic was cached.
         const leadership =
           known.get(position.partition) ?? (await this.#cluster.leadership(topic, position.partition))
         leaders.push([position, leadership])
@@ -268,7 +269,7 @@ export class Fetcher {
     return { topic, partition: part.partitionIndex, records, nextOffset, highWatermark }
   }
 
-  /** Puts a partition right that could not be read, or throws what cannot be put right. */
+  /** Resets the offset or invalidates the metadata. Throws if the error is not recoverable. */
   async #mend(position: Position, code: number): Promise<void> {
     const subject = `${position.topic}-${position.partition}`
     if (code === errorCode.OFFSET_OUT_OF_RANGE) {

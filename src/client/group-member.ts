@@ -1,8 +1,8 @@
 /**
- * A member of a classic consumer group: joins, takes its share, stays alive, commits, leaves.
+ * Membership in a classic consumer group: join, sync, heartbeat, commit and leave.
  *
- * It speaks the consumer protocol with the range assignor, so it shares groups with members that know `range`.
- * One call is under way at a time towards the coordinator, beside heartbeats. It never touches records.
+ * The member uses the consumer protocol with the range assignor, so it can share a group with any client that
+ * supports `range`. Apart from heartbeats, it has one request in flight at a time.
  */
 import { compile, encodeToBuffer } from '../protocol/codec/compile.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../protocol/consumer-protocol.ts'
@@ -30,19 +30,19 @@ export interface AssignedPartition {
 
 const PROTOCOL_TYPE = 'consumer'
 const PROTOCOL = 'range'
-/** Last versions whose topics go by name. */
+/** The last version that names topics. */
 const COMMIT_VERSION_BY_NAME = 9
 const SUBSCRIPTION_VERSION = 0
 const REBALANCING: readonly number[] = [
   errorCode.REBALANCE_IN_PROGRESS,
   errorCode.ILLEGAL_GENERATION,
-  // Without members it was deleted, or its time was over: it begins anew.
+  // The group was deleted or expired while empty. Joining recreates it.
   errorCode.GROUP_ID_NOT_FOUND,
   errorCode.UNKNOWN_MEMBER_ID,
   errorCode.MEMBER_ID_REQUIRED,
 ]
 
-/** The bytes of a consumer protocol message: its version stands in front. */
+/** Prefixes a consumer protocol message with its version. */
 function withVersion(bytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([0, SUBSCRIPTION_VERSION]), bytes])
 }
@@ -52,7 +52,7 @@ export class GroupMember {
   readonly #options: GroupMemberOptions
   #memberId = ''
   #generationId = -1
-  /** How many partitions this member divided as the leader of the generation; null: another one leads. */
+  /** The partition counts that this member assigned as group leader. Null if it is not the leader. */
   #divided: ReadonlyMap<string, number> | null = null
 
   constructor(cluster: Cluster, options: GroupMemberOptions) {
@@ -68,19 +68,19 @@ export class GroupMember {
     return this.#generationId
   }
 
-  /** Takes part in the next generation; the answer is this member's share. */
+  /** Joins the next generation and returns this member's assignment. */
   async join(): Promise<AssignedPartition[]> {
     return this.#cluster.retrying(async () => {
-      // The first time it may only be told its id.
+      // The first attempt may only return a member id.
       const joined = (await this.#sendJoin()) ?? (await this.#sendJoin())
       const share = joined === null ? null : await this.#sync(joined)
-      // With a pause, and not for ever: a group may never come to rest.
+      // Retry with back-off and a deadline, because the group may never become stable.
       if (share === null) throw this.#dividesAnew()
       return share
     }, this.#options.rebalanceTimeoutMs)
   }
 
-  /** Says that this member lives; false when it must join again. */
+  /** Returns false if the member must rejoin. */
   async heartbeat(): Promise<boolean> {
     return this.#retrying(async (node) => {
       const { errorCode: code } = await this.#cluster.request(node, heartbeat, {
@@ -92,14 +92,17 @@ export class GroupMember {
     })
   }
 
-  /** As the leader: whether topics have partitions by now that nobody was given. It has to join again then. */
+  /**
+   * True if this member is the leader and a topic has gained partitions since the assignment. It must then
+   * rejoin.
+   */
   async hasMoreToDivide(): Promise<boolean> {
     if (this.#divided === null) return false
     const { topics } = await this.#cluster.refresh([...this.#divided.keys()])
     return topics.some(({ name, partitions }) => partitions.length > (this.#divided?.get(name ?? '') ?? 0))
   }
 
-  /** Keeps the offsets of the records to be read next; false when the share is no longer this member's. */
+  /** Commits the offsets of the next records to read. Returns false if the member must rejoin. */
   async commit(offsets: readonly { topic: string; partition: number; offset: number }[]): Promise<boolean> {
     if (offsets.length === 0) return true
     return this.#retrying(async (node) => {
@@ -123,7 +126,8 @@ export class GroupMember {
         .flatMap(({ name, partitions }) => partitions.map((partition) => ({ name, ...partition })))
         .find((partition) => partition.errorCode !== 0)
       if (failed?.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-        // The coordinator may only have to hear of it; but what was deleted would be committed again for ever.
+        // The coordinator's metadata may be stale. But if the topic was deleted, this lookup throws and ends
+        // the retries.
         this.#cluster.forget(failed.name)
         await this.#cluster.leader(failed.name, failed.partitionIndex)
       }
@@ -131,7 +135,7 @@ export class GroupMember {
     })
   }
 
-  /** Gives the share back at once, instead of after the session time-out. */
+  /** Releases the assignment without waiting for the session timeout. */
   async leave(): Promise<void> {
     if (this.#memberId === '') return
     const { groupId } = this.#options
@@ -142,7 +146,7 @@ export class GroupMember {
     this.#memberId = ''
   }
 
-  /** Whether membership goes on after that code; throws what is no part of a rebalance. */
+  /** Returns false for a rebalance error, and throws for any other error. */
   #goesOn(code: number): boolean {
     if (code === 0) return true
     if (code === errorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
@@ -152,14 +156,14 @@ export class GroupMember {
 
   #dividesAnew(): ClientError {
     const { groupId } = this.#options
-    return new ClientError('REBALANCE_IN_PROGRESS', `group ${groupId} divides its partitions anew`, true)
+    return new ClientError('REBALANCE_IN_PROGRESS', `group ${groupId} is rebalancing`, true)
   }
 
   #retrying<T>(ask: (node: number) => Promise<T>): Promise<T> {
     return this.#cluster.retrying(() => this.#cluster.atCoordinator(this.#options.groupId, ask))
   }
 
-  /** null when the coordinator wants the join once more, with the id that it gave (KIP-394). */
+  /** Returns null if the member must join again with the id that it just received (KIP-394). */
   async #sendJoin(): Promise<JoinGroupResponse | null> {
     const { groupId, topics, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options
     const metadata = withVersion(
@@ -182,10 +186,11 @@ export class GroupMember {
     }
     if (answer.errorCode === errorCode.UNKNOWN_MEMBER_ID) {
       this.#memberId = ''
-      // Tried again without the id, but not at once: a coordinator that knows nobody would be asked without a pause.
+      // Retry without the id, after a back-off: a coordinator that keeps returning this error would cause a
+      // busy loop.
       throw new ClientError('UNKNOWN_MEMBER_ID', `group ${groupId} does not know this member`, true)
     }
-    // A coordinator says so to a join of this member that a later one of it has overtaken.
+    // The coordinator returns this when a later JoinGroup from the same member has replaced this one.
     if (answer.errorCode === errorCode.REBALANCE_IN_PROGRESS) throw this.#dividesAnew()
     if (answer.errorCode !== 0) {
       this.#cluster.forgetCoordinator(groupId)
@@ -214,7 +219,7 @@ export class GroupMember {
     })
   }
 
-  /** As the leader: divides the partitions of all topics that members want. */
+  /** Computes the group's assignment, as its leader. */
   async #assignments(joined: JoinGroupResponse): Promise<{ memberId: string; assignment: Buffer }[]> {
     const members = joined.members.map(({ memberId, metadata }) => {
       const version = metadata.length >= 2 ? metadata.readInt16BE(0) : 0
@@ -231,7 +236,10 @@ export class GroupMember {
     })
   }
 
-  /** Asked anew, for topics grow. One that only others want and that is missing must not cost the group its leader. */
+  /**
+   * Refreshes the metadata, because topics gain partitions. A missing topic is an error only if this member
+   * subscribes to it.
+   */
   async #partitionCounts(topics: ReadonlySet<string>): Promise<Map<string, number>> {
     const counts = new Map<string, number>()
     for (const { name, errorCode: code, partitions } of (await this.#cluster.refresh([...topics])).topics)
@@ -242,7 +250,7 @@ export class GroupMember {
   }
 }
 
-/** An empty assignment is a legal one: there are more members than partitions. */
+/** An assignment is empty if the group has more members than partitions. */
 function shareOf(assignment: Buffer): AssignedPartition[] {
   if (assignment.length < 2) return []
   const decoded = compile(consumerProtocolAssignment, Math.min(assignment.readInt16BE(0), 3)).decode(
@@ -250,7 +258,7 @@ function shareOf(assignment: Buffer): AssignedPartition[] {
     2,
   )
   if (!decoded.ok)
-    throw new ClientError('BAD_ANSWER', `the assignment cannot be read: ${decoded.error.message}`, false)
+    throw new ClientError('BAD_ANSWER', `malformed assignment: ${decoded.error.message}`, false)
   return decoded.value.assignedPartitions.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   )

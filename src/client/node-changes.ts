@@ -1,8 +1,8 @@
 /**
- * How nodes join a cluster and leave it, step by step: one that runs begins to vote; one that shall go gets nothing new and
- * gives up what it holds; one that holds nothing and has stopped is forgotten.
+ * The steps for adding and removing nodes: promote to voter, cordon, drain, and unregister.
  *
- * Each step may be asked again when nobody knows whether it was done. What a node cannot do yet is told, not waited for.
+ * Each step is safe to repeat when its outcome is unknown. If a node is not ready for a step, the step
+ * reports that instead of waiting.
  */
 import {
   addVoter,
@@ -20,7 +20,9 @@ import { type PartitionMove, type PlacedPartition, placesOf, planMoves } from '.
 
 const LOOK_MS = 50
 
-/** Makes a node a voter of the quorum, reached at that address; false while it does not follow the quorum. */
+/**
+ * Promotes a node to voter at the given address. Returns false if it is not an observer of the quorum yet.
+ */
 export async function addNode(
   cluster: Cluster,
   node: { readonly id: number; readonly host: string; readonly port: number },
@@ -33,8 +35,8 @@ export async function addNode(
 }
 
 /**
- * Lets nothing new come to a broker, or something again; resolves when it knows. One that is `away` cannot be told: nothing
- * new comes to it as it is, and what it was told last holds when it returns.
+ * Cordons or uncordons a broker, and resolves when the broker has applied that. A fenced broker (`away`)
+ * cannot be changed. It receives no new replicas while fenced, and keeps its previous state when it returns.
  */
 export async function cordon(
   cluster: Cluster,
@@ -52,8 +54,8 @@ export async function cordon(
 }
 
 /**
- * The moves after which a node holds nothing, once those under way are done as well. Throws where too few other brokers are
- * left.
+ * Plans the reassignments that empty a node, assuming that those in progress complete. Throws if too few
+ * brokers remain.
  */
 export async function drainPlan(cluster: Cluster, node: number): Promise<PartitionMove[]> {
   const placed = await settledPlaces(cluster)
@@ -61,13 +63,14 @@ export async function drainPlan(cluster: Cluster, node: number): Promise<Partiti
   for (const { brokerId, isFenced } of await describeBrokers(cluster))
     if (brokerId !== node && !isFenced && !(await isCordoned(cluster, brokerId))) others.push(brokerId)
   const held = placed.filter(({ replicas }) => replicas.includes(node))
-  // Only the node's own place is given to another; those beside it stay, also on brokers that may get nothing new.
+  // Replace only this node. The other replicas stay, even on cordoned brokers.
   return planMoves(held, others, (broker) => broker !== node, placed)
 }
 
-/** Where every partition lies when all moves that are under way are done. */
+/** The replicas of every partition after the reassignments in progress complete. */
 async function settledPlaces(cluster: Cluster): Promise<PlacedPartition[]> {
-  // Asked first: of a move that ends meanwhile nothing is left to be taken away.
+  // List reassignments first. If one completes in between, its removed replicas are already gone from the
+  // metadata.
   const removing = new Map<string, readonly number[]>()
   for (const { name, partitions } of await movesUnderWay(cluster))
     for (const { partitionIndex, removingReplicas } of partitions)
@@ -78,7 +81,7 @@ async function settledPlaces(cluster: Cluster): Promise<PlacedPartition[]> {
   })
 }
 
-/** Takes a node that has stopped out of the quorum and makes the cluster forget it; false while it holds replicas. */
+/** Removes a stopped node from the quorum and unregisters it. Returns false if it still has replicas. */
 export async function removeNode(cluster: Cluster, node: number): Promise<boolean> {
   const topics = await describeTopics(cluster, null)
   if (topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(node))))

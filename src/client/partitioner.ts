@@ -1,7 +1,4 @@
-/**
- * Which partition a record without one goes to: that of its key by murmur2, as the Java client and kafkajs
- * have it, or, without a key, one partition after the other.
- */
+/** Maps a record key to a partition with murmur2, as the Java client and kafkajs do. */
 
 const SEED = 0x9747b28c
 const MULTIPLIER = 0x5bd1e995
@@ -31,7 +28,6 @@ export function murmur2(bytes: Buffer): number {
   return hash
 }
 
-/** The partition of a key among `count`. */
 export function partitionOfKey(key: Buffer, count: number): number {
   return (murmur2(key) & 0x7fffffff) % count
 }

@@ -1,10 +1,10 @@
 /**
- * Sends records: gathers them into one batch for each partition, compresses, and retries what may be retried.
+ * Produces records: batches them per partition, compresses them, and retries retriable errors.
  *
- * One request per partition is under way at a time, so retries cannot change the order; with `idempotent` a
- * retry cannot double a record either (KIP-98). What `send` resolved is in the log as `acks` promises. After a send whose
- * fate is not known it goes on in the next producer epoch, as Kafka's does (KIP-360): the sequence may be taken, and what
- * came with it again would count as a duplicate.
+ * Each partition has one request in flight, so retries cannot reorder records. With `idempotent`, they cannot
+ * duplicate records either (KIP-98). After a send with an unknown outcome, the producer bumps its epoch as
+ * the Java client does (KIP-360). The failed batch may have used its sequence numbers, and the broker would
+ * drop a new batch with the same numbers as a duplicate.
  */
 import { errorCode } from '../protocol/errors.ts'
 import { initProducerId } from '../protocol/messages/init-producer-id.ts'
@@ -28,7 +28,7 @@ export interface ProducerOptions {
   readonly acks?: 0 | 1 | -1
   readonly compression?: CompressionCodec
   readonly idempotent?: boolean
-  /** Uncompressed bytes of one batch at most. */
+  /** The largest batch size before compression. */
   readonly batchSizeBytesMax?: number
   readonly timeoutMs?: number
 }
@@ -47,7 +47,7 @@ interface Identity {
   readonly sequences: Map<string, number>
 }
 
-/** Produce up to 12 names topics, which needs no look-up of ids. */
+/** The last version that names topics, which avoids looking up topic ids. */
 const VERSION_BY_NAME = 12
 const BATCH_SIZE_BYTES_DEFAULT = 900_000
 const RECORD_OVERHEAD_BYTES = 70
@@ -55,13 +55,13 @@ const RECORD_OVERHEAD_BYTES = 70
 const HEADER_OVERHEAD_BYTES = 10
 const PRODUCER_EPOCH_MAX = 32_767
 
-/** The same producer in its next epoch; null when there is none left. */
+/** Returns null if the epoch is exhausted. */
 function nextEpoch({ producerId, producerEpoch }: Identity): Promise<Identity> | null {
   if (producerEpoch >= PRODUCER_EPOCH_MAX) return null
   return Promise.resolve({ producerId, producerEpoch: producerEpoch + 1, sequences: new Map() })
 }
 
-/** What a record takes in a batch at most, before it is compressed. */
+/** An upper bound on the record's uncompressed size in a batch. */
 function sizeOf({ key, value, headers = [] }: NewRecord): number {
   let sizeBytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers)
@@ -72,9 +72,9 @@ function sizeOf({ key, value, headers = [] }: NewRecord): number {
 export class Producer {
   readonly #cluster: Cluster
   readonly #options: Required<ProducerOptions>
-  /** The tail of each partition's sends: the next one waits for it. */
+  /** The last send of each partition, which the next send waits for. */
   readonly #tails = new Map<string, Promise<unknown>>()
-  /** Topics that are being looked up. */
+  /** Metadata lookups in flight, by topic. */
   readonly #lookUps = new Map<string, Promise<TopicMetadata>>()
   #identity: Promise<Identity> | null = null
   #nextPartition = 0
@@ -92,7 +92,7 @@ export class Producer {
       throw new ClientError('UNSUPPORTED', 'an idempotent producer needs acks=all', false)
   }
 
-  /** Sends records to a topic, which is created when it is missing and the cluster allows it. */
+  /** Creates a missing topic if the cluster allows automatic creation. */
   async send(topic: string, records: readonly OutgoingRecord[]): Promise<SentBatch[]> {
     const { partitions } = await this.#lookUp(topic)
     const byPartition = new Map<number, NewRecord[]>()
@@ -111,7 +111,10 @@ export class Producer {
     return (await Promise.all(sent)).flat()
   }
 
-  /** Sends share a look-up that is under way: with one of its own, tried again, one would be overtaken by the next. */
+  /**
+   * Concurrent sends share one lookup. With separate lookups, a retry could let a later send overtake an
+   * earlier one.
+   */
   #lookUp(topic: string): Promise<TopicMetadata> {
     const underWay = this.#lookUps.get(topic)
     if (underWay !== undefined) return underWay
@@ -141,7 +144,7 @@ export class Producer {
     if (chunk.length > 0) yield chunk
   }
 
-  /** Waits for the partition's earlier sends, whatever became of them; no other one comes between the batches of a send. */
+  /** Runs after the partition's earlier sends, even failed ones. The batches of one send are consecutive. */
   #enqueue(topic: string, partition: number, records: readonly NewRecord[]): Promise<SentBatch[]> {
     const key = `${topic}\0${partition}`
     const before = this.#tails.get(key) ?? Promise.resolve()
@@ -205,7 +208,7 @@ export class Producer {
     })
     const result = answer.responses[0]?.partitionResponses[0]
     if (result === undefined)
-      throw new ClientError('BAD_ANSWER', `the answer to a produce request names no partition`, false)
+      throw new ClientError('BAD_ANSWER', 'the Produce response contains no partition', false)
     if (result.errorCode === errorCode.DUPLICATE_SEQUENCE_NUMBER) return -1
     if (result.errorCode !== 0) {
       const details = result.recordErrors

@@ -1,6 +1,6 @@
 /**
- * Kafka's range assignor: for each topic, members in order of their ids get neighbouring partitions, the first
- * ones one more where the numbers do not divide.
+ * Kafka's range assignor. For each topic, members sorted by id get consecutive partitions, and the first
+ * members get the remainder.
  */
 
 export interface Subscriber {
@@ -8,7 +8,7 @@ export interface Subscriber {
   readonly topics: readonly string[]
 }
 
-/** Partitions by topic by member; every member is in the answer. */
+/** Returns partitions by member and topic. Every member has an entry. */
 export function assignRanges(
   members: readonly Subscriber[],
   partitionCounts: ReadonlyMap<string, number>,

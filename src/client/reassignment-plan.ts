@@ -1,9 +1,9 @@
 /**
- * Plan: where partitions shall lie when brokers shall hold them, or one shall hold nothing any more.
+ * Plans reassignments, as a pure function so that a plan can be shown before it is executed.
  *
- * Replicas that may stay stay, in their order, so that as little as possible is copied; what is missing goes to the broker
- * that holds least, and the lead to the one that leads least, where it cannot stay. A pure function: it is shown before it is
- * done.
+ * Replicas that may stay keep their place and order, which minimizes copying. A new replica goes to the
+ * broker with the fewest replicas. If the preferred leader must change, the broker that leads the fewest
+ * partitions takes over.
  */
 import type { TopicMetadata } from './cluster.ts'
 
@@ -14,14 +14,13 @@ export interface PlacedPartition {
 }
 
 export interface PartitionMove extends PlacedPartition {
-  /** What it shall have, the preferred leader first. */
+  /** The new replica list, with the preferred leader first. */
   readonly target: readonly number[]
 }
 
-/** A partition has more replicas than brokers are left for them. */
+/** A partition has more replicas than there are eligible brokers. */
 export class TooFewBrokers extends Error {}
 
-/** Where every partition of these topics lies. */
 export function placesOf(topics: readonly TopicMetadata[]): PlacedPartition[] {
   return topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex, replicaNodes }) => ({
@@ -33,8 +32,8 @@ export function placesOf(topics: readonly TopicMetadata[]): PlacedPartition[] {
 }
 
 /**
- * The moves after which `partitions` lie only where they may stay, and on `takers`; those that lie so already have none. `all`
- * partitions of the cluster tell what every broker holds and leads. Throws where too few brokers are left for a partition.
+ * Moves every replica that fails `mayStay` to one of `candidates`, and omits the partitions that need no
+ * change. `all` lists the cluster's partitions, to count each broker's load. Throws `TooFewBrokers`.
  */
 export function planMoves(
   partitions: readonly PlacedPartition[],
@@ -62,7 +61,7 @@ export function planMoves(
       coming.push(taker)
     }
     const [leader = -1] = replicas
-    // Whoever led goes on, and else who leads least; but nobody who may get nothing new.
+    // Keep the preferred leader if it stays. Otherwise pick the least loaded one among the candidates.
     const next = staying.includes(leader)
       ? leader
       : led.addToLeast([...coming, ...staying.filter((broker) => takers.includes(broker))])
@@ -71,7 +70,7 @@ export function planMoves(
   return moves
 }
 
-/** How much of something each broker has. */
+/** A counter per broker. */
 class Counts {
   readonly #of = new Map<number, number>()
 
@@ -79,7 +78,7 @@ class Counts {
     for (const broker of brokers) this.#add(broker)
   }
 
-  /** One more for the first of those that have least. */
+  /** Increments and returns the first broker with the lowest count. */
   addToLeast(brokers: readonly number[]): number {
     const least = brokers.reduce((best, broker) => (this.#count(broker) < this.#count(best) ? broker : best))
     this.#add(least)

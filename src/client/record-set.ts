@@ -1,8 +1,8 @@
 /**
- * The records in what a fetch brought: batch by batch, decompressed, aborted transactions left out.
+ * Decodes the records of a Fetch response, omitting control batches and aborted transactions.
  *
- * Records below the offset asked are skipped (a batch comes whole), control batches are never handed out, and
- * a batch that does not match its checksum is an error of that partition, not a guess.
+ * A response starts with a whole batch, so records below the fetch offset are skipped. A corrupt batch
+ * throws.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -34,11 +34,11 @@ export interface ReceivedRecord {
 
 export interface RecordSet {
   readonly records: readonly ReceivedRecord[]
-  /** Where the next fetch goes on: behind the last whole batch. */
+  /** The offset after the last complete batch. */
   readonly nextOffset: number
 }
 
-/** Transactions of which a committed reader must not see a record: producer and first offset. */
+/** An aborted transaction, whose records a read_committed consumer must not see. */
 export interface AbortedRange {
   readonly producerId: bigint
   readonly firstOffset: bigint
@@ -47,7 +47,7 @@ export interface AbortedRange {
 const MAGIC = 2
 const CONTROL_ABORT = 0
 
-/** Decodes whole batches from `fromOffset` on; a cut one at the end is left for the next fetch. */
+/** Leaves a partial batch at the end for the next fetch. */
 export function decodeRecordSet(
   bytes: Buffer,
   fromOffset: number,
@@ -61,9 +61,9 @@ export function decodeRecordSet(
     const sizeBytes = batchSizeBytes(bytes, position)
     if (bytes.length - position < sizeBytes) break
     if (magicOf(bytes, position) !== MAGIC)
-      throw damaged('a batch of an old format', baseOffset(bytes, position))
+      throw damaged('a batch in an unsupported message format', baseOffset(bytes, position))
     if (!isCrcValid(bytes, position))
-      throw damaged('a batch whose checksum is wrong', baseOffset(bytes, position))
+      throw damaged('a batch with an invalid checksum', baseOffset(bytes, position))
     const last = lastOffset(bytes, position)
     while (pending[0] !== undefined && pending[0].firstOffset <= BigInt(last))
       open.add((pending.shift() as AbortedRange).producerId)
@@ -91,14 +91,14 @@ function noteMarker(bytes: Buffer, position: number, open: Set<bigint>): void {
 function payloadOf(bytes: Buffer, position: number): Buffer {
   const payload = batchPayload(bytes, position, limits.decompressedBatchBytesMax)
   if (!payload.ok)
-    throw damaged(`a batch that cannot be unpacked (${payload.error.message})`, baseOffset(bytes, position))
+    throw damaged(`a batch that cannot be decompressed (${payload.error.message})`, baseOffset(bytes, position))
   return payload.value
 }
 
 function readBatch(bytes: Buffer, position: number, fromOffset: number, records: ReceivedRecord[]): void {
   const batch = decodeRecords(payloadOf(bytes, position), recordCount(bytes, position))
   if (!batch.ok)
-    throw damaged(`a batch that cannot be read (${batch.error.message})`, baseOffset(bytes, position))
+    throw damaged(`a malformed batch (${batch.error.message})`, baseOffset(bytes, position))
   const base = baseOffset(bytes, position)
   const baseMs = baseTimestamp(bytes, position)
   const appendedMs = hasLogAppendTime(bytes, position) ? maxTimestamp(bytes, position) : null

@@ -1,16 +1,17 @@
 /**
- * The time of a test cluster: that of the machine below, and more when a test lets it pass.
+ * The time of a test cluster: the base clock plus whatever the test has advanced.
  *
- * Every life of a node has two clocks. By `clock` nodes judge each other: elections, sessions of brokers, replicas that lag.
- * By `calendar` things grow old: retention, the sessions of group members, committed offsets. `pass` moves both, from one
- * thing that is due to the next, in order, and lets what follows from each happen before time goes on: every heartbeat is
- * sent and heard. That is too much for days, so `leap` moves the calendar only: on the other clock it would be a time in
- * which all nodes were silent, and the cluster would fall apart over it. Wall time is the same on both.
+ * Each node incarnation has two clocks. `clock` drives failure detection: elections, broker sessions and
+ * replica lag. `calendar` drives expiry: retention, group sessions and committed offsets. Both show the same
+ * wall time.
+ *
+ * `pass` advances both, timer by timer, and lets each timer's effects finish, so every heartbeat is
+ * delivered. That is too slow for days, so `leap` advances only the calendar. A jump of `clock` would look as
+ * if every node had gone silent.
  */
 import type { Clock } from '../runtime/clock.ts'
 import { LifeClock } from './life-clock.ts'
 
-/** The clocks of one life of a node. */
 export interface LifeClocks {
   readonly clock: LifeClock
   readonly calendar: LifeClock
@@ -24,23 +25,26 @@ export class Calendar {
   #passedMs = 0
   #leaptMs = 0
 
-  /** `settle` resolves when what has just become due is done; whatever that takes on `machine` is part of the time. */
+  /**
+   * `settle` resolves when the work that just became due has finished. The time that it takes on `machine`
+   * counts as elapsed.
+   */
   constructor(machine: Pick<Clock, 'monotonicMs'>, settle: () => Promise<void>) {
     this.#machine = machine
     this.#settle = settle
   }
 
-  /** By how much the cluster is ahead of the machine. */
+  /** How far the cluster is ahead of the base clock. */
   get aheadMs(): number {
     return this.#passedMs + this.#leaptMs
   }
 
-  /** The time by which nodes judge each other, and by which things are under way between them. */
+  /** The time used for failure detection and network delays. */
   get nowMs(): number {
     return this.#machine.monotonicMs() + this.#passedMs
   }
 
-  /** The clocks of a life that begins, on those of its machine. */
+  /** Creates the clocks of a new incarnation on top of `machine`. */
   clocksOver(machine: Clock): LifeClocks {
     const clock = new LifeClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.#passedMs }))
     const calendar = new LifeClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.aheadMs }))
@@ -57,7 +61,7 @@ export class Calendar {
     return clocks
   }
 
-  /** Lets `ms` pass for everybody. */
+  /** Advances both clocks. */
   async pass(ms: number): Promise<void> {
     await this.#move(
       ms,
@@ -68,7 +72,7 @@ export class Calendar {
     )
   }
 
-  /** Lets `ms` pass for what grows old. */
+  /** Advances only the calendar. */
   async leap(ms: number): Promise<void> {
     await this.#move(
       ms,

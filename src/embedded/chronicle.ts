@@ -1,7 +1,7 @@
 /**
- * What happened to a test cluster, in words and in order, each with the cluster's own time.
+ * The timestamped event history of a test cluster.
  *
- * It hears of elections from every node, and tells each once. Only the newest lines are kept.
+ * Every node reports elections, and each election is recorded once. Only the latest lines are kept.
  */
 import type { BrokerOptions } from '../broker/node/broker.ts'
 import type { MetadataDelta } from '../coordination/metadata/delta.ts'
@@ -9,19 +9,19 @@ import { limits } from '../runtime/limits.ts'
 
 interface Entry {
   readonly atMs: number
-  /** Some things are not over when they are noted. */
+  /** Lazy, because some lines, such as a fault's count, change after they are recorded. */
   readonly words: () => string
 }
 
 const DAY_MS = 86_400_000
 const NOBODY = -1
-/** Of the metadata quorum, among the partitions. */
+/** The metadata quorum's key in `#epochs`. */
 const QUORUM = 'quorum'
 
 export class Chronicle {
   readonly #nowMs: () => number
   readonly #entries: Entry[] = []
-  /** The newest leader epoch that was told, by partition. */
+  /** The latest recorded leader epoch, by partition. */
   readonly #epochs = new Map<string, number>()
 
   /** `nowMs` counts from the start of the cluster. */
@@ -34,7 +34,7 @@ export class Chronicle {
     this.#entries.push({ atMs: this.#nowMs(), words: typeof words === 'string' ? () => words : words })
   }
 
-  /** A node follows a change of the metadata. */
+  /** Records the leader changes in a metadata delta. */
   followed({ partitionsChanged }: MetadataDelta): void {
     for (const { topicName, topicId, partition, before, after } of partitionsChanged) {
       if (before === undefined || after === undefined || before.leader === after.leader) continue
@@ -47,14 +47,14 @@ export class Chronicle {
     }
   }
 
-  /** A node knows who controls the cluster. */
+  /** Records a new active controller. */
   leaderKnown(leaderId: number, leaderEpoch: number): void {
     if (leaderId === NOBODY || leaderEpoch <= (this.#epochs.get(QUORUM) ?? -1)) return
     this.#epochs.set(QUORUM, leaderEpoch)
     this.note(`node ${leaderId} controls the cluster (epoch ${leaderEpoch})`)
   }
 
-  /** What a broker tells of itself goes here. */
+  /** The broker callbacks that feed this history. */
   get around(): Pick<BrokerOptions, 'followed' | 'leaderKnown'> {
     return {
       followed: (_image, delta) => this.followed(delta),
@@ -67,7 +67,7 @@ export class Chronicle {
   }
 }
 
-/** `     1.250 s`, and from a day on `7 d 00:00:01.250`. */
+/** Formats as `     1.250 s`, or after one day as `7 d 00:00:01.250`. */
 function clockTime(ms: number): string {
   if (ms < DAY_MS) return `${(ms / 1_000).toFixed(3).padStart(10)} s`
   const time = new Date(ms % DAY_MS).toISOString().slice(11, 23)

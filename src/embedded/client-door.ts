@@ -1,9 +1,9 @@
 /**
- * The port of this machine through which clients reach one node, the same for all of its lives.
+ * The loopback port on which clients reach one node. It stays the same across restarts.
  *
- * While the door is shut, dialling is refused, so nobody holds the port meanwhile. It is drawn from below those that the
- * system gives to outgoing connections, which would soon be some client's; another test that has drawn the same one
- * is waited for.
+ * A stopped node must refuse connections, so nothing holds the port in between. The port is chosen below the
+ * ephemeral range, where an outgoing connection could take it. If another test has picked the same port,
+ * `open` waits for it.
  */
 import type { Clock } from '../runtime/clock.ts'
 import type { Connection, Listener, Network } from '../runtime/network.ts'
@@ -13,7 +13,7 @@ const HOST = '127.0.0.1'
 const PORT_MIN = 12_000
 const PORT_MAX = 32_000
 const DRAWS_MAX = 100
-/** Another test may have the port for a while. */
+/** How long to wait for another test to release the port. */
 const PATIENCE_MS = 10_000
 const RETRY_MS = 50
 
@@ -35,12 +35,12 @@ export class ClientDoor {
     return HOST
   }
 
-  /** 0 until it was open once. */
+  /** 0 until the first `open`. */
   get port(): number {
     return this.#port
   }
 
-  /** Listens; who comes is given to `accept` until it is shut. Rejects when another program keeps its port. */
+  /** Passes connections to `accept` until `close`. Rejects if another process keeps the port. */
   async open(accept: (connection: Connection) => void): Promise<void> {
     this.#accept = accept
     this.#listener = this.#port === 0 ? await this.#draw() : await this.#regain()

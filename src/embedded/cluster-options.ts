@@ -1,18 +1,18 @@
 /**
- * What a test may ask of a cluster, and what is assumed where it asks nothing.
+ * The options of a test cluster and their defaults.
  *
- * The assumptions suit tests: everything is replicated as far as there are nodes, a group's first rebalance waits for
- * nobody, internal topics are small. Whatever a test sets itself goes before them.
+ * The defaults suit tests: up to three replicas, no initial rebalance delay, and small internal topics. A
+ * test's own configs override them.
  */
 import type { LinkDelays } from '../simulation/virtual-links.ts'
 
 export interface TopicOptions {
   readonly name: string
-  /** 1, unless told. */
+  /** Default: 1. */
   readonly partitions?: number
-  /** As many as there are nodes, 3 at most, unless told. */
+  /** Default: the number of nodes, at most 3. */
   readonly replicationFactor?: number
-  /** By Kafka's names. */
+  /** Topic configs, by Kafka's names. */
   readonly configs?: Readonly<Record<string, SettingValue>>
 }
 
@@ -26,24 +26,26 @@ export interface InitialRecord {
   readonly timestampMs?: number
 }
 
-/** How long something is under way between nodes, in milliseconds: a name, or bounds between which it is drawn. */
+/** The network delay between nodes: a preset, or a range in milliseconds. */
 export type Latency = keyof typeof latencies | Pick<LinkDelays, 'leastMs' | 'mostMs'>
 
 export interface TestClusterOptions {
-  /** Brokers that all vote; 1, unless told. */
+  /** The number of brokers, all of which are voters. Default: 1. */
   readonly nodes?: number
-  /** Made before the start is over. */
+  /** Topics to create during startup. */
   readonly topics?: readonly (string | TopicOptions)[]
-  /** Settings of the brokers, by Kafka's names. */
+  /** Broker configs, by Kafka's names. */
   readonly configs?: Readonly<Record<string, SettingValue>>
-  /** By topic; there before the start is over. A topic that is not among `topics` is made on first use. */
+  /**
+   * Records to produce during startup, by topic. A topic that is not in `topics` is created automatically.
+   */
   readonly records?: Readonly<Record<string, readonly (string | InitialRecord)[]>>
-  /** Of what is left to chance: ids, election time-outs, latencies. */
+  /** Seeds the random choices: ids, election timeouts and latencies. */
   readonly seed?: number
   readonly latency?: Latency
 }
 
-/** Where nodes keep their data: in memory, or in a temporary folder, which is gone when the cluster is closed. */
+/** Where nodes store data: in memory, or in a temporary directory that is removed when the cluster closes. */
 export type StorageKind = 'memory' | 'folder'
 
 const latencies = {
@@ -61,7 +63,7 @@ const REPLICAS_MAX = 3
 
 export function nodeCount({ nodes = 1 }: TestClusterOptions): number {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX)
-    throw new RangeError(`nodes: ${nodes} is not a whole number from 1 to ${NODES_MAX}`)
+    throw new RangeError(`nodes: ${nodes} is not an integer from 1 to ${NODES_MAX}`)
   return nodes
 }
 
@@ -71,13 +73,12 @@ export function replicaCount(options: TestClusterOptions): number {
 
 export function delaysOf({ latency = 'none' }: TestClusterOptions): LinkDelays {
   if (typeof latency === 'string' && !Object.hasOwn(latencies, latency))
-    throw new RangeError(`latency: "${latency}" is none of ${Object.keys(latencies).join(', ')}`)
+    throw new RangeError(`latency: "${latency}" is not one of ${Object.keys(latencies).join(', ')}`)
   const { leastMs, mostMs } = typeof latency === 'string' ? latencies[latency] : latency
   if (!(leastMs >= 0 && mostMs >= leastMs)) throw new RangeError('latency: leastMs must not be above mostMs')
   return { leastMs, mostMs, slowShare: 0 }
 }
 
-/** The settings of every broker. */
 export function brokerSettings(options: TestClusterOptions): Record<string, string> {
   const replicas = String(replicaCount(options))
   return {
@@ -86,13 +87,12 @@ export function brokerSettings(options: TestClusterOptions): Record<string, stri
     'offsets.topic.replication.factor': replicas,
     'offsets.topic.num.partitions': '1',
     'group.initial.rebalance.delay.ms': '0',
-    // Each look is a step of a leap over days.
+    // Each cleaner run is one step when a test advances time by days.
     'log.cleaner.backoff.ms': '300000',
     ...spelled(options.configs ?? {}),
   }
 }
 
-/** Settings as Kafka writes them. */
 export function spelled(settings: Readonly<Record<string, SettingValue>>): Record<string, string> {
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
 }

@@ -1,7 +1,6 @@
 /**
- * What a test does to its cluster, for any world: it checks what was asked, does it, and writes it down.
- *
- * How time passes and what ends with the cluster is the world's own.
+ * Implements `TestCluster` over a real or simulated world. Each operation validates its arguments, runs, and
+ * is recorded in the history.
  */
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
 import type { Chronicle } from './chronicle.ts'
@@ -10,17 +9,17 @@ import type { DelayFault, FailFault, Fault, FaultRules } from './fault-rules.ts'
 import type { ApiName } from './refusals.ts'
 import type { TestCluster } from './test-cluster.ts'
 
-/** What passes for everybody of a long stretch of time: whatever a silence leads to has happened by then. */
+/** How much of an `advance` also moves the failure detection clock. Every such timeout has fired by then. */
 export const PASSING_MS_MAX = 60_000
 
-/** What of a cluster differs from world to world. */
+/** The part that differs between real and simulated clusters. */
 export interface ClusterWorld {
   readonly nodes: readonly ControlledNode[]
   readonly links: VirtualLinks
   readonly chronicle: Chronicle
   readonly rules: FaultRules
   readonly nowMs: number
-  /** Lets happen what that takes. */
+  /** Runs the world until `work` settles. */
   settled<T>(work: Promise<T>): Promise<T>
   advance(ms: number): Promise<void>
   close(): Promise<void>
@@ -52,15 +51,15 @@ export class ControlledCluster implements TestCluster {
 
   async kill(node: number): Promise<void> {
     const killed = this.#node(node)
-    if (!killed.isRunning) throw new Error(`node ${node} does not run`)
+    if (!killed.isRunning) throw new Error(`node ${node} is not running`)
     this.#world.chronicle.note(`node ${node} is killed`)
     await this.#world.settled(Promise.resolve(killed.kill()))
   }
 
   async restart(node: number): Promise<void> {
     if (this.#node(node).isRunning) await this.kill(node)
-    // Nobody would end it any more, and with it the process.
-    if (this.#closed !== null) throw new Error(`node ${node} does not start again: the cluster is closed`)
+    // Nothing would stop the node again, and it would keep the process alive.
+    if (this.#closed !== null) throw new Error(`cannot restart node ${node}: the cluster is closed`)
     this.#world.chronicle.note(`node ${node} starts again`)
     await this.#world.settled(this.#node(node).start())
     this.#world.chronicle.note(`node ${node} serves`)
@@ -68,9 +67,9 @@ export class ControlledCluster implements TestCluster {
 
   async partition(...groups: readonly (readonly number[])[]): Promise<void> {
     const named = groups.flat()
-    if (groups.length < 2) throw new RangeError('a partition parts two groups of nodes at least')
+    if (groups.length < 2) throw new RangeError('a network partition needs at least two groups of nodes')
     if (new Set(named).size < named.length)
-      throw new RangeError('a node stands on one side of a partition only')
+      throw new RangeError('a node can be in only one group of a network partition')
     const hosts = groups.map((group) => group.map((id) => this.#node(id).host))
     const { links, chronicle } = this.#world
     links.heal()
@@ -122,7 +121,7 @@ export class ControlledCluster implements TestCluster {
 
   #node(id: number): ControlledNode {
     const node = this.#world.nodes.find((candidate) => candidate.id === id)
-    if (node === undefined) throw new RangeError(`there is no node ${id}; there are ${this.nodes.join(', ')}`)
+    if (node === undefined) throw new RangeError(`there is no node ${id}; the nodes are ${this.nodes.join(', ')}`)
     return node
   }
 }

@@ -1,13 +1,14 @@
 /**
- * One node of a cluster inside this process, and the lives of the broker on it.
+ * One node of an in-process cluster, across its restarts.
  *
- * The broker is the real one, on real time. Clients reach it over loopback; the other nodes over virtual ways, so that they
- * can be cut. Killing it closes what it had open and lets nothing more of it happen; what it had written stays.
+ * The node runs the real broker in real time. Clients connect over loopback. Other nodes connect over virtual
+ * links, which a test can cut. Killing the node closes its files and sockets and cancels its callbacks, but
+ * keeps its data.
  */
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
-// A quorum loads it when it needs it; here every node does.
+// The quorum imports this lazily. Every embedded node needs it, so load it up front.
 import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
 import type { Log } from '../runtime/log.ts'
@@ -26,7 +27,7 @@ import type { NodeStorage, StorageLife } from './node-storage.ts'
 const QUORUM_PORT = 9093
 const DESCRIPTORS = 10_000
 
-/** What all nodes of a cluster share. */
+/** The environment that all nodes of a cluster share. */
 export interface EmbeddedMachines {
   readonly clock: Clock
   readonly hostTurn: () => Promise<void>
@@ -35,9 +36,9 @@ export interface EmbeddedMachines {
   readonly network: VirtualNetwork
   readonly peers: VirtualPeers
   readonly random: SeededRandom
-  /** Of the machine: two clusters of one seed must not draw the same ports. */
+  /** Unseeded, so that two clusters with the same seed do not pick the same ports. */
   readonly doorRandom: Random
-  /** The node that clients find at a port of this machine. */
+  /** Maps a loopback port to its node's virtual host. */
   readonly hostAt: (port: number) => string | undefined
   readonly logOf: (nodeId: number) => Log
   readonly around: (nodeId: number) => BrokerOptions
@@ -57,7 +58,7 @@ interface Life {
   readonly clocks: LifeClocks
   readonly network: NodeNetwork
   readonly storage: StorageLife
-  /** Rejects when the life ends. */
+  /** Rejects when the incarnation ends. */
   readonly ended: Promise<never>
   readonly end: (error: Error) => void
 }
@@ -83,14 +84,14 @@ export class EmbeddedNode {
     return this.#life !== null
   }
 
-  /** Nothing that it has to do is due. */
+  /** True if no disk operation is pending and no network event is due. */
   get isIdle(): boolean {
     return this.#options.storage.isIdle && (this.#life?.events.isIdle ?? true)
   }
 
-  /** Begins a life; resolves when it serves. Rejects with an error for people when it cannot. */
+  /** Starts a new incarnation, and resolves when it is ready. */
   async start(): Promise<void> {
-    if (this.#life !== null) throw new Error(`node ${this.id} runs already`)
+    if (this.#life !== null) throw new Error(`node ${this.id} is already running`)
     const life = this.#beget()
     this.#life = life
     life.broker.onFailed(() => void this.#end(life))
@@ -102,12 +103,12 @@ export class EmbeddedNode {
     }
   }
 
-  /** SIGKILL. Resolves when its port is free and nothing of it is under way on the disk. */
+  /** Acts like SIGKILL. Resolves when the port is free and no disk operation is pending. */
   async kill(): Promise<void> {
     if (this.#life !== null) await this.#end(this.#life)
   }
 
-  /** Clients are not heard until they are released. */
+  /** Stops reading from clients until `release`. */
   hold(): void {
     this.#life?.network.hold()
   }
@@ -145,7 +146,7 @@ export class EmbeddedNode {
   async #end(life: Life): Promise<void> {
     if (this.#life !== life) return
     this.#life = null
-    life.end(new Error(`node ${this.id} was killed while it started`))
+    life.end(new Error(`node ${this.id} was killed during startup`))
     life.clocks.end()
     const stored = life.storage.end()
     this.#machines.network.end(life.ends)
@@ -168,7 +169,7 @@ export class EmbeddedNode {
       }),
     })
     if (!loaded.ok) throw new Error(loaded.problems.join('; '))
-    // All nodes have the same settings: once is enough.
+    // All nodes have the same configs, so report warnings only once.
     if (this.id === voters[0] && this.#lives === 1)
       for (const warning of loaded.warnings) this.#machines.logOf(this.id).error(`setting ${warning}`)
     return loaded.config

@@ -1,19 +1,18 @@
 /**
- * Which requests are struck by a fault, and how: refused with a code, or kept waiting.
+ * The rules that inject faults into requests: an error code or a delay.
  *
- * Rules are asked in the order in which they were made; the first that fits strikes, and is gone when it has struck as
- * often as it was told to. It knows no bytes and no clock. A rule that names a topic strikes only what asks for it, and
- * only that topic in it.
+ * Rules are checked in creation order. The first matching delay and the first matching error apply. A rule is
+ * removed after `times` matches. A rule with a topic matches only requests for that topic, and fails only
+ * that topic.
  */
 import { type ErrorName, errorCode } from '../protocol/errors.ts'
 import { type ApiName, refusals } from './refusals.ts'
 import { type TopicApiName, topicLists } from './topic-lists.ts'
 
-/** The names of errors by which requests may be refused. */
 export type FaultCode = Exclude<ErrorName, 'NONE'>
 
 interface Bounds {
-  /** How often it strikes; without end unless told. */
+  /** How many requests the fault applies to. Default: unlimited. */
   readonly times?: number
 }
 
@@ -24,21 +23,24 @@ type OfTopic<A extends ApiName> = A extends TopicApiName
 export type FailFault<A extends ApiName = ApiName> = Bounds &
   OfTopic<A> & {
     readonly code: FaultCode
-    /** The request is carried out all the same, and only its answer is the error: what a client cannot know from it. */
+    /**
+     * Executes the request but still responds with the error, which a client cannot distinguish from a real
+     * failure.
+     */
     readonly carriedOut?: boolean
   }
 
 export type DelayFault<A extends ApiName = ApiName> = Bounds &
   OfTopic<A> & {
-    /** For how long a request waits before anything is done about it. */
+    /** How long the request waits before it is processed. */
     readonly ms: number
   }
 
-/** A fault that was asked for. */
+/** A handle to an injected fault. */
 export interface Fault {
-  /** How often it has struck. */
+  /** How many requests the fault has applied to. */
   readonly struck: number
-  /** It strikes no more. */
+  /** Removes the fault. */
   end(): void
 }
 
@@ -56,7 +58,7 @@ interface Rule {
   struck: number
 }
 
-/** What is done to one request. */
+/** The faults for one request. */
 export interface Strike {
   readonly delayMs: number
   readonly refusal: RefusalStrike | null
@@ -67,10 +69,10 @@ const UNHARMED: Strike = { delayMs: 0, refusal: null }
 export class FaultRules {
   #rules: Rule[] = []
 
-  /** Throws a sentence for people when there is no such API or code. */
+  /** Throws a RangeError for an unknown API or error code. */
   fail<A extends ApiName>(api: A, fault: FailFault<A>): Fault {
     if (!Object.hasOwn(errorCode, fault.code) || (fault.code as ErrorName) === 'NONE')
-      throw new RangeError(`"${fault.code}" is no error of the protocol; write one as NOT_LEADER_OR_FOLLOWER`)
+      throw new RangeError(`"${fault.code}" is not a Kafka error code; use a name such as NOT_LEADER_OR_FOLLOWER`)
     return this.#add(api, fault, {
       code: errorCode[fault.code],
       carriedOut: fault.carriedOut ?? false,
@@ -78,11 +80,13 @@ export class FaultRules {
   }
 
   delay<A extends ApiName>(api: A, fault: DelayFault<A>): Fault {
-    if (!Number.isFinite(fault.ms) || fault.ms < 0) throw new RangeError(`ms: ${fault.ms} is no time to wait`)
+    if (!Number.isFinite(fault.ms) || fault.ms < 0) throw new RangeError(`ms: ${fault.ms} is not a valid delay`)
     return this.#add(api, fault, { delayMs: fault.ms })
   }
 
-  /** What strikes a request that names these topics; it is counted. */
+  /**
+   * Returns the faults for a request and counts them. `names` reports whether the request includes a topic.
+   */
   strike(api: ApiName, names: (topic: string) => boolean): Strike {
     if (this.#rules.length === 0) return UNHARMED
     let { delayMs, refusal } = UNHARMED
@@ -101,7 +105,6 @@ export class FaultRules {
     return { delayMs, refusal }
   }
 
-  /** Nothing is struck any more. */
   clear(): void {
     this.#rules = []
   }
@@ -110,12 +113,12 @@ export class FaultRules {
     const { times = Number.POSITIVE_INFINITY, topic = null } = bounds
     if (!Object.hasOwn(refusals, api))
       throw new RangeError(
-        `"${api}" is no API that the cluster serves; there are ${Object.keys(refusals).join(', ')}`,
+        `"${api}" is not a supported API; use one of ${Object.keys(refusals).join(', ')}`,
       )
     if (times !== Number.POSITIVE_INFINITY && (!Number.isInteger(times) || times < 1))
-      throw new RangeError(`times: ${times} is not a whole number of 1 or more`)
+      throw new RangeError(`times: ${times} is not a positive integer`)
     if (topic !== null && !Object.hasOwn(topicLists, api))
-      throw new RangeError(`a ${api} names no topics: leave topic out`)
+      throw new RangeError(`${api} requests have no topics; omit the topic option`)
     const rule: Rule = { api, topic, effect, timesLeft: times, struck: 0 }
     this.#rules.push(rule)
     return {

@@ -1,9 +1,9 @@
 /**
- * The handlers of a broker with faults in front: what a rule strikes waits, or is refused as the API itself would do it.
+ * Wraps the broker's handlers with fault injection, in test clusters only.
  *
- * It stands between decoding and the handlers, in test clusters only. What nodes ask each other is never struck. A
- * request that is refused is not carried out, unless the rule says so; one of which only a topic is struck is carried out
- * for the others. A fetch is always carried out, without waiting, for only its session knows all that it asks for.
+ * Requests between nodes are never affected. A failed request is not executed unless the rule says so. If a
+ * rule fails one topic, the request is executed for the others. A Fetch is always executed, without waiting,
+ * because only its session knows all its partitions.
  */
 
 import { CurrentLeaders } from '../broker/handlers/common/current-leaders.ts'
@@ -30,14 +30,14 @@ import {
 const ACKS_NONE = 0
 const FIRST_PRODUCE_WITH_LEADERS = 10
 const FIRST_FETCH_WITH_LEADERS = 16
-/** What is wrong with a session is told of the fetch as a whole. */
+/** Session errors go into the top-level error code. */
 const SESSION_CODES: ReadonlySet<number> = new Set([
   errorCode.FETCH_SESSION_ID_NOT_FOUND,
   errorCode.INVALID_FETCH_SESSION_EPOCH,
   errorCode.FETCH_SESSION_TOPIC_ID_ERROR,
 ])
 
-/** All handlers; `isNode` tells the addresses from which other nodes connect. */
+/** `isNode` recognizes the addresses that other nodes connect from. */
 export function faultyHandlers(rules: FaultRules, isNode: (address: string) => boolean): readonly Handler[] {
   return handlers.map((handler) => {
     const api = handler.api.name as ApiName
@@ -60,7 +60,7 @@ export function faultyHandlers(rules: FaultRules, isNode: (address: string) => b
   })
 }
 
-/** Goes on after that time; the request's bytes stay for as long as they are needed. */
+/** Keeps the request's frame during the delay, and hands it to the handler if the handler keeps it too. */
 function holdBack(call: Call<unknown>, delayMs: number, goOn: (call: Call<unknown>) => void): void {
   const release = call.keepFrame()
   call.broker.world.clock.schedule(delayMs, () => {
@@ -77,7 +77,7 @@ function holdBack(call: Call<unknown>, delayMs: number, goOn: (call: Call<unknow
   })
 }
 
-/** A call that does some things its own way. */
+/** Returns `call` with some methods overridden. */
 function callLike(
   call: Call<unknown>,
   own: Partial<Pick<Call<unknown>, 'reply' | 'keepFrame'>>,
@@ -88,8 +88,8 @@ function callLike(
     connection: call.connection,
     broker: call.broker,
     reply: own.reply ?? ((body, sent) => call.reply(body, sent)),
-    replyNothing: () => call.replyNothing(),
-    hangUp: (reason) => call.hangUp(reason),
+    completeWithoutResponse: () => call.completeWithoutResponse(),
+    disconnect: (reason) => call.disconnect(reason),
     keepFrame: own.keepFrame ?? (() => call.keepFrame()),
     get memory() {
       return call.memory
@@ -101,7 +101,6 @@ function namesOf(call: Call<unknown>): NameOf {
   return (topicId) => call.broker.quorum.image.topics.get(topicId)?.name
 }
 
-/** Whether a request is, among others, about that topic. */
 function asksFor(api: ApiName, request: unknown, call: Call<unknown>, topic: string): boolean {
   if (!hasTopics(api)) return false
   const asked = api === 'Fetch' ? wholeFetch(request as FetchRequest, call) : request
@@ -112,14 +111,14 @@ function asksFor(api: ApiName, request: unknown, call: Call<unknown>, topic: str
   )
 }
 
-/** Some requests that name no topic mean all. */
+/** In some APIs, a null or empty topic list means all topics. */
 function asksForAll(api: ApiName, request: unknown, apiVersion: number): boolean {
   const { topics } = request as { readonly topics?: readonly unknown[] | null }
   const meansAllByNone = api === 'DescribeTopicPartitions' || (api === 'Metadata' && apiVersion === 0)
   return (api === 'Metadata' && topics === null) || (meansAllByNone && topics?.length === 0)
 }
 
-/** A fetch with all that its session asks for. */
+/** Adds the partitions of the request's fetch session. */
 function wholeFetch(request: FetchRequest, { broker }: Call<unknown>): FetchRequest {
   const session = request.sessionEpoch > 0 ? broker.fetchSessions.session(request.sessionId) : undefined
   if (session === undefined) return request
@@ -131,7 +130,7 @@ function wholeFetch(request: FetchRequest, { broker }: Call<unknown>): FetchRequ
   return { ...request, topics: [...request.topics, ...known] as FetchRequest['topics'] }
 }
 
-/** One request that is refused, or whose answer is. */
+/** A request that gets an injected error. */
 class StruckRequest {
   readonly #handler: Handler
   readonly #api: ApiName
@@ -156,8 +155,8 @@ class StruckRequest {
   answer(): void {
     const api = this.#api
     if (api === 'Produce' && (this.#request as ProduceRequest).acks === ACKS_NONE) {
-      // Nobody reads an answer: the broker itself would close the connection.
-      this.#call.hangUp(`a produce request with acks=0 is refused with ${this.#refusing.code}`)
+      // There is no response, so close the connection as the broker would.
+      this.#call.disconnect(`injected error ${this.#refusing.code} into a Produce request with acks=0`)
       return
     }
     if (api === 'Fetch') this.#answerFetch(this.#request as FetchRequest)
@@ -173,8 +172,9 @@ class StruckRequest {
     }
     const rest = requestWith(api, this.#request, this.#nameOf, (topic) => !this.#isStruck(topic))
     if (askedTopics(api, rest, this.#nameOf).length > 0) this.#carryOut(rest, this.#request)
-    // Metadata tells of brokers beside topics. Without any it is that of a broker that starts, and clients heed no error in it.
-    // The topics stay in it, for version 0 means all by none; only none may be made.
+    // Metadata must still list the brokers: clients take a response without any for a starting broker's and
+    // ignore its errors. Keep the topics, because an empty list means all topics in version 0, but do not
+    // create them.
     else if (api === 'Metadata')
       this.#carryOut({ ...(this.#request as MetadataRequest), allowAutoTopicCreation: false }, this.#request)
     else this.#call.reply(this.#refused(this.#request))
@@ -189,7 +189,10 @@ class StruckRequest {
     this.#carryOut({ ...request, maxWaitMs: 0 }, whole)
   }
 
-  /** Has `request` answered, and says of what is struck in `asked` (null: in the answer) that it is refused. */
+  /**
+   * Executes `request`, then overwrites the results of the failed topics. Those come from `requested`, or
+   * from the response if it is null.
+   */
   #carryOut(request: unknown, asked: unknown): void {
     const api = this.#api
     const reply = (body: unknown, sent?: () => void): void => {
@@ -214,7 +217,7 @@ class StruckRequest {
     return this.#refusing.code === errorCode.NOT_LEADER_OR_FOLLOWER ? this.#withLeaders(answer) : answer
   }
 
-  /** Whoever hears "not the leader" hears who is (KIP-951). */
+  /** Adds the leader hints that accompany NOT_LEADER_OR_FOLLOWER (KIP-951). */
   #withLeaders(answer: unknown): unknown {
     const { apiVersion } = this.#refusing
     const isTold =

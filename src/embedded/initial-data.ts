@@ -1,4 +1,4 @@
-/** Makes the topics of a test cluster and puts its first records there, as any client would. */
+/** Creates a test cluster's initial topics and records through an ordinary client. */
 import { createTopic } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type OutgoingRecord, Producer } from '../client/producer.ts'

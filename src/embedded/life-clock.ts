@@ -1,13 +1,13 @@
 /**
- * A clock for one life of a node: what it asked for never happens once that life is over.
+ * A clock for one incarnation of a node. Its timers never fire after the incarnation ends.
  *
- * It may be ahead of the clock that it stands on, and further ahead from one moment to the next; what is due by then
- * runs when it is told to look. One timer of the clock below serves all of its own.
+ * The clock can run ahead of its base clock. After a jump, `runDue` fires the timers that became due. All
+ * timers share one timer of the base clock.
  */
 import type { Clock, Timer } from '../runtime/clock.ts'
 import { TimerHeap } from '../runtime/timer-heap.ts'
 
-/** What the clock shows beyond the one below, in milliseconds. */
+/** Offsets from the base clock. */
 export interface Ahead {
   readonly wallMs: number
   readonly monotonicMs: number
@@ -20,7 +20,7 @@ export class LifeClock implements Clock {
   readonly #ahead: () => Ahead
   #heap = new TimerHeap()
   #armed: Timer = NEVER
-  /** On the clock below. */
+  /** In the base clock's time. */
   #armedForMs = Number.POSITIVE_INFINITY
   #isOver = false
 
@@ -50,12 +50,12 @@ export class LifeClock implements Clock {
     })
   }
 
-  /** Until the next timer is due; 0 when one is, infinity when there is none. */
+  /** Time until the next timer: 0 if one is due, and infinity if there is none. */
   get nextInMs(): number {
     return Math.max(0, this.#heap.earliestMs - this.monotonicMs())
   }
 
-  /** Runs what is due; whether there was anything. */
+  /** Returns true if any timer fired. */
   look(): boolean {
     const nowMs = this.monotonicMs()
     let hasRun = false
@@ -66,7 +66,7 @@ export class LifeClock implements Clock {
     return hasRun
   }
 
-  /** Nothing of it ever happens again. */
+  /** Cancels all timers for good. */
   end(): void {
     this.#isOver = true
     this.#armed.cancel()

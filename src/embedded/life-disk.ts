@@ -1,9 +1,10 @@
 /**
- * A real disk for one life of a node in this process: when the life ends, so do its open files and its claims.
+ * The real disk as one incarnation of a node sees it. Ending the incarnation closes its files and releases
+ * its locks.
  *
- * What was written stays, as after SIGKILL. A dead broker's calls fail or never answer. What is under way in the system when
- * it dies has to come back first: a late write must not fall into what the next life makes of a file, or into whatever the
- * number of its descriptor means by then.
+ * As after SIGKILL, written data stays, and the dead broker's calls fail or never complete. Operations in
+ * flight must finish first. Otherwise a late write could land in the next incarnation's file, or in another
+ * file that reuses the descriptor.
  */
 import {
   type DirectoryEntry,
@@ -17,9 +18,8 @@ import {
 
 interface Life {
   isOver: boolean
-  /** Calls that have not come back. */
   underWay: number
-  /** The last one has, and the life is over. */
+  /** Called when the last operation in flight completes. */
   drained: () => void
   readonly files: Set<LifeFile>
 }
@@ -85,7 +85,6 @@ class LifeFile implements DiskFile {
     this.#file.close()
   }
 
-  /** The life is over. */
   lifeEnded(): void {
     if (this.#underWay === 0) this.close()
   }
@@ -122,7 +121,7 @@ export class LifeDisk implements Disk {
     return this.#life.isOver || this.#life.underWay === 0
   }
 
-  /** Resolves when nothing is under way any more, and nothing open or claimed. */
+  /** Resolves when no operation is in flight and all files and locks are released. */
   async end(): Promise<void> {
     const life = this.#life
     life.isOver = true

@@ -1,8 +1,8 @@
 /**
- * What happens to one life of a node in real time: what the virtual ways between nodes carry to it.
+ * Delivers virtual network events to one incarnation of a node, in real time.
  *
- * Due events keep their order and wait for no timer: Node's count whole milliseconds, of which an election would take a
- * dozen. Nothing happens once the life is over.
+ * Events that are already due run in order without a timer. Node.js timers take at least a millisecond, and
+ * an election would wait for a dozen of them. No event runs after the incarnation ends.
  */
 import type { Clock, Timer } from '../runtime/clock.ts'
 import { TimerHeap } from '../runtime/timer-heap.ts'
@@ -23,7 +23,7 @@ export class LiveEvents implements Events {
     this.#hostTurn = hostTurn
   }
 
-  /** Nothing is due. */
+  /** True if no event is due. */
   get isIdle(): boolean {
     return this.#heap.earliestMs > this.#clock.monotonicMs()
   }

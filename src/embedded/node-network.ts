@@ -1,14 +1,15 @@
 /**
- * The network as one life of an embedded node sees it: clients over real loopback sockets, other nodes over virtual ways.
+ * The network of one incarnation of an embedded node: real loopback sockets for clients, and virtual links to
+ * other nodes.
  *
- * Ways between nodes can be cut and delayed; a client reaches every node that runs. When the life ends its sockets close as
- * those of a dead process do, and the dead broker hears nothing of it.
+ * A test can cut or delay the links, while clients reach every running node. When the incarnation ends, its
+ * sockets close without notifying the dead broker.
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
 import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
 import type { ClientDoor } from './client-door.ts'
 
-/** A client's connection for as long as the life that accepted it. */
+/** A client connection that ends with the incarnation that accepted it. */
 class ClientSocket implements Connection {
   readonly #socket: Connection
   readonly #onGone: (socket: ClientSocket) => void
@@ -78,7 +79,7 @@ class ClientSocket implements Connection {
     this.#onGone(this)
   }
 
-  /** Nothing is read from it until it is released. */
+  /** Stops reading until `release`. */
   hold(): void {
     this.#isHeld = true
     if (this.#isStarted) this.#socket.pause()
@@ -89,7 +90,7 @@ class ClientSocket implements Connection {
     if (this.#isStarted && !this.#isPaused) this.#socket.resume()
   }
 
-  /** Its process died. */
+  /** Closes without calling the receiver. */
   die(): void {
     this.#isDead = true
     this.#socket.destroy()
@@ -104,10 +105,10 @@ export class NodeNetwork implements Network {
   readonly #hostAt: (port: number) => string | undefined
   readonly #sockets = new Set<ClientSocket>()
   readonly #pages = new Set<Listener>()
-  /** Clients that came while all are held; null while none is. */
+  /** Connections accepted during a `hold`. Null outside one. */
   #waiting: (() => void)[] | null = null
 
-  /** `hostAt` tells which node clients find at a port. */
+  /** `hostAt` maps a loopback port to its node's virtual host. */
   constructor(
     life: HostLife,
     virtual: VirtualNetwork,
@@ -155,7 +156,7 @@ export class NodeNetwork implements Network {
     return [this.#door.host]
   }
 
-  /** Clients are not heard until they are released. */
+  /** Stops reading from clients until `release`. */
   hold(): void {
     this.#waiting ??= []
     for (const socket of this.#sockets) socket.hold()
@@ -168,7 +169,7 @@ export class NodeNetwork implements Network {
     for (const accept of waiting) accept()
   }
 
-  /** Lets go of all that is open. */
+  /** Closes all sockets and listeners. */
   async die(): Promise<void> {
     for (const socket of this.#sockets) socket.die()
     this.#sockets.clear()

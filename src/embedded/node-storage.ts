@@ -1,29 +1,29 @@
 /**
- * Where one embedded node keeps its data over all of its lives: in memory, or in a folder of the machine.
+ * The storage of an embedded node across its restarts: in memory or in a directory.
  *
- * Both keep what was written when a life ends, and let the dead broker do nothing more to it.
+ * Both keep the written data when an incarnation ends, and block further access by the dead broker.
  */
 import type { Clock } from '../runtime/clock.ts'
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import { MemoryDisk } from '../runtime/memory-disk.ts'
 import { LifeDisk } from './life-disk.ts'
 
-/** The disk as one life sees it. */
+/** The disk of one incarnation. */
 export interface StorageLife {
   readonly disk: Disk
-  /** Resolves when nothing of it is under way. */
+  /** Resolves when no operation is in flight. */
   end(): Promise<void>
 }
 
 export interface NodeStorage {
-  /** What `log.dirs` names. */
+  /** The value of `log.dirs`. */
   readonly directory: string
-  /** Nothing that was asked of it is under way. */
+  /** True if no operation is in flight. */
   readonly isIdle: boolean
   begin(): StorageLife
 }
 
-/** Gone with the process. Syncs cost nothing: no power fails here. */
+/** Does not track durability, because these clusters never lose power. */
 export function memoryStorage(clock: Clock): NodeStorage {
   const directory = '/data'
   let underWay = 0
@@ -48,7 +48,7 @@ export function memoryStorage(clock: Clock): NodeStorage {
   }
 }
 
-/** In `folder`, which must exist, as a broker of its own would keep it. */
+/** Stores the data as a real broker would, under `parent`, which must exist. */
 export function folderStorage(realDisk: Disk, folder: string, host: string): NodeStorage {
   let disk: LifeDisk | null = null
   return {

@@ -1,7 +1,7 @@
 /**
- * Nodes in this process and in real time, and all that they share: ways between them, time, faults, storage.
+ * An in-process cluster in real time: the nodes and their shared links, clocks, faults and storage.
  *
- * What makes a start quick is what it leaves out: no processes, no gRPC, no disk unless asked.
+ * It starts quickly because it uses no child processes, no gRPC and, by default, no disk.
  */
 import { Cluster } from '../client/cluster.ts'
 import type { Network } from '../runtime/network.ts'
@@ -34,9 +34,11 @@ import { LiveEvents } from './live-events.ts'
 import { folderStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
 import { logOfTrouble } from './trouble-log.ts'
 
-/** Longer than the first election takes where nothing is compiled yet: who rings meanwhile only gets in its way. */
+/**
+ * Longer than the first election takes with cold code. An earlier timeout would only disrupt that election.
+ */
 const ELECTION_TIMEOUT_MS = '2000'
-/** Turns of the event loop in which what a leap made due is done, at most: what goes on for ever is not waited for. */
+/** Limits the event loop turns spent on work that became due, so that endless work cannot block `advance`. */
 const SETTLE_TURNS_MAX = 50
 const SEED_LIMIT = 2 ** 32
 
@@ -89,7 +91,7 @@ export class RealWorld implements ClusterWorld {
     if (hasInitialData(options)) await this.#makeInitialData(options)
   }
 
-  /** By a client inside, which leaves no sockets to close. */
+  /** Uses a client on the virtual network, which leaves no sockets to close. */
   async #makeInitialData(options: TestClusterOptions): Promise<void> {
     const clocks = this.#calendar.clocksOver(this.#clock)
     const life = { host: 'initial-data', source: new LiveEvents(clocks.clock, hostTurn) }
@@ -122,7 +124,7 @@ export class RealWorld implements ClusterWorld {
 
   async advance(ms: number): Promise<void> {
     const passingMs = Math.min(ms, PASSING_MS_MAX)
-    // To the cluster all clients are silent for as long; some would get a word in otherwise, and some not.
+    // Pause all clients. Otherwise it would be a race which of them get a request in while time advances.
     for (const node of this.nodes) node.hold()
     try {
       await this.#calendar.pass(passingMs)
@@ -135,13 +137,13 @@ export class RealWorld implements ClusterWorld {
   async close(): Promise<void> {
     this.rules.clear()
     await Promise.all(this.nodes.map((node) => node.kill()))
-    // Sockets and listeners are closed when their turn has ended, and what was under way on files has come back.
+    // Let sockets, listeners and pending file operations finish closing.
     await hostTurn()
     await hostTurn()
     this.#folder?.remove()
   }
 
-  /** Resolves when nothing is under way inside. */
+  /** Resolves when every node is idle, or after `SETTLE_TURNS_MAX` turns. */
   async #settle(): Promise<void> {
     for (let turn = 0; turn < SETTLE_TURNS_MAX; turn++) {
       await hostTurn()

@@ -1,18 +1,18 @@
 /**
- * For every API that is served: its own answer when the whole request, or each thing that it names, is refused with a code.
+ * Builds an error response for each API that the broker serves.
  *
- * The code stands where Kafka puts it: in every partition where there are partitions, else with what was asked for, else on
- * top. It only spells; that a fault strikes was decided elsewhere. A new handler without an entry here fails a test.
+ * The code goes where Kafka puts it: into every partition, or else into every requested item, or else at the
+ * top level. A test fails if a handler has no entry here.
  */
 import { controllerCommands } from '../broker/controller/commands.ts'
-import { refusedResources } from '../broker/handlers/refused-resources.ts'
-import { joinGroupRefusal, syncGroupRefusal } from '../coordination/groups/answers.ts'
-import { offsetCommitRefusal } from '../coordination/groups/decide/offset-commit.ts'
-import { refusedDescription } from '../coordination/groups/describe/describe-groups.ts'
+import { alterConfigsErrorResponse } from '../broker/handlers/refused-resources.ts'
+import { joinGroupError, syncGroupError } from '../coordination/groups/answers.ts'
+import { offsetCommitError } from '../coordination/groups/decide/offset-commit.ts'
+import { describeGroupError } from '../coordination/groups/describe/describe-groups.ts'
 import {
-  askedGroups,
-  offsetFetchAnswer,
-  refusedOffsets,
+  requestedGroups,
+  offsetFetchResponse,
+  fetchOffsetsError,
 } from '../coordination/groups/describe/offset-fetch.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
 import { alterConfigs } from '../protocol/messages/alter-configs.ts'
@@ -56,11 +56,10 @@ import type { Fields, StructInput, StructValue } from '../protocol/schema/field.
 import type { Api } from '../protocol/schema/message.ts'
 import { ZERO_UUID } from '../protocol/uuid.ts'
 
-/** What is refused, and how. */
 export interface Refusing {
   readonly code: number
   readonly apiVersion: number
-  /** For answers that have room for a sentence. */
+  /** Used by responses that have an error message field. */
   readonly message: string
 }
 
@@ -73,14 +72,14 @@ function refusal<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   answer: (request: StructValue<Q>, refusing: Refusing) => StructInput<R>,
 ): Refusal {
-  // A request was decoded by this very API's schema.
+  // The request was decoded with this API's schema.
   return { api: api as unknown as Api, answer: answer as unknown as Refusal['answer'] }
 }
 
-/** What the active controller carries out knows by itself how it is refused. */
+/** Controller commands build their own error responses. */
 function commandRefusal<Q extends Fields, R extends Fields>(api: Api<Q, R>): Refusal {
   const command = controllerCommands.find((candidate) => candidate.api.key === api.key)
-  if (command === undefined) throw new Error(`${api.name} is no command of the controller`)
+  if (command === undefined) throw new Error(`${api.name} is not a controller command`)
   return {
     api: api as unknown as Api,
     answer: (request, { code, message }) => command.refuse(request as StructValue<Fields>, code, message),
@@ -91,7 +90,7 @@ const FIRST_FIND_COORDINATOR_WITH_LIST = 4
 const FIRST_DESCRIBE_LOG_DIRS_WITH_CODE = 3
 const noOffset = -1n
 
-/** By the names that the protocol gives them. */
+/** Keyed by the protocol's API names. */
 export const refusals = {
   Produce: refusal(produce, ({ topicData }, { code: errorCode }) => ({
     responses: topicData.map(({ name, topicId, partitionData }) => ({
@@ -125,10 +124,10 @@ export const refusals = {
     brokers: [],
     topics: (topics ?? []).map(({ name, topicId }) => ({ errorCode, name, topicId, partitions: [] })),
   })),
-  OffsetCommit: refusal(offsetCommit, (request, { code }) => offsetCommitRefusal(request, code)),
+  OffsetCommit: refusal(offsetCommit, (request, { code }) => offsetCommitError(request, code)),
   OffsetFetch: refusal(offsetFetch, (request, { code, apiVersion }) =>
-    offsetFetchAnswer(
-      askedGroups(request, apiVersion).map((asked) => refusedOffsets(asked, code, apiVersion)),
+    offsetFetchResponse(
+      requestedGroups(request, apiVersion).map((asked) => fetchOffsetsError(asked, code, apiVersion)),
       apiVersion,
     ),
   ),
@@ -139,7 +138,7 @@ export const refusals = {
   })),
   DescribeGroups: refusal(describeGroups, ({ groups }, { code }) => ({
     throttleTimeMs: 0,
-    groups: groups.map((groupId) => refusedDescription(groupId, code)),
+    groups: groups.map((groupId) => describeGroupError(groupId, code)),
   })),
   FindCoordinator: refusal(findCoordinator, (request, { code, apiVersion, message }) => {
     const nobody = { errorCode: code, errorMessage: message, nodeId: -1, host: '', port: -1 }
@@ -147,7 +146,7 @@ export const refusals = {
     return { throttleTimeMs: 0, coordinators: request.coordinatorKeys.map((key) => ({ key, ...nobody })) }
   }),
   JoinGroup: refusal(joinGroup, ({ memberId }, { code, apiVersion }) =>
-    joinGroupRefusal(code, apiVersion, memberId),
+    joinGroupError(code, apiVersion, memberId),
   ),
   Heartbeat: refusal(heartbeat, (_request, { code: errorCode }) => ({ throttleTimeMs: 0, errorCode })),
   LeaveGroup: refusal(leaveGroup, (_request, { code: errorCode }) => ({
@@ -155,7 +154,7 @@ export const refusals = {
     errorCode,
     members: [],
   })),
-  SyncGroup: refusal(syncGroup, (_request, { code }) => syncGroupRefusal(code)),
+  SyncGroup: refusal(syncGroup, (_request, { code }) => syncGroupError(code)),
   ApiVersions: refusal(apiVersions, (_request, { code: errorCode }) => ({ errorCode, apiKeys: [] })),
   CreateTopics: commandRefusal(createTopics),
   DeleteTopics: commandRefusal(deleteTopics),
@@ -194,7 +193,7 @@ export const refusals = {
     })),
   })),
   AlterConfigs: refusal(alterConfigs, (request, { code, message }) =>
-    refusedResources(request, code, message),
+    alterConfigsErrorResponse(request, code, message),
   ),
   AlterReplicaLogDirs: refusal(alterReplicaLogDirs, ({ dirs }, { code: errorCode }) => ({
     throttleTimeMs: 0,
@@ -265,10 +264,9 @@ export const refusals = {
   RemoveRaftVoter: commandRefusal(removeRaftVoter),
 } satisfies Readonly<Record<string, Refusal>>
 
-/** A partition of which nothing can be read. */
 export function fetchRefusal(partitionIndex: number, errorCode: number) {
   return { partitionIndex, errorCode, highWatermark: noOffset, abortedTransactions: null, records: null }
 }
 
-/** The APIs whose answers faults may stand in: all that are served. */
+/** The APIs that faults can be injected into: all that the broker serves. */
 export type ApiName = keyof typeof refusals

@@ -1,4 +1,4 @@
-/** Starts a cluster of real brokers inside this process, for any client of Kafka's protocol to connect to over loopback. */
+/** Starts a cluster of real brokers in this process. Any Kafka client can connect to it over loopback. */
 import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
 import { RealWorld } from './real-world.ts'
@@ -6,13 +6,13 @@ import type { TestCluster } from './test-cluster.ts'
 import { validateOptions } from './validate-options.ts'
 
 export interface StartOptions extends TestClusterOptions {
-  /** In memory, unless told. */
+  /** Default: `'memory'`. */
   readonly storage?: StorageKind
 }
 
 /** A cluster that clients reach over loopback. */
 export interface StartedCluster extends TestCluster {
-  /** `host:port` of every node, for a client to begin with; the same for all of their lives. */
+  /** The `host:port` of every node. The addresses stay the same across restarts. */
   readonly bootstrap: string[]
 }
 
@@ -29,7 +29,7 @@ class RealCluster extends ControlledCluster implements StartedCluster {
   }
 }
 
-/** Resolves when all nodes serve, and what was asked for is there. Rejects with an error for people when they cannot. */
+/** Resolves when all nodes are ready and the initial topics and records exist. */
 export async function startCluster(options: StartOptions = {}): Promise<StartedCluster> {
   validateOptions(options)
   const world = new RealWorld(options, options.storage ?? 'memory')

@@ -1,8 +1,8 @@
 /**
- * Starts a cluster in a world where everything follows from a seed: for code that uses the client of this house.
+ * Starts a deterministic simulated cluster, for code that uses Sluice's own client.
  *
- * Time stands still until a test lets something be `settled` or time `advance`; both let all of the world live on, clients
- * too. Same seed, same calls, same history.
+ * Time moves only during `settled` and `advance`, which run the brokers and the clients. The same seed and
+ * calls produce the same history.
  */
 import type { Cluster, ClusterOptions } from '../client/cluster.ts'
 import { hostTurn } from '../runtime/node/host-turn.ts'
@@ -23,15 +23,18 @@ import { VirtualNode } from './virtual-node.ts'
 
 /** A cluster in virtual time. */
 export interface SimulatedCluster extends TestCluster {
-  /** A client on a machine of its own, which no partition cuts off; its time is that of the simulation. */
+  /** Creates a client that runs in virtual time on its own host. Network partitions do not affect it. */
   client(name?: string, options?: Omit<ClusterOptions, 'bootstrap'>): Cluster
-  /** Lets time pass until that has ended; what it ended with. Throws when it takes two minutes, or can never end. */
+  /**
+   * Runs the simulation until `work` settles, and returns its result. Throws after two virtual minutes, or if
+   * it can never settle.
+   */
   settled<T>(work: Promise<T>): Promise<T>
-  /** Of everything that happened: the same for the same seed and calls. */
+  /** A hash of all events. It is the same for the same seed and calls. */
   readonly hash: string
 }
 
-/** What is due in a leap has that long to be done. */
+/** The virtual time allowed for work that became due during a leap. */
 const SETTLE_MS = 5
 
 class VirtualWorld implements ClusterWorld {
@@ -107,7 +110,7 @@ class VirtualCluster extends ControlledCluster implements SimulatedCluster {
   }
 }
 
-/** As `startCluster`, without sockets; `seed` is 1 unless told. */
+/** Like `startCluster`, but without sockets. The default `seed` is 1. */
 export async function startSimulation(options: TestClusterOptions = {}): Promise<SimulatedCluster> {
   validateOptions(options)
   const world = new VirtualWorld(options)

@@ -1,39 +1,39 @@
 /**
- * A cluster in a test's hands: nodes that it kills and parts from each other, requests that it has fail, time that it lets
- * pass. The same over real sockets and in a simulated world.
+ * A cluster under a test's control: kill nodes, partition the network, inject request faults, and advance
+ * time. Real and simulated clusters share this interface.
  */
 import type { Duration } from './duration.ts'
 import type { DelayFault, FailFault, Fault } from './fault-rules.ts'
 import type { ApiName } from './refusals.ts'
 
 export interface TestCluster extends AsyncDisposable {
-  /** The ids of all nodes, from 1 on, running or not. */
+  /** The ids of all nodes, running or not, starting at 1. */
   readonly nodes: readonly number[]
-  /** Ends a node as SIGKILL does: nothing is handed over. What it had written stays. */
+  /** Stops a node like SIGKILL, without a controlled shutdown. Its data stays. */
   kill(node: number): Promise<void>
-  /** Starts a node again, and resolves when it serves; one that runs is killed first. */
+  /** Starts a node again and resolves when it is ready. A running node is killed first. */
   restart(node: number): Promise<void>
   /**
-   * From now on nodes of different groups cannot reach each other; clients reach all, and a node that is in no group too.
-   * It takes the place of an earlier one.
+   * Disconnects the groups of nodes from each other, replacing any earlier partition. Clients, and nodes that
+   * are in no group, still reach every node.
    */
   partition(...groups: readonly (readonly number[])[]): Promise<void>
-  /** All nodes reach each other again. */
+  /** Removes the network partition. */
   heal(): Promise<void>
-  /** Refuses requests of clients with an error of the protocol. Those of nodes to each other are never struck. */
+  /** Fails client requests with a Kafka error code. Requests between nodes are not affected. */
   fail<A extends ApiName>(api: A, fault: FailFault<A>): Fault
-  /** Keeps requests of clients waiting before they are carried out, and those behind them on their connection too. */
+  /** Delays client requests, which also delays later requests on the same connection. */
   delay<A extends ApiName>(api: A, fault: DelayFault<A>): Fault
   /**
-   * Lets time pass in the cluster: retention, time-outs of group members, expiry of committed offsets; for the first minute
-   * also all by which brokers judge each other. It resolves when what was due has been done. Over real sockets the clocks of
-   * clients are as they were, and what they ask waits until then.
+   * Advances the cluster's time for retention, group sessions and offset expiry. The first minute also counts
+   * for failure detection between brokers. Resolves when the work that became due has finished. Over real
+   * sockets, the clients' clocks do not change, and their requests wait until then.
    */
   advance(duration: Duration): Promise<void>
-  /** What the time is in the cluster, in milliseconds since 1970. */
+  /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly nowMs: number
-  /** What happened so far, one line each. */
+  /** The events so far, one per line. */
   history(): string[]
-  /** Ends everything. Idempotent; `await using` does it too. */
+  /** Stops the cluster. Idempotent, and also called by `await using`. */
   close(): Promise<void>
 }

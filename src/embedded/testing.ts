@@ -1,6 +1,4 @@
-/**
- * `sluice/testing`: a real cluster inside a test, with its faults and its time in the test's hands.
- */
+/** `sluice/testing`: a real cluster inside a test, with fault injection and control of time. */
 
 export type {
   InitialRecord,

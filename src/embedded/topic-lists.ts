@@ -1,14 +1,12 @@
 /**
- * Where requests name their topics, and answers tell of them: so that one of several can be struck.
+ * Locates the topic lists in requests and responses, so that a fault can apply to one topic of several.
  *
- * A topic stands there by name or, in newer versions, by id. It takes lists apart and puts them together, and decides nothing.
+ * An entry identifies its topic by name or, in newer versions, by id.
  */
 import type { ApiName } from './refusals.ts'
 
 interface TopicLists {
-  /** Fields of the request. */
   readonly asked: readonly string[]
-  /** Field of the answer. */
   readonly answered: string
 }
 
@@ -29,10 +27,9 @@ export const topicLists = {
   DescribeTopicPartitions: topicsInTopics,
 } satisfies Partial<Record<ApiName, TopicLists>>
 
-/** APIs whose faults may be bound to a topic. */
+/** The APIs whose faults can be limited to a topic. */
 export type TopicApiName = keyof typeof topicLists
 
-/** The name of a topic by its id. */
 export type NameOf = (topicId: string) => string | undefined
 
 type Body = Readonly<Record<string, unknown>>
@@ -53,13 +50,12 @@ function nameIn(entry: unknown, nameOf: NameOf): string | undefined {
   return typeof topicId === 'string' ? nameOf(topicId) : undefined
 }
 
-/** The topics that a request names. */
 export function askedTopics(api: TopicApiName, request: unknown, nameOf: NameOf): string[] {
   const entries = topicLists[api].asked.flatMap((field) => listIn(request, field))
   return entries.flatMap((entry) => nameIn(entry, nameOf) ?? [])
 }
 
-/** The same request with only those topics of its own. */
+/** Returns the request with only the topics that pass `keeps`. */
 export function requestWith(
   api: TopicApiName,
   request: unknown,
@@ -73,12 +69,12 @@ export function requestWith(
   return { ...(request as Body), ...Object.fromEntries(lists) }
 }
 
-/** The topics that an answer tells of, as a request would name them. */
+/** Returns the response's topic entries, which can stand in for those of a request. */
 export function answeredTopics(api: TopicApiName, answer: unknown): readonly unknown[] {
   return listIn(answer, topicLists[api].answered)
 }
 
-/** An answer with what `refused` says of some topics in the place of what it says itself. */
+/** Replaces the response's entries for the failed topics with those of `errors`. */
 export function answerWith(
   api: TopicApiName,
   answer: unknown,

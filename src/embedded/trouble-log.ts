@@ -1,4 +1,4 @@
-/** A broker's log of which only what went wrong is kept: errors, in the words of the broker. */
+/** A broker log that passes each error to a callback as one line, and drops the other levels. */
 import { type Log, type LogFields, silentLog } from '../runtime/log.ts'
 
 export function logOfTrouble(tell: (words: string) => void, bound: LogFields = {}): Log {
@@ -14,7 +14,7 @@ export function logOfTrouble(tell: (words: string) => void, bound: LogFields = {
   }
 }
 
-/** A stack would drown what happened. */
+/** Keeps stack traces out of the history. */
 function firstLine(text: string): string {
   return text.split('\n', 1)[0] ?? ''
 }

@@ -1,8 +1,8 @@
 /**
- * A simulated node in a test's hands.
+ * Adapts a simulated node to `ControlledNode`.
  *
- * In a simulation nothing that a dead process has promised ever comes about; but a test that waits for a node to serve must
- * hear that it was killed meanwhile.
+ * In the simulator, the promises of a dead process never settle. This wrapper rejects a pending `start` when
+ * the node is killed.
  */
 import type { SimulatedNode } from '../simulation/simulated-node.ts'
 import type { ControlledNode } from './controlled-cluster.ts'
@@ -35,6 +35,6 @@ export class VirtualNode implements ControlledNode {
 
   kill(): void {
     this.#node.kill()
-    this.#killed(new Error(`node ${this.id} was killed while it started`))
+    this.#killed(new Error(`node ${this.id} was killed during startup`))
   }
 }

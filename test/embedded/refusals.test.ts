@@ -81,12 +81,12 @@ describe('fault rules', () => {
   })
 
   it.each([
-    [() => new FaultRules().fail('Prduce' as 'Produce', { code: 'NOT_COORDINATOR' }), /"Prduce" is no API/],
+    [() => new FaultRules().fail('Prduce' as 'Produce', { code: 'NOT_COORDINATOR' }), /"Prduce" is not a supported API/],
     [
       () => new FaultRules().fail('SaslHandshake' as 'Produce', { code: 'NOT_COORDINATOR' }),
-      /no API that the/,
+      /not a supported API/,
     ],
-    [() => new FaultRules().fail('Produce', { code: 'NONE' as 'NOT_COORDINATOR' }), /"NONE" is no error/],
+    [() => new FaultRules().fail('Produce', { code: 'NONE' as 'NOT_COORDINATOR' }), /"NONE" is not a Kafka error code/],
     [
       () => new FaultRules().fail('Produce', { code: 'NOT_LEADER' as 'NOT_COORDINATOR' }),
       /"NOT_LEADER" is no/,

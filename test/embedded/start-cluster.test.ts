@@ -136,7 +136,7 @@ describe('startCluster', () => {
 
   it.each([
     [{ nodes: 0 }, /nodes: 0/],
-    [{ latency: 'moon' as 'lan' }, /"moon" is none of none, lan/],
+    [{ latency: 'moon' as 'lan' }, /"moon" is not one of none, lan/],
     [{ configs: { 'broker.session.timeout.ms': 'soon' } }, /broker\.session\.timeout\.ms/],
   ])('says what is wrong with %j', async (options, words) => {
     await expect(startCluster(options)).rejects.toThrow(words)
@@ -144,13 +144,13 @@ describe('startCluster', () => {
 
   it('says what cannot be done', async () => {
     await using cluster = await startCluster()
-    await expect(cluster.kill(4)).rejects.toThrow('there is no node 4; there are 1')
+    await expect(cluster.kill(4)).rejects.toThrow('there is no node 4; the nodes are 1')
     await expect(cluster.partition([1])).rejects.toThrow('two groups')
     await expect(cluster.partition([1], [1])).rejects.toThrow('one side')
     await expect(cluster.advance('7 days' as '7d')).rejects.toThrow('"7 days" is no duration')
     await cluster.kill(1)
-    await expect(cluster.kill(1)).rejects.toThrow('does not run')
-    const starting = expect(cluster.restart(1)).rejects.toThrow('killed while it started')
+    await expect(cluster.kill(1)).rejects.toThrow('is not running')
+    const starting = expect(cluster.restart(1)).rejects.toThrow('killed during startup')
     await cluster.kill(1)
     await starting
   })

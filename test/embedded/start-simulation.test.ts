@@ -82,11 +82,11 @@ it('fails a call that can never end', async () => {
   await expect(cluster.settled(new Promise(() => {}))).rejects.toThrow('not within')
 })
 
-it('tells who waits for a node that it was killed while it started', async () => {
+it('tells who waits for a node that it was killed during startup', async () => {
   await using world = await startSimulation()
   await world.kill(1)
   const beganMs = world.nowMs
-  const starting = expect(world.restart(1)).rejects.toThrow('node 1 was killed while it started')
+  const starting = expect(world.restart(1)).rejects.toThrow('node 1 was killed during startup')
   await world.kill(1)
   await starting
   expect(world.nowMs - beganMs).toBeLessThan(1_000)

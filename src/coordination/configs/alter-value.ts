@@ -1,22 +1,21 @@
 /**
- * What one operation of IncrementalAlterConfigs makes of a setting's value (KIP-339).
+ * Applies one IncrementalAlterConfigs operation to a config value (KIP-339).
  *
- * APPEND and SUBTRACT work on lists, start from what counts now (the default, when nothing was set) and keep one of
- * each element. Whether the outcome is allowed is for the rules of its resource to say.
+ * APPEND and SUBTRACT apply to lists. They start from the effective value, which may be the default, and
+ * remove duplicates. The resource's rules validate the result.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import type { ConfigDefinition } from './definition.ts'
 
-/** Ids of the operations, as on the wire. */
+/** The protocol's operation ids. */
 export const alterOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
-/** The new value, null to remove it; or why the operation makes no sense. */
+/** The new value, or an error. A null value deletes the config. */
 export type AlteredValue =
   | { readonly ok: true; readonly value: string | null }
   | { readonly ok: false; readonly problem: Problem }
 
-/** One operation as it was asked. */
 export interface ConfigOperation {
   readonly name: string
   readonly configOperation: number
@@ -24,8 +23,8 @@ export interface ConfigOperation {
 }
 
 /**
- * The outcome of `operation` on a setting whose effective value is `current`. `definition` is undefined for a name
- * that Kafka does not define, which can be set and deleted only.
+ * `current` is the effective value. `definition` is undefined for an unknown config, which supports only SET
+ * and DELETE.
  */
 export function alterValue(
   operation: ConfigOperation,

@@ -1,27 +1,27 @@
 /**
- * Whether broker settings may change while brokers run (KIP-226): read-only ones never, per-broker ones not for the
- * whole cluster, security ones only behind a listener's prefix.
+ * Validates static and dynamic broker configs (KIP-226).
  *
- * Names that Kafka does not define pass, as plug-ins read them.
+ * Read-only configs cannot change dynamically, per-broker configs cannot be set cluster-wide, and security
+ * configs need a listener prefix. Unknown names are accepted, because plugins may read them.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import { brokerDefinition, listenerPrefixable } from './definition.ts'
 import { parseConfigValue } from './parse-value.ts'
 
-/** The first that is set counts. */
+/** In order of precedence. */
 const RETENTION = ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours']
 
-/** Who writes 0 means "for ever" more often than not, and would lose everything that is in a closed segment. */
+/** Rejects a retention of 0. It is usually meant as unlimited, but would delete every closed segment. */
 function retentionProblem(values: ReadonlyMap<string, string | null>): string | undefined {
   const text = RETENTION.map((name) => values.get(name) ?? null).find((value) => value !== null)
   if (text === undefined || text === null || !/^[+-]?0+$/.test(text.trim())) return undefined
   return 'requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1'
 }
 
-/** What Kafka requires beside the bounds of each value, because a broker could not work otherwise; the first that is not so. */
+/** Returns the first violation of Kafka's constraints beyond the range of each value. */
 function requirementProblem(values: ReadonlyMap<string, string | null>): string | undefined {
-  // What is no number was told of already.
+  // A value that is not a number is reported by the parser.
   const of = (name: string): number =>
     Number.parseInt((values.get(name) ?? brokerDefinition(name)?.default ?? '').trim(), 10)
   const idleMs = of('connections.max.idle.ms')
@@ -44,7 +44,7 @@ function requirementProblem(values: ReadonlyMap<string, string | null>): string 
   return broken === undefined ? undefined : `requirement failed: ${broken}`
 }
 
-/** Why these changes (null removes) cannot be made; `clusterWide` when they are for all brokers. */
+/** Validates dynamic changes. A null value deletes a config. */
 export function brokerConfigProblem(
   changes: Iterable<readonly [string, string | null]>,
   clusterWide: boolean,
@@ -75,10 +75,7 @@ export function brokerConfigProblem(
   return problem === undefined ? undefined : refused(problem)
 }
 
-/**
- * What is wrong with a properties file: a sentence for each setting whose value does not parse. Names that Kafka does
- * not define are left to whoever reads them.
- */
+/** Validates a static configuration, with one message per problem. Ignores unknown names. */
 export function staticConfigProblems(values: Iterable<readonly [string, string]>): string[] {
   const given = new Map(values)
   const problems: string[] = []

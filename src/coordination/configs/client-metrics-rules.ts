@@ -1,6 +1,4 @@
-/**
- * Whether a client metrics subscription may have these settings (KIP-714).
- */
+/** Validates the configs of a client metrics subscription (KIP-714). */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import { clientMetricsDefinitions } from './definition.ts'
@@ -9,7 +7,7 @@ import { parseConfigValue } from './parse-value.ts'
 const INTERVAL_MS_MIN = 100
 const INTERVAL_MS_MAX = 3_600_000
 
-/** What a pattern of `match` can look at. */
+/** The client attributes that a `match` pattern can test. */
 const MATCHABLE: ReadonlySet<string> = new Set([
   'client_instance_id',
   'client_id',
@@ -19,7 +17,7 @@ const MATCHABLE: ReadonlySet<string> = new Set([
   'client_source_port',
 ])
 
-/** Why `values` cannot be a subscription's settings; undefined when they can. */
+/** Returns undefined if the configs are valid. */
 export function clientMetricsConfigProblem(values: Iterable<readonly [string, string]>): Problem | undefined {
   for (const [name, text] of values) {
     const definition = clientMetricsDefinitions.get(name)

@@ -1,8 +1,8 @@
 /**
- * What a setting is: type, default, allowed values, who may change it, and which broker settings stand behind it.
+ * Config definitions: type, default, valid values, update mode and broker synonyms.
  *
- * The facts are data (`definitions/*.json`, Kafka's own names and defaults); this file only gives them types and
- * finds them by name. Nothing is parsed or resolved here.
+ * The data, with Kafka's names and defaults, is in `definitions/*.json`. This file types it and looks it up
+ * by name.
  */
 import brokerFacts from './definitions/broker.json' with { type: 'json' }
 import clientMetricsFacts from './definitions/client-metrics.json' with { type: 'json' }
@@ -10,7 +10,7 @@ import groupFacts from './definitions/group.json' with { type: 'json' }
 import topicFacts from './definitions/topic.json' with { type: 'json' }
 import { parseValidator, type Validator } from './validator.ts'
 
-/** Ids of the resources that have configs, as in DescribeConfigs and in ConfigRecord. */
+/** The resource type ids of DescribeConfigs and ConfigRecord. */
 export const configResourceType = {
   topic: 2,
   broker: 4,
@@ -19,7 +19,7 @@ export const configResourceType = {
   group: 32,
 } as const
 
-/** Ids of value types, as in DescribeConfigs. */
+/** The config type ids of DescribeConfigs. */
 export const configTypeId = {
   BOOLEAN: 1,
   STRING: 2,
@@ -34,10 +34,13 @@ export const configTypeId = {
 
 export type ConfigType = keyof typeof configTypeId
 
-/** When a broker setting may change: never while it runs, for one broker, or for the whole cluster and one broker. */
+/** Whether a broker config can change dynamically. A `cluster-wide` config can also be set per broker. */
 export type UpdateMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
-/** A broker setting that gives another one's value, times `factor` (hours become milliseconds). */
+/**
+ * A broker config that supplies another config's value. `factor` converts its unit, such as hours to
+ * milliseconds.
+ */
 export interface ConfigSynonym {
   readonly name: string
   readonly factor: bigint
@@ -46,15 +49,18 @@ export interface ConfigSynonym {
 export interface ConfigDefinition {
   readonly name: string
   readonly type: ConfigType
-  /** As text; null: none. */
+  /** Null if there is no default. */
   readonly default: string | null
   readonly validator: Validator
   readonly sensitive: boolean
-  /** Not shown unless it was set. */
+  /** Hidden unless set. */
   readonly internal: boolean
-  /** Meaningful for broker settings; everything else may always be changed. */
+  /** Applies only to broker configs. All others can always be changed. */
   readonly update: UpdateMode
-  /** Broker settings behind this one, best first; a broker setting without others has itself. */
+  /**
+   * The broker configs that supply this one's value, in order of precedence. A broker config without synonyms
+   * lists itself.
+   */
   readonly synonyms: readonly ConfigSynonym[]
 }
 
@@ -76,7 +82,7 @@ function isConfigType(text: string): text is ConfigType {
 
 function typeOf(name: string, text: string): ConfigType {
   if (isConfigType(text)) return text
-  throw new Error(`setting ${name} has the unknown type ${text}`)
+  throw new Error(`Config ${name} has the unknown type ${text}`)
 }
 
 function updateOf(text: string | undefined): UpdateMode {
@@ -123,45 +129,41 @@ function withOwnDefaults(
   )
 }
 
-/** Settings of a topic, by name, in alphabetical order. */
+/** In alphabetical order. */
 export const topicDefinitions = definitionsOf(topicFacts.configs, false)
 
-/**
- * Where we differ from Kafka on purpose: a broker that falls silent is replaced in 2.5 s, not in 9 s. A false alarm costs
- * little here, for whom the controller can still reach is asked before it is given up.
- */
+/** Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s. */
 const ownDefaults: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '2500',
 }
 
-/** Settings of a broker, those that only the cluster can set (replication quotas) among them. */
+/** Includes the dynamic-only configs. */
 export const brokerDefinitions = withOwnDefaults(
   definitionsOf({ ...brokerFacts.configs, ...brokerFacts.dynamicOnly }, true),
 )
 
-/** Settings that no properties file can give: the replication quotas. */
+/** The configs that can only be set dynamically: the replication quotas. */
 export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerFacts.dynamicOnly))
 
-/** Settings of a group (consumer, share and streams groups; a classic group has none). */
+/** Configs of consumer, share and streams groups. A classic group has none. */
 export const groupDefinitions = definitionsOf(groupFacts.configs, false)
 
-/** Settings of a client metrics subscription. */
 export const clientMetricsDefinitions = definitionsOf(clientMetricsFacts.configs, false)
 
-/** Settings that stand behind `listener.name.<listener>.` too, and that without it no client can change. */
+/** Configs that accept a `listener.name.<listener>.` prefix, and that can change dynamically only with it. */
 export const listenerPrefixable: ReadonlySet<string> = new Set(brokerFacts.listenerPrefixable)
 
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(.+)$/
 
-/** The setting's name without `listener.name.<listener>.`, or undefined when it has no such prefix. */
+/** Strips `listener.name.<listener>.`. Returns undefined if the name has no such prefix. */
 export function withoutListenerPrefix(name: string): string | undefined {
   return LISTENER_PREFIX.exec(name)?.[1]
 }
 
 /**
- * The definition of a broker setting, undefined when Kafka defines no such name. Behind a listener's prefix it is
- * that of the name after it, which then gives the value where the prefixed one is not set.
+ * Returns undefined for a name that Kafka does not define. A listener-prefixed config has the definition of
+ * its base config, and falls back to that config's value.
  */
 export function brokerDefinition(name: string): ConfigDefinition | undefined {
   const exact = brokerDefinitions.get(name)

@@ -1,8 +1,8 @@
 /**
- * One setting as DescribeConfigs and CreateTopics tell it.
+ * Formats one config for DescribeConfigs and CreateTopics responses.
  *
- * Sensitive values never leave: they are null, in synonyms too. A name that Kafka does not define may hold a secret
- * of some plug-in, so it comes back as sensitive and read-only.
+ * Sensitive values are null, also in synonyms. An unknown config may hold a plugin's secret, so it is
+ * reported as sensitive and read-only.
  */
 import { brokerDefinition, type ConfigDefinition, configResourceType, configTypeId } from './definition.ts'
 import { canonicalText } from './parse-value.ts'
@@ -23,7 +23,7 @@ export interface ConfigRow {
   readonly documentation: null
 }
 
-/** The row of a setting of a resource of the given type; only broker settings can be read-only. */
+/** Only broker configs can be read-only. */
 export function describeRow(
   resourceType: number,
   resolved: ResolvedConfig,
@@ -59,7 +59,7 @@ function isBrokerSynonym(name: string): boolean {
   return brokerDefinition(name) !== undefined
 }
 
-/** The row of a broker setting that Kafka does not define but somebody set; undefined when nobody did. */
+/** Describes a broker config that Kafka does not define. Returns undefined if it is not set. */
 export function describeUnknownRow(
   name: string,
   layers: BrokerConfigLayers,
@@ -84,7 +84,7 @@ export function describeUnknownRow(
   }
 }
 
-/** Whether a setting belongs in a list of all: internal ones only when somebody set them. */
+/** Internal configs are listed only when set. */
 export function isShown(definition: ConfigDefinition, resolved: ResolvedConfig): boolean {
   return !definition.internal || resolved.source !== configSource.default
 }

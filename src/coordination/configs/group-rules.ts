@@ -1,6 +1,6 @@
 /**
- * Whether a group may have these settings: known names, legal values, and within the bounds that the broker's
- * own settings draw (`group.consumer.min.session.timeout.ms` and its kin).
+ * Validates group configs: their names, their values, and the limits from broker configs such as
+ * `group.consumer.min.session.timeout.ms`.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
@@ -11,7 +11,7 @@ import { numberValue } from './typed-value.ts'
 
 const FAMILY = /^(consumer|share|streams)\.(.+)$/
 
-/** Why `values` cannot be a group's settings; undefined when they can. */
+/** Returns undefined if the configs are valid. */
 export function groupConfigProblem(
   values: Iterable<readonly [string, string]>,
   layers: BrokerConfigLayers,
@@ -35,7 +35,7 @@ export function groupConfigProblem(
   return heartbeatProblem(numbers, layers)
 }
 
-/** The broker setting that bounds a group's from below or above; undefined when there is none. */
+/** The broker config that limits a group config, if any. */
 function boundName(name: string, side: 'min' | 'max'): string | undefined {
   const [, family, rest] = FAMILY.exec(name) ?? []
   if (family === undefined || rest === undefined) return undefined

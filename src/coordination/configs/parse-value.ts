@@ -1,8 +1,8 @@
 /**
- * A setting's text becomes a value of its type, or Kafka's words for why it does not.
+ * Parses config text into a typed value, with Kafka's error messages.
  *
- * Surrounding blanks do not count, a list is split at commas and keeps one of each element. Nothing is looked up:
- * defaults and synonyms belong to `resolve.ts`.
+ * Surrounding whitespace is ignored. Lists are split at commas and deduplicated. `resolve.ts` handles
+ * defaults and synonyms.
  */
 import type { ConfigDefinition, ConfigType } from './definition.ts'
 import { type ConfigValue, invalid, validationProblem } from './validator.ts'
@@ -20,11 +20,11 @@ const LIMITS = {
   LONG: [-9_223_372_036_854_775_808n, 9_223_372_036_854_775_807n],
 } as const
 
-/** The value that `text` gives the setting, checked against its validator. */
+/** Parses `text` and runs the config's validator. */
 export function parseConfigValue(definition: ConfigDefinition, text: string): ParsedConfig {
   const typed = parseTyped(definition.name, definition.type, text)
   if (!typed.ok) return typed
-  // A double prints as Java would, which `String(2)` does not: the problem's text needs the decimal point.
+  // Java prints the double 2 as `2.0`, so the message needs a decimal point.
   const problem = validationProblem(definition.validator, definition.name, typed.value)
   if (problem === undefined) return typed
   return { ok: false, problem: definition.type === 'DOUBLE' ? withDecimalPoint(problem) : problem }

@@ -1,9 +1,9 @@
 /**
- * Which value of a setting counts, where it comes from, and what stands behind it.
+ * Resolves a config's effective value, its source and its synonyms.
  *
- * Precedence: the resource's own value, then this broker's dynamic one, the cluster's dynamic one, the broker's
- * properties file, the default; within one of these the synonyms in their order (milliseconds before minutes before
- * hours). It never parses what clients sent; the values that reach it were checked when they were set.
+ * The precedence is: the resource's own value, the dynamic per-broker value, the dynamic cluster default, the
+ * static value, the default. Within a level, synonyms apply in order: milliseconds, minutes, hours. Values
+ * were validated when they were set.
  */
 import {
   brokerDefinitions,
@@ -14,7 +14,7 @@ import {
   topicDefinitions,
 } from './definition.ts'
 
-/** Ids of sources, as in DescribeConfigs. */
+/** The config source ids of DescribeConfigs. */
 export const configSource = {
   unknown: 0,
   topic: 1,
@@ -29,12 +29,12 @@ export const configSource = {
 
 export type ConfigSource = (typeof configSource)[keyof typeof configSource]
 
-/** Values by name; a Map and an OrderedMap are such. */
+/** Satisfied by Map and OrderedMap. */
 export interface ConfigLookup {
   get(name: string): string | undefined
 }
 
-/** What was set for brokers: on one of them, on all of them, and in the properties file of the one that answers. */
+/** A broker's configs by source: dynamic per-broker, dynamic cluster-wide, and static. */
 export interface BrokerConfigLayers {
   readonly dynamic: ConfigLookup
   readonly dynamicDefault: ConfigLookup
@@ -43,7 +43,7 @@ export interface BrokerConfigLayers {
   readonly defaults?: ConfigLookup | undefined
 }
 
-/** One place that has a value of the setting or of a synonym, in the words of that place. */
+/** A value of the config or one of its synonyms, with that synonym's name and unit. */
 export interface ConfigSynonymValue {
   readonly name: string
   readonly value: string
@@ -52,16 +52,15 @@ export interface ConfigSynonymValue {
 
 export interface ResolvedConfig {
   readonly definition: ConfigDefinition
-  /** As text in the setting's own unit; null when nothing gives one. */
+  /** In the config's own unit. Null if there is no value and no default. */
   readonly value: string | null
   readonly source: ConfigSource
-  /** Every place that has a value, in order of precedence. */
+  /** In order of precedence. */
   readonly synonyms: readonly ConfigSynonymValue[]
 }
 
 const nothing: ConfigLookup = new Map<string, string>()
 
-/** Layers without any value: everything is at its default. */
 export const emptyLayers: BrokerConfigLayers = { dynamic: nothing, dynamicDefault: nothing, static: nothing }
 
 interface Candidate extends ConfigSynonymValue {
@@ -87,11 +86,11 @@ const brokerDefaults: ConfigLookup = {
   get: (name) => brokerDefinitions.get(name)?.default ?? undefined,
 }
 
-/** The same quantity in the setting's own unit; a factor is only ever beside whole numbers. */
+/** Converts to the config's own unit. Only integer configs have a factor. */
 function converted(candidate: Candidate): string {
   if (candidate.factor === 1n) return candidate.value
   const value = BigInt(candidate.value.trim())
-  // -1 means "without limit" in every unit.
+  // -1 means unlimited in every unit.
   return String(value < 0n ? -1n : value * candidate.factor)
 }
 
@@ -99,7 +98,6 @@ function shown(candidates: readonly Candidate[]): ConfigSynonymValue[] {
   return candidates.map(({ name, value, source }) => ({ name, value, source }))
 }
 
-/** A broker setting as a broker with these layers has it. */
 export function resolveBrokerConfig(
   definition: ConfigDefinition,
   layers: BrokerConfigLayers,
@@ -120,7 +118,7 @@ export function resolveBrokerConfig(
   }
 }
 
-/** A topic's or group's setting: its own value, or the broker settings behind it, or its default. */
+/** Resolves a resource's config from its own value, then its broker synonyms, then its default. */
 function resolveOver(
   definition: ConfigDefinition,
   own: ConfigLookup,
@@ -130,7 +128,7 @@ function resolveOver(
   const behind = brokerCandidates(definition, layers)
   const set = own.get(definition.name)
   const [best] = behind
-  // Where only a default in another unit is left, Kafka shows no synonym; a value that somebody set is always shown.
+  // Kafka lists no synonyms if the best one is a default in another unit. An explicit value is always listed.
   const [main] = definition.synonyms
   const onlyOtherDefault = best?.source === configSource.default && best.name !== main?.name
   const synonyms = onlyOtherDefault ? [] : shown(behind)
@@ -143,7 +141,7 @@ function resolveOver(
   return { definition, value: converted(best), source: best.source, synonyms }
 }
 
-/** A topic's setting, `own` being what was set on the topic. */
+/** `own` holds the configs set on the topic. */
 export function resolveTopicConfig(
   definition: ConfigDefinition,
   own: ConfigLookup,
@@ -152,7 +150,7 @@ export function resolveTopicConfig(
   return resolveOver(definition, own, configSource.topic, layers)
 }
 
-/** A group's setting, `own` being what was set on the group. */
+/** `own` holds the configs set on the group. */
 export function resolveGroupConfig(
   definition: ConfigDefinition,
   own: ConfigLookup,
@@ -164,12 +162,12 @@ export function resolveGroupConfig(
   return { ...resolved, synonyms: [...resolved.synonyms, fallback] }
 }
 
-/** A setting of a client metrics subscription; nothing stands behind it. */
+/** Client metrics configs have no broker synonyms. */
 export function resolveClientMetricsConfig(definition: ConfigDefinition, own: ConfigLookup): ResolvedConfig {
   return resolveOver(definition, own, configSource.clientMetrics, emptyLayers)
 }
 
-/** The definitions of a resource type's settings; undefined for a type that has none. */
+/** Returns undefined for a resource type without definitions. */
 export function definitionsOfType(type: number): ReadonlyMap<string, ConfigDefinition> | undefined {
   switch (type) {
     case configResourceType.topic:

@@ -1,8 +1,8 @@
 /**
- * Whether a topic may have these settings, all of them together.
+ * Validates a topic's configs as a whole.
  *
- * Looks at names first, then at each value, then at what does not go together, and stops at the first problem, which
- * is the one that Kafka tells.
+ * It checks names, then values, then combinations, and stops at the first problem, so that it reports the
+ * same error as Kafka.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
@@ -10,7 +10,7 @@ import { topicDefinitions } from './definition.ts'
 import { parseConfigValue } from './parse-value.ts'
 import type { ConfigValue } from './validator.ts'
 
-/** Why `values` (texts by name, only those that are set) cannot be a topic's settings; undefined when they can. */
+/** `values` holds only the configs set on the topic. Returns undefined if they are valid. */
 export function topicConfigProblem(values: Iterable<readonly [string, string | null]>): Problem | undefined {
   const given = [...values]
   const nulls = given.filter(([, text]) => text === null).map(([name]) => name)

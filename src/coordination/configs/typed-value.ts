@@ -1,8 +1,8 @@
 /**
- * A resolved setting as the value that code works with.
+ * Typed accessors for a resolved config.
  *
- * What was set has been checked then, so text that no longer parses (a log written under older rules) counts as the
- * default instead of stopping a broker. Asking for a type that the setting does not have is a bug.
+ * A stored value that no longer parses, because older rules accepted it, falls back to the default instead of
+ * stopping the broker. Requesting the wrong type is a bug and throws.
  */
 import type { ConfigDefinition } from './definition.ts'
 import { parseConfigValue } from './parse-value.ts'
@@ -11,7 +11,7 @@ import type { ConfigValue } from './validator.ts'
 
 const LONG_MAX = 9_223_372_036_854_775_807n
 
-/** The value with its type; null when neither a value nor a default is there. */
+/** Null if there is no value and no default. */
 export function typedValue(resolved: ResolvedConfig): ConfigValue | null {
   const { definition, value } = resolved
   if (value !== null) {
@@ -28,10 +28,10 @@ function defaultValue(definition: ConfigDefinition): ConfigValue | null {
 }
 
 function wrongType(resolved: ResolvedConfig, wanted: string): Error {
-  return new Error(`setting ${resolved.definition.name} is no ${wanted}`)
+  return new Error(`Config ${resolved.definition.name} is not of type ${wanted}`)
 }
 
-/** SHORT, INT, LONG or DOUBLE as a number; the largest LONG, which means "without limit", is Infinity. */
+/** Reads a SHORT, INT, LONG or DOUBLE. The LONG maximum means unlimited and becomes Infinity. */
 export function numberValue(resolved: ResolvedConfig): number {
   const value = typedValue(resolved)
   if (typeof value === 'number') return value
@@ -39,21 +39,20 @@ export function numberValue(resolved: ResolvedConfig): number {
   return value === LONG_MAX ? Number.POSITIVE_INFINITY : Number(value)
 }
 
-/** A BOOLEAN. */
 export function booleanValue(resolved: ResolvedConfig): boolean {
   const value = typedValue(resolved)
   if (typeof value !== 'boolean') throw wrongType(resolved, 'boolean')
   return value
 }
 
-/** A STRING, CLASS or PASSWORD; null when nothing gives one. */
+/** Reads a STRING, CLASS or PASSWORD. Null if there is no value. */
 export function textValue(resolved: ResolvedConfig): string | null {
   const value = typedValue(resolved)
   if (value !== null && typeof value !== 'string') throw wrongType(resolved, 'text')
   return value
 }
 
-/** A LIST, in the order in which it was given. */
+/** Preserves the order of the elements. */
 export function listValue(resolved: ResolvedConfig): readonly string[] {
   const value = typedValue(resolved)
   if (value === null) return []

@@ -1,8 +1,8 @@
 /**
- * Which values a setting takes, beyond its type, and the text that says why one is refused.
+ * Config validators, with Kafka's error messages.
  *
- * The data files write it in Kafka's notation (`[0,...]`, `[a, b]`, …); it becomes a closed union here, at module
- * load, so that a notation nobody understands fails at once. Texts are those that Kafka's tools print.
+ * The definition files use Kafka's notation, such as `[0,...]` and `[a, b]`. It is parsed at module load, so
+ * an unknown notation fails immediately.
  */
 export type Validator =
   | { readonly kind: 'anything' }
@@ -17,7 +17,7 @@ export type Validator =
   | { readonly kind: 'throttled-replicas' }
   | { readonly kind: 'share-offset-reset' }
 
-/** A setting's value with its type; LONG is a bigint, PASSWORD and CLASS are strings. */
+/** A LONG is a bigint. A PASSWORD or CLASS is a string. */
 export type ConfigValue = boolean | number | bigint | string | readonly string[]
 
 const RANGE = /^\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\](?: or (-?\d+))?$/
@@ -27,7 +27,6 @@ const THROTTLED_REPLICA = /^[0-9]+:[0-9]+$/
 const OFFSET_RESET = '[latest, earliest, by_duration:PnDTnHnMn.nS]'
 const DURATION = /^P(?=.)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i
 
-/** The validator that Kafka's notation describes. */
 export function parseValidator(notation: string | undefined): Validator {
   switch (notation) {
     case undefined:
@@ -49,7 +48,7 @@ export function parseValidator(notation: string | undefined): Validator {
     return { kind: 'range', min: bound(min), max: bound(max), or: bound(or) }
   }
   const oneOf = ONE_OF.exec(notation)
-  if (oneOf?.[2] === undefined) throw new Error(`validator ${notation} is not understood`)
+  if (oneOf?.[2] === undefined) throw new Error(`Unknown validator notation ${notation}`)
   return { kind: 'one-of', values: oneOf[2].split(', '), ignoreCase: oneOf[1] !== undefined }
 }
 
@@ -57,7 +56,7 @@ function bound(text: string | undefined): number | null {
   return text === undefined ? null : Number(text)
 }
 
-/** Why the setting `name` may not be `value`, as Kafka words it; undefined when it may. */
+/** Returns Kafka's error message, or undefined if the value is valid. */
 export function validationProblem(
   validator: Validator,
   name: string,
@@ -79,12 +78,11 @@ export function validationProblem(
   }
 }
 
-/** Kafka's frame around the reason for which a value is refused. */
+/** Formats a message as Kafka's ConfigException does. */
 export function invalid(name: string, value: ConfigValue, reason: string): string {
   return `Invalid value ${valueText(value)} for configuration ${name}: ${reason}`
 }
 
-/** A value the way Kafka prints it: a list has brackets. */
 function valueText(value: ConfigValue): string {
   if (Array.isArray(value)) return `[${value.join(', ')}]`
   return String(value)
