@@ -26,17 +26,17 @@ const METADATA_TOPIC = '__cluster_metadata'
 
 export type QuorumDescription = DescribeQuorumResponse['topics'][number]['partitions'][number]
 export type QuorumNode = DescribeQuorumResponse['nodes'][number]
-export type MovesUnderWay = ListPartitionReassignmentsResponse['topics']
+export type OngoingReassignments = ListPartitionReassignmentsResponse['topics']
 
 /** Includes fenced brokers. */
 export async function describeBrokers(cluster: Cluster): Promise<DescribeClusterResponse['brokers']> {
   return cluster.retrying(async () => {
-    const answer = await cluster.request(null, describeCluster, {
+    const response = await cluster.request(null, describeCluster, {
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     })
-    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the cluster', answer.errorMessage)
-    return answer.brokers
+    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the cluster', response.errorMessage)
+    return response.brokers
   })
 }
 
@@ -46,12 +46,12 @@ export async function quorumOf(
 ): Promise<{ readonly quorum: QuorumDescription; readonly nodes: readonly QuorumNode[] }> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }]
   return cluster.retrying(async () => {
-    const answer = await cluster.request(null, describeQuorum, { topics })
-    const quorum = answer.topics[0]?.partitions[0]
+    const response = await cluster.request(null, describeQuorum, { topics })
+    const quorum = response.topics[0]?.partitions[0]
     const code =
-      answer.errorCode !== 0 ? answer.errorCode : (quorum?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR)
-    if (code !== 0 || quorum === undefined) throw answeredError(code, 'the quorum', answer.errorMessage)
-    return { quorum, nodes: answer.nodes }
+      response.errorCode !== 0 ? response.errorCode : (quorum?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR)
+    if (code !== 0 || quorum === undefined) throw answeredError(code, 'the quorum', response.errorMessage)
+    return { quorum, nodes: response.nodes }
   })
 }
 
@@ -66,32 +66,32 @@ export async function reassign(
     readonly partition: number
     readonly replicas: readonly number[] | null
   }[],
-  goneIsDone = false,
+  ignoreDeleted = false,
 ): Promise<void> {
   const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) => ({
     name,
     partitions: ofTopic.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
   }))
-  const answer = await cluster.request(null, alterPartitionReassignments, {
+  const response = await cluster.request(null, alterPartitionReassignments, {
     timeoutMs: TIMEOUT_MS,
     topics,
   })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the reassignments', answer.errorMessage)
-  for (const { name, partitions } of answer.responses)
+  if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the reassignments', response.errorMessage)
+  for (const { name, partitions } of response.responses)
     for (const { partitionIndex, errorCode: code, errorMessage } of partitions) {
-      if (goneIsDone && code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
+      if (ignoreDeleted && code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (code !== 0) throw answeredError(code, `${name}-${partitionIndex}`, errorMessage)
     }
 }
 
-export async function movesUnderWay(cluster: Cluster): Promise<MovesUnderWay> {
+export async function movesUnderWay(cluster: Cluster): Promise<OngoingReassignments> {
   return cluster.retrying(async () => {
-    const answer = await cluster.request(null, listPartitionReassignments, {
+    const response = await cluster.request(null, listPartitionReassignments, {
       timeoutMs: TIMEOUT_MS,
       topics: null,
     })
-    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the reassignments', answer.errorMessage)
-    return answer.topics
+    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the reassignments', response.errorMessage)
+    return response.topics
   })
 }
 
@@ -100,10 +100,10 @@ export async function unfinished(
   cluster: Cluster,
   moves: readonly PartitionMove[],
 ): Promise<PartitionMove[]> {
-  const underWay = new Set<string>()
+  const inProgress = new Set<string>()
   for (const { name, partitions } of await movesUnderWay(cluster))
-    for (const { partitionIndex } of partitions) underWay.add(`${name}\0${partitionIndex}`)
-  return moves.filter(({ topic, partition }) => underWay.has(`${topic}\0${partition}`))
+    for (const { partitionIndex } of partitions) inProgress.add(`${name}\0${partitionIndex}`)
+  return moves.filter(({ topic, partition }) => inProgress.has(`${topic}\0${partition}`))
 }
 
 export interface ElectionResult {
@@ -119,14 +119,14 @@ export async function elect(
   partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
   unclean: boolean,
 ): Promise<ElectionResult[]> {
-  const answer = await cluster.request(null, electLeaders, {
+  const response = await cluster.request(null, electLeaders, {
     electionType: unclean ? 1 : 0,
     topicPartitions: partitions,
     timeoutMs: TIMEOUT_MS,
   })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'the election')
-  return answer.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
-    partitionResult.map(({ partitionId, ...verdict }) => ({ topic, partition: partitionId, ...verdict })),
+  if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the election')
+  return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+    partitionResult.map(({ partitionId, ...result }) => ({ topic, partition: partitionId, ...result })),
   )
 }
 
@@ -135,29 +135,29 @@ export async function addVoter(
   cluster: Cluster,
   voter: { readonly id: number; readonly directoryId: string; readonly host: string; readonly port: number },
 ): Promise<void> {
-  const answer = await cluster.request(null, addRaftVoter, {
+  const response = await cluster.request(null, addRaftVoter, {
     clusterId: null,
     timeoutMs: TIMEOUT_MS,
     voterId: voter.id,
     voterDirectoryId: voter.directoryId,
     listeners: [{ name: 'CONTROLLER', host: voter.host, port: voter.port }],
   })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `node ${voter.id}`, answer.errorMessage)
+  if (response.errorCode !== 0) throw answeredError(response.errorCode, `node ${voter.id}`, response.errorMessage)
 }
 
 export async function removeVoter(cluster: Cluster, id: number, directoryId: string): Promise<void> {
-  const answer = await cluster.request(null, removeRaftVoter, {
+  const response = await cluster.request(null, removeRaftVoter, {
     clusterId: null,
     voterId: id,
     voterDirectoryId: directoryId,
   })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `node ${id}`, answer.errorMessage)
+  if (response.errorCode !== 0) throw answeredError(response.errorCode, `node ${id}`, response.errorMessage)
 }
 
 /** Removes the registration of a decommissioned broker. */
 export async function unregister(cluster: Cluster, brokerId: number): Promise<void> {
-  const answer = await cluster.request(null, unregisterBroker, { brokerId })
-  if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `broker ${brokerId}`, answer.errorMessage)
+  const response = await cluster.request(null, unregisterBroker, { brokerId })
+  if (response.errorCode !== 0) throw answeredError(response.errorCode, `broker ${brokerId}`, response.errorMessage)
 }
 
 /** True if every online log directory of the broker is cordoned, so that it receives no new replicas. */
@@ -173,6 +173,6 @@ export async function logDirectories(
   cluster: Cluster,
   brokerId: number,
 ): Promise<DescribeLogDirsResponse['results']> {
-  const answer = await cluster.request(brokerId, describeLogDirs, { topics: null })
-  return answer.results
+  const response = await cluster.request(brokerId, describeLogDirs, { topics: null })
+  return response.results
 }

@@ -42,10 +42,10 @@ export async function readConfigs(
   kind: ResourceKind,
   name: string,
 ): Promise<ConfigEntry[]> {
-  const answer = await cluster.request(nodeFor(kind, name), describeConfigs, {
+  const response = await cluster.request(nodeFor(kind, name), describeConfigs, {
     resources: [{ resourceType: resourceTypes[kind], resourceName: name, configurationKeys: null }],
   })
-  const [result] = answer.results
+  const [result] = response.results
   if (result === undefined) return []
   if (result.errorCode !== 0) throw answeredError(result.errorCode, `${kind} ${name}`, result.errorMessage)
   return result.configs
@@ -64,7 +64,7 @@ export async function changeConfigs(
   name: string,
   changes: readonly ConfigChange[],
 ): Promise<void> {
-  const answer = await cluster.request(nodeFor(kind, name), incrementalAlterConfigs, {
+  const response = await cluster.request(nodeFor(kind, name), incrementalAlterConfigs, {
     resources: [
       {
         resourceType: resourceTypes[kind],
@@ -78,7 +78,7 @@ export async function changeConfigs(
     ],
     validateOnly: false,
   })
-  const [result] = answer.responses
+  const [result] = response.responses
   if (result !== undefined && result.errorCode !== 0)
     throw answeredError(result.errorCode, `${kind} ${name}`, result.errorMessage)
 }

@@ -45,7 +45,7 @@ export interface GroupDescription {
 const COMMIT_VERSION_BY_NAME = 9
 const DESCRIBE_VERSION_CLASSIC = 5
 /** After these errors, the broker may or may not have executed the request. */
-const UNANSWERED: readonly ClientErrorCode[] = ['CONNECTION_LOST', 'TIMED_OUT']
+const OUTCOME_UNKNOWN: readonly ClientErrorCode[] = ['CONNECTION_LOST', 'TIMED_OUT']
 
 /** Retries, so that a broker that has just died or is loading its groups does not fail the listing. */
 export function listAllGroups(cluster: Cluster): Promise<GroupListing[]> {
@@ -55,9 +55,9 @@ export function listAllGroups(cluster: Cluster): Promise<GroupListing[]> {
 async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
   await cluster.refresh([])
   const perNode = cluster.nodes.map(async (node) => {
-    const answer = await cluster.request(node.nodeId, listGroups, {})
-    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `groups of broker ${node.nodeId}`)
-    return answer.groups.map((group) => ({
+    const response = await cluster.request(node.nodeId, listGroups, {})
+    if (response.errorCode !== 0) throw answeredError(response.errorCode, `groups of broker ${node.nodeId}`)
+    return response.groups.map((group) => ({
       groupId: group.groupId,
       protocolType: group.protocolType,
       state: group.groupState,
@@ -87,20 +87,20 @@ function partitionsOf(assignment: Buffer): AssignedPartition[] {
 /**
  * Runs `send` against the group's current coordinator, with retries. `send` must throw the response's error.
  */
-function atCoordinator<T>(cluster: Cluster, groupId: string, ask: (node: number) => Promise<T>): Promise<T> {
-  return cluster.retrying(() => cluster.atCoordinator(groupId, ask))
+function atCoordinator<T>(cluster: Cluster, groupId: string, send: (node: number) => Promise<T>): Promise<T> {
+  return cluster.retrying(() => cluster.atCoordinator(groupId, send))
 }
 
 /** Throws GROUP_ID_NOT_FOUND for an unknown group. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const group = await atCoordinator(cluster, groupId, async (node) => {
-    const answer = await cluster.request(
+    const response = await cluster.request(
       node,
       describeGroups,
       { groups: [groupId], includeAuthorizedOperations: false },
       { versionMax: DESCRIBE_VERSION_CLASSIC },
     )
-    const [described] = answer.groups
+    const [described] = response.groups
     if (described === undefined) throw new ClientError('BAD_ANSWER', 'the DescribeGroups response contains no group', false)
     if (described.errorCode !== 0)
       throw answeredError(described.errorCode, `group ${groupId}`, described.errorMessage)
@@ -172,8 +172,8 @@ export async function moveOffsets(
   }))
   await atCoordinator(cluster, groupId, async (node) => {
     const body = { groupId, memberId: '', topics }
-    const answer = await cluster.request(node, offsetCommit, body, { versionMax: COMMIT_VERSION_BY_NAME })
-    const failed = answer.topics
+    const response = await cluster.request(node, offsetCommit, body, { versionMax: COMMIT_VERSION_BY_NAME })
+    const failed = response.topics
       .flatMap((topic) => topic.partitions)
       .find((partition) => partition.errorCode !== 0)
     if (failed !== undefined) throw answeredError(failed.errorCode, `group ${groupId}`)
@@ -186,7 +186,7 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
     const { results } = await cluster
       .request(node, deleteGroups, { groupsNames: [groupId] })
       .catch((error: unknown) => {
-        if (error instanceof ClientError && UNANSWERED.includes(error.code)) mayBeDone = true
+        if (error instanceof ClientError && OUTCOME_UNKNOWN.includes(error.code)) mayBeDone = true
         throw error
       })
     const code = results[0]?.errorCode ?? 0

@@ -31,10 +31,10 @@ export async function describeTopics(
   cluster: Cluster,
   names: readonly string[] | null,
 ): Promise<TopicMetadata[]> {
-  const answer = await cluster.retrying(() => cluster.refresh(names))
-  const failed = answer.topics.find((topic) => topic.errorCode !== 0)
+  const response = await cluster.retrying(() => cluster.refresh(names))
+  const failed = response.topics.find((topic) => topic.errorCode !== 0)
   if (names !== null && failed !== undefined) throw answeredError(failed.errorCode, `topic ${failed.name}`)
-  return answer.topics
+  return response.topics
     .filter((topic) => topic.name !== null)
     .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
 }
@@ -49,15 +49,15 @@ export async function describePartitions(cluster: Cluster, name: string): Promis
   const found: PartitionDescription[] = []
   let cursor: DescribeTopicPartitionsResponse['nextCursor'] = null
   do {
-    const answer: DescribeTopicPartitionsResponse = await cluster.request(null, describeTopicPartitions, {
+    const response: DescribeTopicPartitionsResponse = await cluster.request(null, describeTopicPartitions, {
       topics: [{ name }],
       cursor,
     })
-    const [topic] = answer.topics
+    const [topic] = response.topics
     if (topic === undefined || topic.errorCode !== 0)
       throw answeredError(topic?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR, `topic ${name}`)
     found.push(...topic.partitions)
-    cursor = answer.nextCursor
+    cursor = response.nextCursor
   } while (cursor !== null)
   return found
 }
@@ -70,7 +70,7 @@ export async function createTopic(
   topic: NewTopic,
   validateOnly = false,
 ): Promise<TopicLayout> {
-  const answer = await cluster.request(null, createTopics, {
+  const response = await cluster.request(null, createTopics, {
     topics: [
       {
         name: topic.name,
@@ -83,14 +83,14 @@ export async function createTopic(
     timeoutMs: TIMEOUT_MS,
     validateOnly,
   })
-  const [result] = answer.topics
+  const [result] = response.topics
   if (result !== undefined && result.errorCode !== 0)
     throw answeredError(result.errorCode, `topic ${topic.name}`, result.errorMessage)
   return { partitions: result?.numPartitions ?? -1, replicationFactor: result?.replicationFactor ?? -1 }
 }
 
 export async function deleteTopic(cluster: Cluster, name: string): Promise<void> {
-  const answer = await cluster.request(
+  const response = await cluster.request(
     null,
     deleteTopics,
     {
@@ -99,7 +99,7 @@ export async function deleteTopic(cluster: Cluster, name: string): Promise<void>
     },
     { versionMax: 5 },
   )
-  const [result] = answer.responses
+  const [result] = response.responses
   cluster.forget(name)
   if (result !== undefined && result.errorCode !== 0)
     throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
@@ -107,12 +107,12 @@ export async function deleteTopic(cluster: Cluster, name: string): Promise<void>
 
 /** `count` is the new total. */
 export async function addPartitions(cluster: Cluster, name: string, count: number): Promise<void> {
-  const answer = await cluster.request(null, createPartitions, {
+  const response = await cluster.request(null, createPartitions, {
     topics: [{ name, count, assignments: null }],
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,
   })
-  const [result] = answer.results
+  const [result] = response.results
   cluster.forget(name)
   if (result !== undefined && result.errorCode !== 0)
     throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
@@ -125,15 +125,15 @@ export async function deleteRecordsBefore(
   partition: number,
   offset: number,
 ): Promise<number> {
-  const ask = async (leader: number): Promise<number> => {
-    const answer = await cluster.request(leader, deleteRecords, {
+  const send = async (leader: number): Promise<number> => {
+    const response = await cluster.request(leader, deleteRecords, {
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset: BigInt(offset) }] }],
       timeoutMs: TIMEOUT_MS,
     })
-    const result = answer.topics[0]?.partitions[0]
+    const result = response.topics[0]?.partitions[0]
     if (result !== undefined && result.errorCode !== 0)
       throw answeredError(result.errorCode, `${topic}-${partition}`)
     return Number(result?.lowWatermark ?? -1)
   }
-  return cluster.retrying(() => cluster.atLeader(topic, partition, ask))
+  return cluster.retrying(() => cluster.atLeader(topic, partition, send))
 }

@@ -50,15 +50,15 @@ export interface Leadership {
 export type TopicMetadata = MetadataResponse['topics'][number]
 
 const GROUP = 0
-const PAUSE_MS_FIRST = 50
-const PAUSE_MS_MAX = 1_000
+const BACKOFF_MS_INITIAL = 50
+const BACKOFF_MS_MAX = 1_000
 /**
  * How long to wait for a handshake before also trying the next broker. A frozen broker accepts connections
  * but never responds.
  */
-const GREETING_MS = 1_000
+const HANDSHAKE_WAIT_MS = 1_000
 const ANY_NODE = -1
-const NOBODY = -1
+const NO_LEADER = -1
 
 function parseAddress(text: string): { host: string; port: number } {
   const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text.trim())
@@ -75,14 +75,14 @@ export class Cluster {
   readonly #coordinators = new Map<string, number>()
   readonly #topics = new Map<string, TopicMetadata>()
   /** Connections whose handshake is in progress. */
-  readonly #greeting = new Set<BrokerConnection>()
+  readonly #handshaking = new Set<BrokerConnection>()
   /** The highest leader epoch seen, by topic id and partition. */
   readonly #leaderEpochs = new Map<string, number>()
   /**
    * Selects the first candidate for requests that any broker can serve. Incrementing it rotates to the next
    * broker.
    */
-  #firstAsked = 0
+  #rotation = 0
   #nodes = new Map<number, Node>()
   #controllerId = ANY_NODE
   #clusterId: string | null = null
@@ -118,15 +118,15 @@ export class Cluster {
   async retrying<T>(attempt: () => Promise<T>, retryMs = this.#retryMs): Promise<T> {
     const deadlineMs = this.world.clock.monotonicMs() + retryMs
     let mayRetry = retryMs > 0
-    for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
+    for (let backoffMs = BACKOFF_MS_INITIAL; ; backoffMs = Math.min(BACKOFF_MS_MAX, 2 * backoffMs)) {
       try {
         return await attempt()
       } catch (error) {
-        const isLate = deadlineMs - this.world.clock.monotonicMs() < pauseMs
+        const isLate = deadlineMs - this.world.clock.monotonicMs() < backoffMs
         if (!(error instanceof ClientError) || !error.retriable || (isLate && !mayRetry) || this.#closed)
           throw error
         mayRetry = false
-        await this.pause(pauseMs / 2 + this.world.random.below(pauseMs / 2 + 1))
+        await this.pause(backoffMs / 2 + this.world.random.below(backoffMs / 2 + 1))
       }
     }
   }
@@ -145,12 +145,12 @@ export class Cluster {
     options: { readonly versionMax?: number; readonly timeoutMs?: number } = {},
   ): Promise<StructValue<R>> {
     const connection = await this.connection(nodeId)
-    const firstAsked = this.#firstAsked
+    const rotation = this.#rotation
     try {
       return await connection.request(api, body, options)
     } catch (error) {
       // Concurrent requests that fail on the same broker rotate only once.
-      if (nodeId === null && firstAsked === this.#firstAsked) this.#firstAsked++
+      if (nodeId === null && rotation === this.#rotation) this.#rotation++
       throw error
     }
   }
@@ -165,33 +165,33 @@ export class Cluster {
     }
     if (node === undefined)
       throw new ClientError('BROKER_NOT_AVAILABLE', `broker ${nodeId} is not in the cluster metadata`, true)
-    return this.#dial(node.host, node.port)
+    return this.#connect(node.host, node.port)
   }
 
   /** Fetches metadata for `topics`, or for all topics if null. Creates missing topics if `create` is true. */
   async refresh(topics: readonly string[] | null, create = false): Promise<MetadataResponse> {
-    const answer = await this.request(null, metadata, {
+    const response = await this.request(null, metadata, {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: create,
     })
-    this.#nodes = new Map(answer.brokers.map((broker) => [broker.nodeId, broker]))
-    this.#controllerId = answer.controllerId
-    this.#clusterId = answer.clusterId
-    for (const topic of answer.topics) {
+    this.#nodes = new Map(response.brokers.map((broker) => [broker.nodeId, broker]))
+    this.#controllerId = response.controllerId
+    this.#clusterId = response.clusterId
+    for (const topic of response.topics) {
       if (topic.name === null) continue
-      if (topic.errorCode === 0) this.#topics.set(topic.name, this.#withoutDeposed(topic))
+      if (topic.errorCode === 0) this.#topics.set(topic.name, this.#withoutStaleLeaders(topic))
       else this.#topics.delete(topic.name)
     }
-    return answer
+    return response
   }
 
   /** Marks a partition as leaderless if its leader epoch is older than one already seen. */
-  #withoutDeposed(topic: TopicMetadata): TopicMetadata {
+  #withoutStaleLeaders(topic: TopicMetadata): TopicMetadata {
     const partitions = topic.partitions.map((partition) => {
       const key = `${topic.topicId} ${partition.partitionIndex}`
       const newest = this.#leaderEpochs.get(key) ?? -1
       if (partition.leaderEpoch < 0) return partition
-      if (partition.leaderEpoch < newest) return { ...partition, leaderId: NOBODY }
+      if (partition.leaderEpoch < newest) return { ...partition, leaderId: NO_LEADER }
       this.#leaderEpochs.set(key, partition.leaderEpoch)
       return partition
     })
@@ -222,17 +222,17 @@ export class Cluster {
    * broker.
    */
   async #find(name: string, create: boolean): Promise<TopicMetadata | undefined> {
-    for (let asked = 1; ; asked++) {
+    for (let attempts = 1; ; attempts++) {
       const { topics } = await this.refresh([name], create)
       const topic = topics.find((candidate) => candidate.name === name)
       const isUnknown = topic?.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION
-      if (!isUnknown || asked >= this.#askedMax) return topic
-      this.#firstAsked++
+      if (!isUnknown || attempts >= this.#rotationsMax) return topic
+      this.#rotation++
     }
   }
 
   /** The number of rotations that covers every known broker. */
-  get #askedMax(): number {
+  get #rotationsMax(): number {
     return this.#bootstrap.length + this.#nodes.size
   }
 
@@ -249,7 +249,7 @@ export class Cluster {
       let found = await find()
       // Partitions may have been added since the topic was cached, and an isolated broker would not know
       // them.
-      for (let asked = 0; found === undefined && asked < this.#askedMax; asked++) {
+      for (let attempts = 0; found === undefined && attempts < this.#rotationsMax; attempts++) {
         this.forget(topic)
         found = await find()
       }
@@ -271,10 +271,10 @@ export class Cluster {
    * Runs `send` against a partition's leader. Any failure may mean a leader change, so it invalidates the
    * topic's metadata.
    */
-  async atLeader<T>(topic: string, partition: number, ask: (leader: number) => Promise<T>): Promise<T> {
+  async atLeader<T>(topic: string, partition: number, send: (leader: number) => Promise<T>): Promise<T> {
     const leader = await this.leader(topic, partition)
     try {
-      return await ask(leader)
+      return await send(leader)
     } catch (error) {
       this.forget(topic)
       throw error
@@ -285,7 +285,7 @@ export class Cluster {
    * Invalidates a topic's metadata. Rotates to the next broker only once, however many callers find it stale.
    */
   forget(topic: string): void {
-    if (this.#topics.delete(topic)) this.#firstAsked++
+    if (this.#topics.delete(topic)) this.#rotation++
   }
 
   /** Returns the id of a group's coordinator. */
@@ -293,21 +293,21 @@ export class Cluster {
     const known = this.#coordinators.get(group)
     if (known !== undefined) return known
     return this.retrying(async () => {
-      const answer = await this.request(
+      const response = await this.request(
         null,
         findCoordinator,
         { key: group, keyType: GROUP },
         { versionMax: 3 },
       )
-      if (answer.errorCode !== 0) throw answeredError(answer.errorCode, `group ${group}`, answer.errorMessage)
-      this.#nodes.set(answer.nodeId, {
-        nodeId: answer.nodeId,
-        host: answer.host,
-        port: answer.port,
+      if (response.errorCode !== 0) throw answeredError(response.errorCode, `group ${group}`, response.errorMessage)
+      this.#nodes.set(response.nodeId, {
+        nodeId: response.nodeId,
+        host: response.host,
+        port: response.port,
         rack: null,
       })
-      this.#coordinators.set(group, answer.nodeId)
-      return answer.nodeId
+      this.#coordinators.set(group, response.nodeId)
+      return response.nodeId
     })
   }
 
@@ -315,10 +315,10 @@ export class Cluster {
    * Runs `send` against a group's coordinator. Any failure may mean a coordinator change, so it invalidates
    * the cached one.
    */
-  async atCoordinator<T>(group: string, ask: (node: number) => Promise<T>): Promise<T> {
+  async atCoordinator<T>(group: string, send: (node: number) => Promise<T>): Promise<T> {
     const node = await this.coordinator(group)
     try {
-      return await ask(node)
+      return await send(node)
     } catch (error) {
       this.forgetCoordinator(group)
       throw error
@@ -328,14 +328,14 @@ export class Cluster {
   /** Invalidates a group's cached coordinator. */
   forgetCoordinator(group: string): void {
     this.#coordinators.delete(group)
-    this.#firstAsked++
+    this.#rotation++
   }
 
   async close(): Promise<void> {
     this.#closed = true
     const connections = [...this.#connections.values()]
     this.#connections.clear()
-    for (const connection of this.#greeting) connection.close()
+    for (const connection of this.#handshaking) connection.close()
     for (const opening of connections) {
       const connection = await opening.catch(() => null)
       connection?.close()
@@ -348,29 +348,29 @@ export class Cluster {
    */
   async #anyConnection(): Promise<BrokerConnection> {
     const all = [...this.#bootstrap, ...this.#nodes.values()]
-    const firstAsked = this.#firstAsked
-    const first = firstAsked % all.length
+    const rotation = this.#rotation
+    const first = rotation % all.length
     const candidates = [...all.slice(first), ...all.slice(0, first)]
     const dialled: Promise<BrokerConnection>[] = []
     let failure: unknown = new ClientError('CONNECTION_FAILED', 'no broker to connect to', false)
     for (const [index, { host, port }] of candidates.entries()) {
-      const newest = this.#dial(host, port)
+      const newest = this.#connect(host, port)
       dialled.push(newest)
-      const refused = newest.catch((error: unknown) => {
+      const failed = newest.catch((error: unknown) => {
         failure = error
         return null
       })
-      const greeted = await this.#soon([refused, Promise.any(dialled).catch(() => null)])
-      if (greeted !== null) return greeted
-      this.#firstAsked = Math.max(this.#firstAsked, firstAsked + index + 1)
+      const connected = await this.#raceWithTimeout([failed, Promise.any(dialled).catch(() => null)])
+      if (connected !== null) return connected
+      this.#rotation = Math.max(this.#rotation, rotation + index + 1)
     }
     return Promise.any(dialled).catch(() => Promise.reject(failure))
   }
 
   /** Returns the first result, or null after `HANDSHAKE_WAIT_MS`. */
-  async #soon<T>(results: readonly Promise<T | null>[]): Promise<T | null> {
+  async #raceWithTimeout<T>(results: readonly Promise<T | null>[]): Promise<T | null> {
     const { promise: late, resolve } = Promise.withResolvers<null>()
-    const timer = this.world.clock.schedule(GREETING_MS, () => resolve(null))
+    const timer = this.world.clock.schedule(HANDSHAKE_WAIT_MS, () => resolve(null))
     try {
       return await Promise.race([...results, late])
     } finally {
@@ -378,7 +378,7 @@ export class Cluster {
     }
   }
 
-  #dial(host: string, port: number): Promise<BrokerConnection> {
+  #connect(host: string, port: number): Promise<BrokerConnection> {
     if (this.#closed) return Promise.reject(new ClientError('CLOSED', 'the client is closed', false))
     const key = `${host}:${port}`
     const known = this.#connections.get(key)
@@ -387,14 +387,14 @@ export class Cluster {
       // A failed handshake calls this twice, and a new connection may have taken the key in between.
       if (this.#connections.get(key) === opening) this.#connections.delete(key)
       // With acks=0, a disconnect is the only sign that the broker is no longer the leader.
-      if (this.#topics.size > 0) this.#firstAsked++
+      if (this.#topics.size > 0) this.#rotation++
       this.#topics.clear()
     }
-    let greeting: BrokerConnection | null = null
+    let handshaking: BrokerConnection | null = null
     const dialled = (connection: BrokerConnection): void => {
-      greeting = connection
+      handshaking = connection
       if (this.#closed) connection.close()
-      else this.#greeting.add(connection)
+      else this.#handshaking.add(connection)
     }
     const opening = BrokerConnection.open(
       this.world.network,
@@ -405,7 +405,7 @@ export class Cluster {
       forget,
       dialled,
     ).finally(() => {
-      if (greeting !== null) this.#greeting.delete(greeting)
+      if (handshaking !== null) this.#handshaking.delete(handshaking)
     })
     this.#connections.set(key, opening)
     opening.catch(forget)

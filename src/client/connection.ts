@@ -20,16 +20,16 @@ export interface ConnectionOptions {
   readonly requestTimeoutMs: number
 }
 
-interface Waiting {
-  readonly answered: (frame: Buffer) => void
-  readonly failed: (error: ClientError) => void
+interface PendingRequest {
+  readonly onResponse: (frame: Buffer) => void
+  readonly onError: (error: ClientError) => void
   readonly timer: Timer
 }
 
 /** The first flexible version of ApiVersions. Older brokers respond at version 0. */
-const VERSIONS_FOR_GREETING = 3
+const HANDSHAKE_VERSION = 3
 /** How long the broker has to close its side after `close`. */
-const FAREWELL_MS = 1_000
+const CLOSE_TIMEOUT_MS = 1_000
 const SOFTWARE_NAME = 'sluice'
 const SOFTWARE_VERSION = '0.1.0'
 
@@ -39,17 +39,17 @@ export class BrokerConnection {
   readonly #socket: Socket
   readonly #clock: Clock
   readonly #options: ConnectionOptions
-  readonly #waiting = new Map<number, Waiting>()
-  readonly #served = new Map<number, VersionRange>()
+  readonly #pending = new Map<number, PendingRequest>()
+  readonly #brokerVersions = new Map<number, VersionRange>()
   #nextCorrelationId = 1
-  #window: Buffer<ArrayBufferLike> = Buffer.allocUnsafe(limits.receiveSlabBytes)
+  #buffer: Buffer<ArrayBufferLike> = Buffer.allocUnsafe(limits.receiveSlabBytes)
   /**
    * `#start` is the first byte that is not part of a complete response. `#filled` is the first unused byte.
    */
   #start = 0
   #filled = 0
   #lost: ClientError | null = null
-  #farewell: Timer | null = null
+  #closeTimer: Timer | null = null
   readonly #onLost: () => void
 
   private constructor(
@@ -67,11 +67,11 @@ export class BrokerConnection {
     this.#options = options
     this.#onLost = onLost
     socket.start({
-      nextBuffer: () => this.#window.subarray(this.#filled),
-      received: (bytesRead) => this.#received(bytesRead),
+      nextBuffer: () => this.#buffer.subarray(this.#filled),
+      received: (bytesRead) => this.#onReceived(bytesRead),
       drained() {},
       closed: () => {
-        this.#farewell?.cancel()
+        this.#closeTimer?.cancel()
         this.#fail(new ClientError('CONNECTION_LOST', `${host}:${port} closed the connection`, true))
       },
     })
@@ -85,7 +85,7 @@ export class BrokerConnection {
     port: number,
     options: ConnectionOptions,
     onLost: () => void = () => {},
-    onDialled: (connection: BrokerConnection) => void = () => {},
+    onConnected: (connection: BrokerConnection) => void = () => {},
   ): Promise<BrokerConnection> {
     let socket: Socket
     try {
@@ -94,14 +94,14 @@ export class BrokerConnection {
       const why = error instanceof Error && 'code' in error ? String(error.code) : String(error)
       throw new ClientError(
         'CONNECTION_FAILED',
-        `nothing answers at ${host}:${port} (${why}); is the broker running there?`,
+        `cannot connect to ${host}:${port} (${why}); is the broker running there?`,
         true,
       )
     }
     const connection = new BrokerConnection(socket, host, port, clock, options, onLost)
-    onDialled(connection)
+    onConnected(connection)
     try {
-      await connection.#greet()
+      await connection.#negotiateVersions()
     } catch (error) {
       // The caller never receives this connection, and an open socket would keep the process alive.
       if (connection.isOpen) connection.close()
@@ -116,11 +116,11 @@ export class BrokerConnection {
 
   /** The highest version that both sides support, up to `versionMax`. Null if there is none. */
   versionOf(api: Api<Fields, Fields>, versionMax = Number.POSITIVE_INFINITY): number | null {
-    const served = this.#served.get(api.key)
-    if (served === undefined) return null
+    const supported = this.#brokerVersions.get(api.key)
+    if (supported === undefined) return null
     const released = api.latestVersionUnstable ? api.versions.max - 1 : api.versions.max
-    const version = Math.min(released, served.max, versionMax)
-    return version < Math.max(api.versions.min, served.min) ? null : version
+    const version = Math.min(released, supported.max, versionMax)
+    return version < Math.max(api.versions.min, supported.min) ? null : version
   }
 
   /** Sends a request at the highest common version. */
@@ -146,7 +146,7 @@ export class BrokerConnection {
       throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
     if (this.#lost !== null) throw this.#lost
     const frame = encodeRequest(api, version, this.#takeCorrelationId(), this.#options.clientId, body)
-    const timer = this.#giveUpAfter(this.#options.requestTimeoutMs, `accept ${api.name}`)
+    const timer = this.#startTimeout(this.#options.requestTimeoutMs, `accept ${api.name}`)
     await new Promise<void>((resolve) => this.#socket.write(frame, resolve))
     timer.cancel()
     // The write callback also runs when the connection times out or closes.
@@ -158,21 +158,21 @@ export class BrokerConnection {
     this.#fail(new ClientError('CLOSED', 'the connection was closed by this client', false))
     this.#socket.end()
     // A frozen broker never closes its side, and an open socket keeps the process alive.
-    this.#farewell = this.#clock.schedule(FAREWELL_MS, () => this.#socket.destroy())
+    this.#closeTimer = this.#clock.schedule(CLOSE_TIMEOUT_MS, () => this.#socket.destroy())
   }
 
-  async #greet(): Promise<void> {
+  async #negotiateVersions(): Promise<void> {
     const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_VERSION }
-    let answer = await this.#exchange(
+    let response = await this.#exchange(
       apiVersions,
-      VERSIONS_FOR_GREETING,
+      HANDSHAKE_VERSION,
       body,
       this.#options.requestTimeoutMs,
     )
-    if (answer.errorCode !== 0)
-      answer = await this.#exchange(apiVersions, 0, body, this.#options.requestTimeoutMs)
-    for (const { apiKey, minVersion, maxVersion } of answer.apiKeys)
-      this.#served.set(apiKey, { min: minVersion, max: maxVersion })
+    if (response.errorCode !== 0)
+      response = await this.#exchange(apiVersions, 0, body, this.#options.requestTimeoutMs)
+    for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
+      this.#brokerVersions.set(apiKey, { min: minVersion, max: maxVersion })
   }
 
   #exchange<Q extends Fields, R extends Fields>(
@@ -186,11 +186,11 @@ export class BrokerConnection {
     return new Promise((resolve, reject) => {
       // Encode first, so that an encoding error leaves no pending entry or timer behind.
       const frame = encodeRequest(api, version, correlationId, this.#options.clientId, body)
-      const timer = this.#giveUpAfter(timeoutMs, `respond to ${api.name}`)
-      this.#waiting.set(correlationId, {
+      const timer = this.#startTimeout(timeoutMs, `respond to ${api.name}`)
+      this.#pending.set(correlationId, {
         timer,
-        failed: reject,
-        answered: (frame) => {
+        onError: reject,
+        onResponse: (frame) => {
           const decoded = this.#decode(api, version, frame)
           if (decoded instanceof ClientError) reject(decoded)
           else resolve(decoded)
@@ -207,9 +207,9 @@ export class BrokerConnection {
     return correlationId
   }
 
-  #giveUpAfter(timeoutMs: number, wanted: string): Timer {
+  #startTimeout(timeoutMs: number, action: string): Timer {
     return this.#clock.schedule(timeoutMs, () => {
-      const message = `${this.host}:${this.port} did not ${wanted} within ${timeoutMs} ms`
+      const message = `${this.host}:${this.port} did not ${action} within ${timeoutMs} ms`
       this.#fail(new ClientError('TIMED_OUT', message, true))
       // Reset the connection. Otherwise timed-out records could arrive after the network recovers, behind
       // newer ones.
@@ -236,10 +236,10 @@ export class BrokerConnection {
     )
   }
 
-  #received(bytesRead: number): void {
+  #onReceived(bytesRead: number): void {
     this.#filled += bytesRead
     while (this.#filled - this.#start >= 4) {
-      const size = this.#window.readInt32BE(this.#start)
+      const size = this.#buffer.readInt32BE(this.#start)
       if (size < 4 || size > limits.frameSizeBytesMax) {
         this.#fail(
           new ClientError(
@@ -253,38 +253,38 @@ export class BrokerConnection {
       }
       const end = this.#start + 4 + size
       if (end > this.#filled) break
-      const frame = this.#window.subarray(this.#start + 4, end)
+      const frame = this.#buffer.subarray(this.#start + 4, end)
       this.#start = end
-      this.#answered(frame)
+      this.#onResponse(frame)
     }
-    this.#makeRoom()
+    this.#ensureSpace()
   }
 
-  #answered(frame: Buffer): void {
+  #onResponse(frame: Buffer): void {
     const correlationId = frame.readInt32BE(0)
-    const waiting = this.#waiting.get(correlationId)
-    if (waiting === undefined) return
-    this.#waiting.delete(correlationId)
-    waiting.timer.cancel()
-    waiting.answered(frame)
+    const pending = this.#pending.get(correlationId)
+    if (pending === undefined) return
+    this.#pending.delete(correlationId)
+    pending.timer.cancel()
+    pending.onResponse(frame)
   }
 
   /**
    * Decoded responses may point into the buffer, so it is never overwritten. A partial response moves to a
    * new buffer.
    */
-  #makeRoom(): void {
+  #ensureSpace(): void {
     const left = this.#filled - this.#start
-    const missing = left >= 4 ? 4 + this.#window.readInt32BE(this.#start) - left : 1
-    const room = this.#window.length - this.#filled
+    const missing = left >= 4 ? 4 + this.#buffer.readInt32BE(this.#start) - left : 1
+    const freeBytes = this.#buffer.length - this.#filled
     // Fill a buffer that starts with the partial response before growing it: a large response may arrive in
     // thousands of reads.
-    if (room >= missing || (room > 0 && this.#start === 0)) return
+    if (freeBytes >= missing || (freeBytes > 0 && this.#start === 0)) return
     // Allocate only as bytes arrive, whatever size was declared.
     const sizeBytes = Math.max(limits.receiveSlabBytes, Math.min(left + missing, 2 * left))
-    const window = Buffer.allocUnsafeSlow(sizeBytes)
-    this.#window.copy(window, 0, this.#start, this.#filled)
-    this.#window = window
+    const buffer = Buffer.allocUnsafeSlow(sizeBytes)
+    this.#buffer.copy(buffer, 0, this.#start, this.#filled)
+    this.#buffer = buffer
     this.#start = 0
     this.#filled = left
   }
@@ -292,11 +292,11 @@ export class BrokerConnection {
   #fail(error: ClientError): void {
     if (this.#lost !== null) return
     this.#lost = error
-    for (const waiting of this.#waiting.values()) {
-      waiting.timer.cancel()
-      waiting.failed(error)
+    for (const pending of this.#pending.values()) {
+      pending.timer.cancel()
+      pending.onError(error)
     }
-    this.#waiting.clear()
+    this.#pending.clear()
     this.#onLost()
   }
 }

@@ -25,7 +25,7 @@ export interface ConsumerOptions {
   readonly sessionTimeoutMs?: number
   readonly rebalanceTimeoutMs?: number
   /** How often the group leader checks for new partitions. */
-  readonly growthLookMs?: number
+  readonly metadataMaxAgeMs?: number
   /** Stops after this many records. Later records are neither handled nor committed. */
   readonly recordsMax?: number
   /** Throws after this long with only retriable errors. The default is to retry forever. */
@@ -44,8 +44,8 @@ const OFFSET_FETCH_VERSION = 7
 const SESSION_MS = 30_000
 /** The heartbeat interval, capped at a third of the session timeout. */
 const HEARTBEAT_MS_MAX = 3_000
-const GROWTH_LOOK_MS = 30_000
-const RETRY_PAUSE_MS = 100
+const METADATA_MAX_AGE_MS = 30_000
+const RETRY_BACKOFF_MS = 100
 const NO_OFFSET = -1
 
 function fetcherOptions(options: ConsumerOptions): FetcherOptions {
@@ -56,7 +56,7 @@ function fetcherOptions(options: ConsumerOptions): FetcherOptions {
     maxBytesPerPartition: 4 * 1024 * 1024,
     readCommitted: options.readCommitted ?? false,
     resetTo: options.fromBeginning === true ? EARLIEST : LATEST,
-    ...(options.patienceMs === undefined ? {} : { patienceMs: options.patienceMs }),
+    ...(options.patienceMs === undefined ? {} : { retryTimeoutMs: options.patienceMs }),
   }
 }
 
@@ -71,18 +71,18 @@ export async function committedOffsets(
     byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition])
   const topics =
     partitions === null ? null : [...byTopic].map(([name, partitionIndexes]) => ({ name, partitionIndexes }))
-  const ask = async (node: number) => {
-    const answer = await cluster.request(
+  const send = async (node: number) => {
+    const response = await cluster.request(
       node,
       offsetFetch,
       { groupId, topics },
       { versionMax: OFFSET_FETCH_VERSION },
     )
     // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
-    const refused = answer.topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
-    const code = answer.errorCode !== 0 ? answer.errorCode : (refused?.errorCode ?? 0)
+    const failed = response.topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
+    const code = response.errorCode !== 0 ? response.errorCode : (failed?.errorCode ?? 0)
     if (code !== 0) throw answeredError(code, `group ${groupId}`)
-    return answer.topics.flatMap((topic) =>
+    return response.topics.flatMap((topic) =>
       topic.partitions.map((part) => ({
         topic: topic.name,
         partition: part.partitionIndex,
@@ -91,7 +91,7 @@ export async function committedOffsets(
       })),
     )
   }
-  return cluster.retrying(() => cluster.atCoordinator(groupId, ask))
+  return cluster.retrying(() => cluster.atCoordinator(groupId, send))
 }
 
 export class Consumer {
@@ -120,14 +120,14 @@ export class Consumer {
   async readFrom(
     positions: readonly { topic: string; partition: number; offset: number }[],
     handle: RecordHandler,
-    goesOn: (reached: Fetcher['positions']) => boolean = () => true,
+    shouldContinue: (reached: Fetcher['positions']) => boolean = () => true,
   ): Promise<void> {
     const fetcher = new Fetcher(this.#cluster, fetcherOptions(this.#options))
     fetcher.assign(positions)
     while (!this.#stopped) {
       const fetched = await fetcher.poll()
-      for (const part of this.#upToMost(fetched)) if (!(await handle(part))) return
-      if (this.#recordsLeft === 0 || !goesOn(fetcher.positions)) return
+      for (const part of this.#applyRecordLimit(fetched)) if (!(await handle(part))) return
+      if (this.#recordsLeft === 0 || !shouldContinue(fetcher.positions)) return
     }
   }
 
@@ -145,8 +145,8 @@ export class Consumer {
       rebalanceTimeoutMs: this.#options.rebalanceTimeoutMs ?? 60_000,
     })
     try {
-      let goesOn = true
-      while (goesOn && !this.#stopped) goesOn = await this.#generation(groupId, member, handle, idle)
+      let shouldContinue = true
+      while (shouldContinue && !this.#stopped) shouldContinue = await this.#generation(groupId, member, handle, idle)
     } catch (error) {
       // After `stop`, do not wait for an unavailable broker. Uncommitted records will be delivered again.
       if (!this.#stopped || !(error instanceof ClientError) || !error.retriable) throw error
@@ -162,72 +162,72 @@ export class Consumer {
     handle: RecordHandler,
     idle: () => boolean,
   ): Promise<boolean> {
-    const share = await this.#patiently(() => member.join())
+    const assignment = await this.#retrying(() => member.join())
     const fetcher = new Fetcher(this.#cluster, fetcherOptions(this.#options))
-    const { committed, chosen } = await this.#stayingIn(member, this.#places(groupId, share))
+    const { committed, initial } = await this.#withHeartbeats(member, this.#startPositions(groupId, assignment))
     // Commit the initial offsets before consuming. Otherwise a later generation would reset to the end again
     // and skip records.
-    if (!(await this.#patiently(() => member.commit(chosen.filter(isPlaced))))) return true
-    let unplaced = chosen.filter((position) => !isPlaced(position))
-    fetcher.assign([...committed, ...chosen])
+    if (!(await this.#retrying(() => member.commit(initial.filter(isResolved))))) return true
+    let unresolved = initial.filter((position) => !isResolved(position))
+    fetcher.assign([...committed, ...initial])
     const { clock } = this.#cluster.world
     let heartbeatDueMs = clock.monotonicMs() + this.#heartbeatMs
-    const growthLookMs = this.#options.growthLookMs ?? GROWTH_LOOK_MS
-    let growthDueMs = clock.monotonicMs() + growthLookMs
+    const metadataMaxAgeMs = this.#options.metadataMaxAgeMs ?? METADATA_MAX_AGE_MS
+    let metadataDueMs = clock.monotonicMs() + metadataMaxAgeMs
     while (!this.#stopped) {
-      const fetched = await this.#stayingIn(member, fetcher.poll())
+      const fetched = await this.#withHeartbeats(member, fetcher.poll())
       if (fetched.length === 0 && !fetcher.hasFailed && !idle()) return false
-      const handled = this.#upToMost(fetched)
-      const goesOn = await this.#stayingIn(member, this.#handleAll(handled, handle))
-      const placed = fetcher.positions.filter(
-        (position) => isPlaced(position) && unplaced.some((one) => isSame(one, position)),
+      const handled = this.#applyRecordLimit(fetched)
+      const shouldContinue = await this.#withHeartbeats(member, this.#handleAll(handled, handle))
+      const resolved = fetcher.positions.filter(
+        (position) => isResolved(position) && unresolved.some((one) => isSame(one, position)),
       )
-      unplaced = unplaced.filter((one) => !placed.some((position) => isSame(one, position)))
+      unresolved = unresolved.filter((one) => !resolved.some((position) => isSame(one, position)))
       const read = handled.map(({ topic, partition, nextOffset }) => ({
         topic,
         partition,
         offset: nextOffset,
       }))
-      if (!(await this.#patiently(() => member.commit([...placed, ...read])))) return goesOn
-      if (!goesOn) return false
+      if (!(await this.#retrying(() => member.commit([...resolved, ...read])))) return shouldContinue
+      if (!shouldContinue) return false
       if (clock.monotonicMs() < heartbeatDueMs) continue
-      if (!(await this.#patiently(() => member.heartbeat()))) return true
+      if (!(await this.#retrying(() => member.heartbeat()))) return true
       heartbeatDueMs = clock.monotonicMs() + this.#heartbeatMs
-      if (clock.monotonicMs() < growthDueMs) continue
-      const look = this.#patiently(() => member.hasMoreToDivide())
-      if (await this.#stayingIn(member, look)) return true
-      growthDueMs = clock.monotonicMs() + growthLookMs
+      if (clock.monotonicMs() < metadataDueMs) continue
+      const partitionCheck = this.#retrying(() => member.hasNewPartitions())
+      if (await this.#withHeartbeats(member, partitionCheck)) return true
+      metadataDueMs = clock.monotonicMs() + metadataMaxAgeMs
     }
     return false
   }
 
   /** Retries retriable errors until the retry timeout elapses or the consumer stops. */
-  async #patiently<T>(ask: () => Promise<T>): Promise<T> {
+  async #retrying<T>(send: () => Promise<T>): Promise<T> {
     const { clock } = this.#cluster.world
     const deadlineMs = clock.monotonicMs() + (this.#options.patienceMs ?? Number.POSITIVE_INFINITY)
     for (;;) {
       try {
-        return await ask()
+        return await send()
       } catch (error) {
-        const mayPass = error instanceof ClientError && error.retriable
-        if (!mayPass || this.#stopped || clock.monotonicMs() >= deadlineMs) throw error
-        await this.#cluster.pause(RETRY_PAUSE_MS)
+        const isRetriable = error instanceof ClientError && error.retriable
+        if (!isRetriable || this.#stopped || clock.monotonicMs() >= deadlineMs) throw error
+        await this.#cluster.pause(RETRY_BACKOFF_MS)
       }
     }
   }
 
   /** Returns false to stop consuming. */
   async #handleAll(fetched: readonly FetchedPartition[], handle: RecordHandler): Promise<boolean> {
-    let goesOn = this.#recordsLeft > 0
-    for (const part of fetched) goesOn = (await handle(part)) && goesOn
-    return goesOn
+    let shouldContinue = this.#recordsLeft > 0
+    for (const part of fetched) shouldContinue = (await handle(part)) && shouldContinue
+    return shouldContinue
   }
 
   /**
    * Sends heartbeats while `work` runs, because a handler or a slow broker can outlast the session. Heartbeat
    * errors are ignored: the next commit reports the same condition.
    */
-  async #stayingIn<T>(member: GroupMember, work: Promise<T>): Promise<T> {
+  async #withHeartbeats<T>(member: GroupMember, work: Promise<T>): Promise<T> {
     const { clock } = this.#cluster.world
     let isDone = false
     const beat = async (): Promise<void> => {
@@ -244,7 +244,7 @@ export class Consumer {
   }
 
   /** Trims the fetched records to `recordsMax`. */
-  #upToMost(fetched: readonly FetchedPartition[]): FetchedPartition[] {
+  #applyRecordLimit(fetched: readonly FetchedPartition[]): FetchedPartition[] {
     const wanted: FetchedPartition[] = []
     for (const part of fetched) {
       if (this.#recordsLeft === 0) break
@@ -264,20 +264,20 @@ export class Consumer {
   /**
    * Returns the committed offsets of the assignment, and initial offsets for the partitions that have none.
    */
-  async #places(
+  async #startPositions(
     groupId: string,
-    share: readonly AssignedPartition[],
-  ): Promise<{ readonly committed: readonly Position[]; readonly chosen: readonly Position[] }> {
-    const committed = await this.#patiently(() => this.#committed(groupId, share))
-    const others = share.filter((one) => !committed.some((known) => isSame(one, known)))
-    const chosen = await this.#patiently(() => Promise.all(others.map((one) => this.#firstOffset(one))))
-    return { committed, chosen }
+    assignment: readonly AssignedPartition[],
+  ): Promise<{ readonly committed: readonly Position[]; readonly initial: readonly Position[] }> {
+    const committed = await this.#retrying(() => this.#committed(groupId, assignment))
+    const others = assignment.filter((one) => !committed.some((known) => isSame(one, known)))
+    const initial = await this.#retrying(() => Promise.all(others.map((one) => this.#firstOffset(one))))
+    return { committed, initial }
   }
 
-  async #committed(groupId: string, share: readonly AssignedPartition[]): Promise<Position[]> {
-    if (share.length === 0) return []
-    const answered = await committedOffsets(this.#cluster, groupId, share)
-    return answered.filter(({ offset }) => offset !== NO_OFFSET)
+  async #committed(groupId: string, assignment: readonly AssignedPartition[]): Promise<Position[]> {
+    if (assignment.length === 0) return []
+    const offsets = await committedOffsets(this.#cluster, groupId, assignment)
+    return offsets.filter(({ offset }) => offset !== NO_OFFSET)
   }
 
   /**
@@ -288,8 +288,8 @@ export class Consumer {
     const { fromBeginning = false, readCommitted } = this.#options
     const start = fromBeginning ? EARLIEST : LATEST
     const { partitions } = await this.#cluster.topic(topic)
-    const isLed = partitions.some((known) => known.partitionIndex === partition && known.leaderId >= 0)
-    const offset = isLed
+    const hasLeader = partitions.some((known) => known.partitionIndex === partition && known.leaderId >= 0)
+    const offset = hasLeader
       ? await lookUpOffset(this.#cluster, topic, partition, start, readCommitted)
       : NO_OFFSET
     return { topic, partition, offset }
@@ -297,7 +297,7 @@ export class Consumer {
 }
 
 /** A fetch at NO_OFFSET is out of range, which makes the fetcher reset the position. */
-function isPlaced({ offset }: Position): boolean {
+function isResolved({ offset }: Position): boolean {
   return offset !== NO_OFFSET
 }
 

@@ -36,7 +36,7 @@ export interface FetcherOptions {
   /** Where to reset an out-of-range offset. Null throws instead. */
   readonly resetTo: typeof LATEST | typeof EARLIEST | null
   /** `poll` throws after this long with only retriable errors. The default is to retry forever. */
-  readonly patienceMs?: number
+  readonly retryTimeoutMs?: number
 }
 
 interface Position {
@@ -45,16 +45,16 @@ interface Position {
   offset: number
 }
 
-interface Wanted {
+interface FetchTarget {
   readonly position: Position
   readonly leaderEpoch: number
 }
 
 /** The last version that names topics, which avoids looking up topic ids. */
 const VERSION_BY_NAME = 12
-const ANSWER_SLACK_MS = 10_000
+const RESPONSE_MARGIN_MS = 10_000
 /** Error responses return immediately, and a new leader may not know yet that it leads. */
-const RETRY_PAUSE_MS = 100
+const RETRY_BACKOFF_MS = 100
 
 function keyOf(topic: string, partition: number): string {
   return `${topic}\0${partition}`
@@ -73,12 +73,12 @@ export async function lookUpOffset(
 ): Promise<number> {
   return cluster.retrying(() =>
     cluster.atLeader(topic, partition, async (leader) => {
-      const answer = await cluster.request(leader, listOffsets, {
+      const response = await cluster.request(leader, listOffsets, {
         replicaId: -1,
         isolationLevel: readCommitted ? 1 : 0,
         topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
       })
-      const found = answer.topics[0]?.partitions[0]
+      const found = response.topics[0]?.partitions[0]
       if (found === undefined) throw new ClientError('BAD_ANSWER', 'the ListOffsets response contains no partition', false)
       if (found.errorCode !== 0) throw answeredError(found.errorCode, `${topic}-${partition}`)
       return Number(found.offset)
@@ -122,13 +122,13 @@ export class Fetcher {
   /** Waits up to `maxWaitMs` for records from any partition. */
   async poll(): Promise<FetchedPartition[]> {
     this.#failure = null
-    const fetched = await this.#turn()
-    this.#bear(fetched.length > 0)
+    const fetched = await this.#fetchOnce()
+    this.#checkRetryTimeout(fetched.length > 0)
     return fetched
   }
 
   /** Throws the last error if polls have failed for longer than the retry timeout. */
-  #bear(hasRead: boolean): void {
+  #checkRetryTimeout(hasRead: boolean): void {
     const failure = this.#failure
     const nowMs = this.#cluster.world.clock.monotonicMs()
     if (failure === null || hasRead) {
@@ -136,27 +136,27 @@ export class Fetcher {
       return
     }
     this.#failingSinceMs ??= nowMs
-    if (nowMs - this.#failingSinceMs >= (this.#options.patienceMs ?? Number.POSITIVE_INFINITY)) throw failure
+    if (nowMs - this.#failingSinceMs >= (this.#options.retryTimeoutMs ?? Number.POSITIVE_INFINITY)) throw failure
   }
 
-  async #turn(): Promise<FetchedPartition[]> {
+  async #fetchOnce(): Promise<FetchedPartition[]> {
     const byLeader = await this.#byLeader()
     if (byLeader.size === 0) {
       await this.#cluster.pause(this.#options.maxWaitMs)
       return []
     }
-    const answers = [...byLeader].map(async ([leader, wanted]) => {
+    const responses = [...byLeader].map(async ([leader, targets]) => {
       try {
-        return await this.#fetchFrom(leader, wanted)
+        return await this.#fetchFrom(leader, targets)
       } catch (error) {
         if (!(error instanceof ClientError) || !error.retriable) throw error
         this.#failure = error
-        for (const { position } of wanted) this.#cluster.forget(position.topic)
-        await this.#cluster.pause(RETRY_PAUSE_MS)
+        for (const { position } of targets) this.#cluster.forget(position.topic)
+        await this.#cluster.pause(RETRY_BACKOFF_MS)
         return []
       }
     })
-    const fetched = (await Promise.all(answers)).flat()
+    const fetched = (await Promise.all(responses)).flat()
     // Advance only now. If any fetch threw, the other results were not returned and must be fetched again.
     for (const { topic, partition, nextOffset } of fetched) {
       const position = this.#positions.get(keyOf(topic, partition))
@@ -166,21 +166,21 @@ export class Fetcher {
   }
 
   /** Groups the positions by leader. Skips leaderless partitions, so that they do not block the others. */
-  async #byLeader(): Promise<Map<number, Wanted[]>> {
-    const byLeader = new Map<number, Wanted[]>()
+  async #byLeader(): Promise<Map<number, FetchTarget[]>> {
+    const byLeader = new Map<number, FetchTarget[]>()
     for (const [topic, positions] of Map.groupBy(this.#positions.values(), (position) => position.topic)) {
-      let unled: ClientError | null = null
+      let noLeaderError: ClientError | null = null
       for (const [position, { leaderId, leaderEpoch }] of await this.#leadersOf(topic, positions)) {
         if (leaderId < 0) {
-          unled = answeredError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${position.partition}`)
+          noLeaderError = answeredError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${position.partition}`)
           continue
         }
-        const wanted = byLeader.get(leaderId) ?? []
-        byLeader.set(leaderId, wanted)
-        wanted.push({ position, leaderEpoch })
+        const targets = byLeader.get(leaderId) ?? []
+        byLeader.set(leaderId, targets)
+        targets.push({ position, leaderEpoch })
       }
-      if (unled === null) continue
-      this.#failure = unled
+      if (noLeaderError === null) continue
+      this.#failure = noLeaderError
       this.#cluster.forget(topic)
     }
     return byLeader
@@ -205,7 +205,7 @@ export class Fetcher {
     }
   }
 
-  async #fetchFrom(leader: number, wanted: readonly Wanted[]): Promise<FetchedPartition[]> {
+  async #fetchFrom(leader: number, targets: readonly FetchTarget[]): Promise<FetchedPartition[]> {
     const { maxWaitMs, minBytes, maxBytes, readCommitted } = this.#options
     const body: FetchRequestInput = {
       replicaId: -1,
@@ -213,32 +213,32 @@ export class Fetcher {
       minBytes,
       maxBytes,
       isolationLevel: readCommitted ? 1 : 0,
-      topics: this.#topics(wanted),
+      topics: this.#topics(targets),
       forgottenTopicsData: [],
     }
-    const answer = await this.#cluster.request(leader, fetch, body, {
+    const response = await this.#cluster.request(leader, fetch, body, {
       versionMax: VERSION_BY_NAME,
-      timeoutMs: maxWaitMs + ANSWER_SLACK_MS,
+      timeoutMs: maxWaitMs + RESPONSE_MARGIN_MS,
     })
-    if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'fetch')
+    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'fetch')
     const fetched: FetchedPartition[] = []
-    let refusal: ClientError | null = null
-    for (const topic of answer.responses) {
+    let partitionError: ClientError | null = null
+    for (const topic of response.responses) {
       for (const part of topic.partitions) {
         if (part.errorCode !== 0)
-          refusal = answeredError(part.errorCode, `${topic.topic}-${part.partitionIndex}`)
-        const read = await this.#take(topic.topic, part)
+          partitionError = answeredError(part.errorCode, `${topic.topic}-${part.partitionIndex}`)
+        const read = await this.#readPartition(topic.topic, part)
         if (read !== null) fetched.push(read)
       }
     }
-    this.#failure ??= refusal
-    if (refusal !== null && fetched.length === 0) await this.#cluster.pause(RETRY_PAUSE_MS)
+    this.#failure ??= partitionError
+    if (partitionError !== null && fetched.length === 0) await this.#cluster.pause(RETRY_BACKOFF_MS)
     return fetched
   }
 
-  #topics(wanted: readonly Wanted[]): FetchRequestInput['topics'] {
+  #topics(targets: readonly FetchTarget[]): FetchRequestInput['topics'] {
     const byTopic = new Map<string, FetchRequestInput['topics'][number]['partitions'][number][]>()
-    for (const { position, leaderEpoch } of wanted) {
+    for (const { position, leaderEpoch } of targets) {
       const { topic, partition, offset } = position
       const list = byTopic.get(topic) ?? []
       byTopic.set(topic, list)
@@ -252,14 +252,14 @@ export class Fetcher {
     return [...byTopic].map(([topic, partitions]) => ({ topic, partitions }))
   }
 
-  async #take(
+  async #readPartition(
     topic: string,
     part: FetchResponse['responses'][number]['partitions'][number],
   ): Promise<FetchedPartition | null> {
     const position = this.#positions.get(keyOf(topic, part.partitionIndex))
     if (position === undefined) return null
     if (part.errorCode !== 0) {
-      await this.#mend(position, part.errorCode)
+      await this.#handlePartitionError(position, part.errorCode)
       return null
     }
     if (part.records === null || part.records.length === 0) return null
@@ -270,7 +270,7 @@ export class Fetcher {
   }
 
   /** Resets the offset or invalidates the metadata. Throws if the error is not recoverable. */
-  async #mend(position: Position, code: number): Promise<void> {
+  async #handlePartitionError(position: Position, code: number): Promise<void> {
     const subject = `${position.topic}-${position.partition}`
     if (code === errorCode.OFFSET_OUT_OF_RANGE) {
       if (this.#options.resetTo === null) throw answeredError(code, `${subject} at offset ${position.offset}`)

@@ -53,7 +53,7 @@ export class GroupMember {
   #memberId = ''
   #generationId = -1
   /** The partition counts that this member assigned as group leader. Null if it is not the leader. */
-  #divided: ReadonlyMap<string, number> | null = null
+  #assignedCounts: ReadonlyMap<string, number> | null = null
 
   constructor(cluster: Cluster, options: GroupMemberOptions) {
     this.#cluster = cluster
@@ -73,10 +73,10 @@ export class GroupMember {
     return this.#cluster.retrying(async () => {
       // The first attempt may only return a member id.
       const joined = (await this.#sendJoin()) ?? (await this.#sendJoin())
-      const share = joined === null ? null : await this.#sync(joined)
+      const assigned = joined === null ? null : await this.#sync(joined)
       // Retry with back-off and a deadline, because the group may never become stable.
-      if (share === null) throw this.#dividesAnew()
-      return share
+      if (assigned === null) throw this.#rebalanceError()
+      return assigned
     }, this.#options.rebalanceTimeoutMs)
   }
 
@@ -88,7 +88,7 @@ export class GroupMember {
         generationId: this.#generationId,
         memberId: this.#memberId,
       })
-      return this.#goesOn(code)
+      return this.#checkMembership(code)
     })
   }
 
@@ -96,17 +96,17 @@ export class GroupMember {
    * True if this member is the leader and a topic has gained partitions since the assignment. It must then
    * rejoin.
    */
-  async hasMoreToDivide(): Promise<boolean> {
-    if (this.#divided === null) return false
-    const { topics } = await this.#cluster.refresh([...this.#divided.keys()])
-    return topics.some(({ name, partitions }) => partitions.length > (this.#divided?.get(name ?? '') ?? 0))
+  async hasNewPartitions(): Promise<boolean> {
+    if (this.#assignedCounts === null) return false
+    const { topics } = await this.#cluster.refresh([...this.#assignedCounts.keys()])
+    return topics.some(({ name, partitions }) => partitions.length > (this.#assignedCounts?.get(name ?? '') ?? 0))
   }
 
   /** Commits the offsets of the next records to read. Returns false if the member must rejoin. */
   async commit(offsets: readonly { topic: string; partition: number; offset: number }[]): Promise<boolean> {
     if (offsets.length === 0) return true
     return this.#retrying(async (node) => {
-      const answer = await this.#cluster.request(
+      const response = await this.#cluster.request(
         node,
         offsetCommit,
         {
@@ -122,7 +122,7 @@ export class GroupMember {
         },
         { versionMax: COMMIT_VERSION_BY_NAME },
       )
-      const failed = answer.topics
+      const failed = response.topics
         .flatMap(({ name, partitions }) => partitions.map((partition) => ({ name, ...partition })))
         .find((partition) => partition.errorCode !== 0)
       if (failed?.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION) {
@@ -131,7 +131,7 @@ export class GroupMember {
         this.#cluster.forget(failed.name)
         await this.#cluster.leader(failed.name, failed.partitionIndex)
       }
-      return failed === undefined || this.#goesOn(failed.errorCode)
+      return failed === undefined || this.#checkMembership(failed.errorCode)
     })
   }
 
@@ -147,20 +147,20 @@ export class GroupMember {
   }
 
   /** Returns false for a rebalance error, and throws for any other error. */
-  #goesOn(code: number): boolean {
+  #checkMembership(code: number): boolean {
     if (code === 0) return true
     if (code === errorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
     if (REBALANCING.includes(code)) return false
     throw answeredError(code, `group ${this.#options.groupId}`)
   }
 
-  #dividesAnew(): ClientError {
+  #rebalanceError(): ClientError {
     const { groupId } = this.#options
     return new ClientError('REBALANCE_IN_PROGRESS', `group ${groupId} is rebalancing`, true)
   }
 
-  #retrying<T>(ask: (node: number) => Promise<T>): Promise<T> {
-    return this.#cluster.retrying(() => this.#cluster.atCoordinator(this.#options.groupId, ask))
+  #retrying<T>(send: (node: number) => Promise<T>): Promise<T> {
+    return this.#cluster.retrying(() => this.#cluster.atCoordinator(this.#options.groupId, send))
   }
 
   /** Returns null if the member must join again with the id that it just received (KIP-394). */
@@ -177,33 +177,33 @@ export class GroupMember {
       protocolType: PROTOCOL_TYPE,
       protocols: [{ name: PROTOCOL, metadata }],
     }
-    const answer = await this.#cluster.atCoordinator(groupId, (node) =>
+    const response = await this.#cluster.atCoordinator(groupId, (node) =>
       this.#cluster.request(node, joinGroup, body, { timeoutMs: rebalanceTimeoutMs + 5_000 }),
     )
-    if (answer.errorCode === errorCode.MEMBER_ID_REQUIRED) {
-      this.#memberId = answer.memberId
+    if (response.errorCode === errorCode.MEMBER_ID_REQUIRED) {
+      this.#memberId = response.memberId
       return null
     }
-    if (answer.errorCode === errorCode.UNKNOWN_MEMBER_ID) {
+    if (response.errorCode === errorCode.UNKNOWN_MEMBER_ID) {
       this.#memberId = ''
       // Retry without the id, after a back-off: a coordinator that keeps returning this error would cause a
       // busy loop.
       throw new ClientError('UNKNOWN_MEMBER_ID', `group ${groupId} does not know this member`, true)
     }
     // The coordinator returns this when a later JoinGroup from the same member has replaced this one.
-    if (answer.errorCode === errorCode.REBALANCE_IN_PROGRESS) throw this.#dividesAnew()
-    if (answer.errorCode !== 0) {
+    if (response.errorCode === errorCode.REBALANCE_IN_PROGRESS) throw this.#rebalanceError()
+    if (response.errorCode !== 0) {
       this.#cluster.forgetCoordinator(groupId)
-      throw answeredError(answer.errorCode, `group ${groupId}`)
+      throw answeredError(response.errorCode, `group ${groupId}`)
     }
-    this.#memberId = answer.memberId
-    this.#generationId = answer.generationId
-    return answer
+    this.#memberId = response.memberId
+    this.#generationId = response.generationId
+    return response
   }
 
   async #sync(joined: JoinGroupResponse): Promise<AssignedPartition[] | null> {
     const { groupId } = this.#options
-    this.#divided = null
+    this.#assignedCounts = null
     const assignments = joined.leader === joined.memberId ? await this.#assignments(joined) : []
     const body = {
       groupId,
@@ -214,8 +214,8 @@ export class GroupMember {
       assignments,
     }
     return this.#cluster.atCoordinator(groupId, async (node) => {
-      const answer = await this.#cluster.request(node, syncGroup, body)
-      return this.#goesOn(answer.errorCode) ? shareOf(answer.assignment) : null
+      const response = await this.#cluster.request(node, syncGroup, body)
+      return this.#checkMembership(response.errorCode) ? decodeAssignment(response.assignment) : null
     })
   }
 
@@ -228,9 +228,9 @@ export class GroupMember {
     })
     const topics = new Set(members.flatMap((member) => member.topics))
     const counts = await this.#partitionCounts(topics)
-    this.#divided = new Map([...topics].map((topic) => [topic, counts.get(topic) ?? 0]))
-    return [...assignRanges(members, counts)].map(([memberId, share]) => {
-      const assignedPartitions = [...share].map(([topic, partitions]) => ({ topic, partitions }))
+    this.#assignedCounts = new Map([...topics].map((topic) => [topic, counts.get(topic) ?? 0]))
+    return [...assignRanges(members, counts)].map(([memberId, assigned]) => {
+      const assignedPartitions = [...assigned].map(([topic, partitions]) => ({ topic, partitions }))
       const bytes = encodeToBuffer(consumerProtocolAssignment, SUBSCRIPTION_VERSION, { assignedPartitions })
       return { memberId, assignment: withVersion(bytes) }
     })
@@ -251,7 +251,7 @@ export class GroupMember {
 }
 
 /** An assignment is empty if the group has more members than partitions. */
-function shareOf(assignment: Buffer): AssignedPartition[] {
+function decodeAssignment(assignment: Buffer): AssignedPartition[] {
   if (assignment.length < 2) return []
   const decoded = compile(consumerProtocolAssignment, Math.min(assignment.readInt16BE(0), 3)).decode(
     assignment,

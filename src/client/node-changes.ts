@@ -18,7 +18,7 @@ import { describeTopics } from './admin-topics.ts'
 import type { Cluster } from './cluster.ts'
 import { type PartitionMove, type PlacedPartition, placesOf, planMoves } from './reassignment-plan.ts'
 
-const LOOK_MS = 50
+const POLL_MS = 50
 
 /**
  * Promotes a node to voter at the given address. Returns false if it is not an observer of the quorum yet.
@@ -49,7 +49,7 @@ export async function cordon(
   const name = 'cordoned.log.dirs'
   const change: ConfigChange = wanted ? { kind: 'set', name, value: '*' } : { kind: 'delete', name }
   await changeConfigs(cluster, 'broker', String(node), [change])
-  while ((await isCordoned(cluster, node)) !== wanted) await cluster.pause(LOOK_MS)
+  while ((await isCordoned(cluster, node)) !== wanted) await cluster.pause(POLL_MS)
   return 'told'
 }
 
@@ -58,7 +58,7 @@ export async function cordon(
  * brokers remain.
  */
 export async function drainPlan(cluster: Cluster, node: number): Promise<PartitionMove[]> {
-  const placed = await settledPlaces(cluster)
+  const placed = await targetPlacements(cluster)
   const others: number[] = []
   for (const { brokerId, isFenced } of await describeBrokers(cluster))
     if (brokerId !== node && !isFenced && !(await isCordoned(cluster, brokerId))) others.push(brokerId)
@@ -68,7 +68,7 @@ export async function drainPlan(cluster: Cluster, node: number): Promise<Partiti
 }
 
 /** The replicas of every partition after the reassignments in progress complete. */
-async function settledPlaces(cluster: Cluster): Promise<PlacedPartition[]> {
+async function targetPlacements(cluster: Cluster): Promise<PlacedPartition[]> {
   // List reassignments first. If one completes in between, its removed replicas are already gone from the
   // metadata.
   const removing = new Map<string, readonly number[]>()
@@ -76,8 +76,8 @@ async function settledPlaces(cluster: Cluster): Promise<PlacedPartition[]> {
     for (const { partitionIndex, removingReplicas } of partitions)
       removing.set(`${name}\0${partitionIndex}`, removingReplicas)
   return placesOf(await describeTopics(cluster, null)).map((place) => {
-    const going = removing.get(`${place.topic}\0${place.partition}`) ?? []
-    return { ...place, replicas: place.replicas.filter((broker) => !going.includes(broker)) }
+    const removed = removing.get(`${place.topic}\0${place.partition}`) ?? []
+    return { ...place, replicas: place.replicas.filter((broker) => !removed.includes(broker)) }
   })
 }
 

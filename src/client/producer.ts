@@ -116,8 +116,8 @@ export class Producer {
    * earlier one.
    */
   #lookUp(topic: string): Promise<TopicMetadata> {
-    const underWay = this.#lookUps.get(topic)
-    if (underWay !== undefined) return underWay
+    const inFlight = this.#lookUps.get(topic)
+    if (inFlight !== undefined) return inFlight
     const lookUp = this.#cluster.topic(topic, true).finally(() => this.#lookUps.delete(topic))
     this.#lookUps.set(topic, lookUp)
     return lookUp
@@ -148,13 +148,13 @@ export class Producer {
   #enqueue(topic: string, partition: number, records: readonly NewRecord[]): Promise<SentBatch[]> {
     const key = `${topic}\0${partition}`
     const before = this.#tails.get(key) ?? Promise.resolve()
-    const mine = before.then(() => this.#sendBatches(topic, partition, records))
-    const settled = mine.then(
+    const sending = before.then(() => this.#sendBatches(topic, partition, records))
+    const settled = sending.then(
       () => {},
       () => {},
     )
     this.#tails.set(key, settled)
-    return mine
+    return sending
   }
 
   async #sendBatches(topic: string, partition: number, records: readonly NewRecord[]): Promise<SentBatch[]> {
@@ -202,11 +202,11 @@ export class Producer {
       await connection.post(produce, body, { versionMax: VERSION_BY_NAME })
       return -1
     }
-    const answer = await connection.request(produce, body, {
+    const response = await connection.request(produce, body, {
       versionMax: VERSION_BY_NAME,
       timeoutMs: timeoutMs + 5_000,
     })
-    const result = answer.responses[0]?.partitionResponses[0]
+    const result = response.responses[0]?.partitionResponses[0]
     if (result === undefined)
       throw new ClientError('BAD_ANSWER', 'the Produce response contains no partition', false)
     if (result.errorCode === errorCode.DUPLICATE_SEQUENCE_NUMBER) return -1
@@ -226,12 +226,12 @@ export class Producer {
   #producerIdentity(): Promise<Identity> {
     if (this.#identity !== null) return this.#identity
     const opening = this.#cluster.retrying(async () => {
-      const answer = await this.#cluster.request(null, initProducerId, {
+      const response = await this.#cluster.request(null, initProducerId, {
         transactionalId: null,
         transactionTimeoutMs: 0,
       })
-      if (answer.errorCode !== 0) throw answeredError(answer.errorCode, 'producer id')
-      const { producerId, producerEpoch } = answer
+      if (response.errorCode !== 0) throw answeredError(response.errorCode, 'producer id')
+      const { producerId, producerEpoch } = response
       return { producerId, producerEpoch, sequences: new Map() }
     })
     this.#identity = opening

@@ -13,23 +13,23 @@ export function assignRanges(
   members: readonly Subscriber[],
   partitionCounts: ReadonlyMap<string, number>,
 ): Map<string, Map<string, number[]>> {
-  const shares = new Map(members.map((member) => [member.memberId, new Map<string, number[]>()]))
+  const assignments = new Map(members.map((member) => [member.memberId, new Map<string, number[]>()]))
   for (const [topic, count] of [...partitionCounts].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const takers = members
+    const subscribers = members
       .filter((member) => member.topics.includes(topic))
       .map((member) => member.memberId)
       .sort()
-    const each = Math.floor(count / takers.length)
-    const extra = count % takers.length
-    takers.forEach((memberId, index) => {
+    const each = Math.floor(count / subscribers.length)
+    const extra = count % subscribers.length
+    subscribers.forEach((memberId, index) => {
       const start = each * index + Math.min(index, extra)
       const length = each + (index < extra ? 1 : 0)
       if (length > 0)
-        shares.get(memberId)?.set(
+        assignments.get(memberId)?.set(
           topic,
           Array.from({ length }, (_, at) => start + at),
         )
     })
   }
-  return shares
+  return assignments
 }

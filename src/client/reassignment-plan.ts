@@ -37,7 +37,7 @@ export function placesOf(topics: readonly TopicMetadata[]): PlacedPartition[] {
  */
 export function planMoves(
   partitions: readonly PlacedPartition[],
-  takers: readonly number[],
+  candidates: readonly number[],
   mayStay: (broker: number) => boolean,
   all: readonly PlacedPartition[],
 ): PartitionMove[] {
@@ -48,24 +48,24 @@ export function planMoves(
     const { topic, partition, replicas } = placed
     const staying = replicas.filter(mayStay)
     if (staying.length === replicas.length) continue
-    const free = new Set(takers.filter((broker) => !staying.includes(broker)))
+    const free = new Set(candidates.filter((broker) => !staying.includes(broker)))
     const left = staying.length + free.size
     if (left < replicas.length)
       throw new TooFewBrokers(
         `${topic}-${partition} has ${replicas.length} replicas, but only ${left} brokers are left for them`,
       )
-    const coming: number[] = []
-    while (staying.length + coming.length < replicas.length) {
-      const taker = held.addToLeast([...free])
-      free.delete(taker)
-      coming.push(taker)
+    const added: number[] = []
+    while (staying.length + added.length < replicas.length) {
+      const chosen = held.addToLeast([...free])
+      free.delete(chosen)
+      added.push(chosen)
     }
     const [leader = -1] = replicas
     // Keep the preferred leader if it stays. Otherwise pick the least loaded one among the candidates.
     const next = staying.includes(leader)
       ? leader
-      : led.addToLeast([...coming, ...staying.filter((broker) => takers.includes(broker))])
-    moves.push({ ...placed, target: [next, ...[...staying, ...coming].filter((broker) => broker !== next)] })
+      : led.addToLeast([...added, ...staying.filter((broker) => candidates.includes(broker))])
+    moves.push({ ...placed, target: [next, ...[...staying, ...added].filter((broker) => broker !== next)] })
   }
   return moves
 }

@@ -61,13 +61,13 @@ export function decodeRecordSet(
     const sizeBytes = batchSizeBytes(bytes, position)
     if (bytes.length - position < sizeBytes) break
     if (magicOf(bytes, position) !== MAGIC)
-      throw damaged('a batch in an unsupported message format', baseOffset(bytes, position))
+      throw corruptError('a batch in an unsupported message format', baseOffset(bytes, position))
     if (!isCrcValid(bytes, position))
-      throw damaged('a batch with an invalid checksum', baseOffset(bytes, position))
+      throw corruptError('a batch with an invalid checksum', baseOffset(bytes, position))
     const last = lastOffset(bytes, position)
     while (pending[0] !== undefined && pending[0].firstOffset <= BigInt(last))
       open.add((pending.shift() as AbortedRange).producerId)
-    if (isControl(bytes, position)) noteMarker(bytes, position, open)
+    if (isControl(bytes, position)) applyMarker(bytes, position, open)
     else if (!isTransactional(bytes, position) || !open.has(producerId(bytes, position)))
       readBatch(bytes, position, fromOffset, records)
     nextOffset = Math.max(nextOffset, last + 1)
@@ -76,12 +76,12 @@ export function decodeRecordSet(
   return { records, nextOffset }
 }
 
-function damaged(what: string, offset: number): ClientError {
+function corruptError(what: string, offset: number): ClientError {
   return new ClientError('CORRUPT_MESSAGE', `${what} at offset ${offset}`, false)
 }
 
 /** An abort marker ends the aborted transaction of its producer. */
-function noteMarker(bytes: Buffer, position: number, open: Set<bigint>): void {
+function applyMarker(bytes: Buffer, position: number, open: Set<bigint>): void {
   const marker = decodeRecords(payloadOf(bytes, position), recordCount(bytes, position))
   const key = marker.ok ? marker.value[0]?.key : null
   if (key != null && key.length >= 4 && key.readInt16BE(2) === CONTROL_ABORT)
@@ -91,14 +91,14 @@ function noteMarker(bytes: Buffer, position: number, open: Set<bigint>): void {
 function payloadOf(bytes: Buffer, position: number): Buffer {
   const payload = batchPayload(bytes, position, limits.decompressedBatchBytesMax)
   if (!payload.ok)
-    throw damaged(`a batch that cannot be decompressed (${payload.error.message})`, baseOffset(bytes, position))
+    throw corruptError(`a batch that cannot be decompressed (${payload.error.message})`, baseOffset(bytes, position))
   return payload.value
 }
 
 function readBatch(bytes: Buffer, position: number, fromOffset: number, records: ReceivedRecord[]): void {
   const batch = decodeRecords(payloadOf(bytes, position), recordCount(bytes, position))
   if (!batch.ok)
-    throw damaged(`a malformed batch (${batch.error.message})`, baseOffset(bytes, position))
+    throw corruptError(`a malformed batch (${batch.error.message})`, baseOffset(bytes, position))
   const base = baseOffset(bytes, position)
   const baseMs = baseTimestamp(bytes, position)
   const appendedMs = hasLogAppendTime(bytes, position) ? maxTimestamp(bytes, position) : null

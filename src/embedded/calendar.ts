@@ -10,18 +10,18 @@
  * if every node had gone silent.
  */
 import type { Clock } from '../runtime/clock.ts'
-import { LifeClock } from './life-clock.ts'
+import { IncarnationClock } from './life-clock.ts'
 
-export interface LifeClocks {
-  readonly clock: LifeClock
-  readonly calendar: LifeClock
+export interface IncarnationClocks {
+  readonly clock: IncarnationClock
+  readonly calendar: IncarnationClock
   end(): void
 }
 
 export class Calendar {
   readonly #machine: Pick<Clock, 'monotonicMs'>
   readonly #settle: () => Promise<void>
-  readonly #lives = new Set<LifeClocks>()
+  readonly #incarnations = new Set<IncarnationClocks>()
   #passedMs = 0
   #leaptMs = 0
 
@@ -45,19 +45,19 @@ export class Calendar {
   }
 
   /** Creates the clocks of a new incarnation on top of `machine`. */
-  clocksOver(machine: Clock): LifeClocks {
-    const clock = new LifeClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.#passedMs }))
-    const calendar = new LifeClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.aheadMs }))
-    const clocks: LifeClocks = {
+  clocksOver(machine: Clock): IncarnationClocks {
+    const clock = new IncarnationClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.#passedMs }))
+    const calendar = new IncarnationClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.aheadMs }))
+    const clocks: IncarnationClocks = {
       clock,
       calendar,
       end: () => {
-        this.#lives.delete(clocks)
+        this.#incarnations.delete(clocks)
         calendar.end()
         clock.end()
       },
     }
-    this.#lives.add(clocks)
+    this.#incarnations.add(clocks)
     return clocks
   }
 
@@ -86,15 +86,15 @@ export class Calendar {
   async #move(
     ms: number,
     step: (ms: number) => void,
-    moved: (life: LifeClocks) => readonly LifeClock[],
+    moved: (incarnation: IncarnationClocks) => readonly IncarnationClock[],
   ): Promise<void> {
     const untilMs = this.#machine.monotonicMs() + this.aheadMs + ms
     let leftMs = ms
     do {
-      const clocks = [...this.#lives].flatMap(moved)
+      const clocks = [...this.#incarnations].flatMap(moved)
       step(Math.min(leftMs, ...clocks.map(({ nextInMs }) => nextInMs)))
       let hasRun = false
-      for (const clock of clocks) hasRun = clock.look() || hasRun
+      for (const clock of clocks) hasRun = clock.runDue() || hasRun
       if (hasRun) await this.#settle()
       leftMs = untilMs - this.#machine.monotonicMs() - this.aheadMs
     } while (leftMs > 0)

@@ -10,15 +10,15 @@ import { limits } from '../runtime/limits.ts'
 interface Entry {
   readonly atMs: number
   /** Lazy, because some lines, such as a fault's count, change after they are recorded. */
-  readonly words: () => string
+  readonly text: () => string
 }
 
 const DAY_MS = 86_400_000
-const NOBODY = -1
+const NO_LEADER = -1
 /** The metadata quorum's key in `#epochs`. */
 const QUORUM = 'quorum'
 
-export class Chronicle {
+export class EventHistory {
   readonly #nowMs: () => number
   readonly #entries: Entry[] = []
   /** The latest recorded leader epoch, by partition. */
@@ -29,9 +29,9 @@ export class Chronicle {
     this.#nowMs = nowMs
   }
 
-  note(words: string | (() => string)): void {
+  record(text: string | (() => string)): void {
     if (this.#entries.length >= limits.historyLinesMax) this.#entries.shift()
-    this.#entries.push({ atMs: this.#nowMs(), words: typeof words === 'string' ? () => words : words })
+    this.#entries.push({ atMs: this.#nowMs(), text: typeof text === 'string' ? () => text : text })
   }
 
   /** Records the leader changes in a metadata delta. */
@@ -41,21 +41,21 @@ export class Chronicle {
       const key = `${topicId} ${partition}`
       if (after.leaderEpoch <= (this.#epochs.get(key) ?? -1)) continue
       this.#epochs.set(key, after.leaderEpoch)
-      const now = after.leader === NOBODY ? 'nobody leads' : `node ${after.leader} leads`
-      const once = before.leader === NOBODY ? 'nobody' : `node ${before.leader}`
-      this.note(`${topicName}-${partition}: ${now}, after ${once} (epoch ${after.leaderEpoch})`)
+      const now = after.leader === NO_LEADER ? 'nobody leads' : `node ${after.leader} leads`
+      const once = before.leader === NO_LEADER ? 'nobody' : `node ${before.leader}`
+      this.record(`${topicName}-${partition}: ${now}, after ${once} (epoch ${after.leaderEpoch})`)
     }
   }
 
   /** Records a new active controller. */
   leaderKnown(leaderId: number, leaderEpoch: number): void {
-    if (leaderId === NOBODY || leaderEpoch <= (this.#epochs.get(QUORUM) ?? -1)) return
+    if (leaderId === NO_LEADER || leaderEpoch <= (this.#epochs.get(QUORUM) ?? -1)) return
     this.#epochs.set(QUORUM, leaderEpoch)
-    this.note(`node ${leaderId} controls the cluster (epoch ${leaderEpoch})`)
+    this.record(`node ${leaderId} controls the cluster (epoch ${leaderEpoch})`)
   }
 
   /** The broker callbacks that feed this history. */
-  get around(): Pick<BrokerOptions, 'followed' | 'leaderKnown'> {
+  get brokerHooks(): Pick<BrokerOptions, 'followed' | 'leaderKnown'> {
     return {
       followed: (_image, delta) => this.followed(delta),
       leaderKnown: (leaderId, leaderEpoch) => this.leaderKnown(leaderId, leaderEpoch),
@@ -63,7 +63,7 @@ export class Chronicle {
   }
 
   lines(): string[] {
-    return this.#entries.map(({ atMs, words }) => `${clockTime(atMs)} ${words()}`)
+    return this.#entries.map(({ atMs, text }) => `${clockTime(atMs)} ${text()}`)
   }
 }
 

@@ -12,12 +12,12 @@ import type { Random } from '../runtime/random.ts'
 const HOST = '127.0.0.1'
 const PORT_MIN = 12_000
 const PORT_MAX = 32_000
-const DRAWS_MAX = 100
+const BIND_ATTEMPTS_MAX = 100
 /** How long to wait for another test to release the port. */
-const PATIENCE_MS = 10_000
+const REBIND_TIMEOUT_MS = 10_000
 const RETRY_MS = 50
 
-export class ClientDoor {
+export class ClientPort {
   readonly #network: Pick<Network, 'listen'>
   readonly #random: Random
   readonly #clock: Clock
@@ -43,29 +43,29 @@ export class ClientDoor {
   /** Passes connections to `accept` until `close`. Rejects if another process keeps the port. */
   async open(accept: (connection: Connection) => void): Promise<void> {
     this.#accept = accept
-    this.#listener = this.#port === 0 ? await this.#draw() : await this.#regain()
+    this.#listener = this.#port === 0 ? await this.#bindRandomPort() : await this.#rebind()
     this.#port = this.#listener.port
   }
 
-  async shut(): Promise<void> {
+  async close(): Promise<void> {
     const listener = this.#listener
     this.#listener = null
     this.#accept = (connection) => connection.destroy()
     await listener?.close()
   }
 
-  async #draw(): Promise<Listener> {
+  async #bindRandomPort(): Promise<Listener> {
     for (let tries = 1; ; tries++) {
       try {
         return await this.#listen(PORT_MIN + this.#random.below(PORT_MAX - PORT_MIN))
       } catch (error) {
-        if (tries === DRAWS_MAX) throw error
+        if (tries === BIND_ATTEMPTS_MAX) throw error
       }
     }
   }
 
-  async #regain(): Promise<Listener> {
-    const untilMs = this.#clock.monotonicMs() + PATIENCE_MS
+  async #rebind(): Promise<Listener> {
+    const untilMs = this.#clock.monotonicMs() + REBIND_TIMEOUT_MS
     for (;;) {
       try {
         return await this.#listen(this.#port)

@@ -79,7 +79,7 @@ export function delaysOf({ latency = 'none' }: TestClusterOptions): LinkDelays {
   return { leastMs, mostMs, slowShare: 0 }
 }
 
-export function brokerSettings(options: TestClusterOptions): Record<string, string> {
+export function brokerConfigs(options: TestClusterOptions): Record<string, string> {
   const replicas = String(replicaCount(options))
   return {
     'default.replication.factor': replicas,
@@ -89,10 +89,10 @@ export function brokerSettings(options: TestClusterOptions): Record<string, stri
     'group.initial.rebalance.delay.ms': '0',
     // Each cleaner run is one step when a test advances time by days.
     'log.cleaner.backoff.ms': '300000',
-    ...spelled(options.configs ?? {}),
+    ...stringifyConfigs(options.configs ?? {}),
   }
 }
 
-export function spelled(settings: Readonly<Record<string, SettingValue>>): Record<string, string> {
+export function stringifyConfigs(settings: Readonly<Record<string, SettingValue>>): Record<string, string> {
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
 }

@@ -3,7 +3,7 @@
  * is recorded in the history.
  */
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
-import type { Chronicle } from './chronicle.ts'
+import type { EventHistory } from './chronicle.ts'
 import { type Duration, durationMs } from './duration.ts'
 import type { DelayFault, FailFault, Fault, FaultRules } from './fault-rules.ts'
 import type { ApiName } from './refusals.ts'
@@ -16,7 +16,7 @@ export const PASSING_MS_MAX = 60_000
 export interface ClusterWorld {
   readonly nodes: readonly ControlledNode[]
   readonly links: VirtualLinks
-  readonly chronicle: Chronicle
+  readonly history: EventHistory
   readonly rules: FaultRules
   readonly nowMs: number
   /** Runs the world until `work` settles. */
@@ -52,7 +52,7 @@ export class ControlledCluster implements TestCluster {
   async kill(node: number): Promise<void> {
     const killed = this.#node(node)
     if (!killed.isRunning) throw new Error(`node ${node} is not running`)
-    this.#world.chronicle.note(`node ${node} is killed`)
+    this.#world.history.record(`node ${node} is killed`)
     await this.#world.settled(Promise.resolve(killed.kill()))
   }
 
@@ -60,9 +60,9 @@ export class ControlledCluster implements TestCluster {
     if (this.#node(node).isRunning) await this.kill(node)
     // Nothing would stop the node again, and it would keep the process alive.
     if (this.#closed !== null) throw new Error(`cannot restart node ${node}: the cluster is closed`)
-    this.#world.chronicle.note(`node ${node} starts again`)
+    this.#world.history.record(`node ${node} starts again`)
     await this.#world.settled(this.#node(node).start())
-    this.#world.chronicle.note(`node ${node} serves`)
+    this.#world.history.record(`node ${node} serves`)
   }
 
   async partition(...groups: readonly (readonly number[])[]): Promise<void> {
@@ -71,38 +71,38 @@ export class ControlledCluster implements TestCluster {
     if (new Set(named).size < named.length)
       throw new RangeError('a node can be in only one group of a network partition')
     const hosts = groups.map((group) => group.map((id) => this.#node(id).host))
-    const { links, chronicle } = this.#world
+    const { links, history } = this.#world
     links.heal()
     for (const [index, group] of hosts.entries())
       for (const from of group)
         for (const to of hosts.filter((_, other) => other !== index).flat()) links.cut(from, to)
-    chronicle.note(`the network is cut: ${groups.map((group) => group.join(', ')).join(' | ')}`)
+    history.record(`the network is cut: ${groups.map((group) => group.join(', ')).join(' | ')}`)
   }
 
   async heal(): Promise<void> {
     this.#world.links.heal()
-    this.#world.chronicle.note('the network is whole')
+    this.#world.history.record('the network is whole')
   }
 
   fail<A extends ApiName>(api: A, fault: FailFault<A>): Fault {
-    const made = this.#world.rules.fail(api, fault)
+    const added = this.#world.rules.fail(api, fault)
     const how = fault.carriedOut === true ? ' after it was carried out' : ''
-    return this.#noted(made, `${api}${about(fault)} fails with ${fault.code}${how}`)
+    return this.#recordFault(added, `${api}${topicSuffix(fault)} fails with ${fault.code}${how}`)
   }
 
   delay<A extends ApiName>(api: A, fault: DelayFault<A>): Fault {
-    const made = this.#world.rules.delay(api, fault)
-    return this.#noted(made, `${api}${about(fault)} waits for ${fault.ms} ms`)
+    const added = this.#world.rules.delay(api, fault)
+    return this.#recordFault(added, `${api}${topicSuffix(fault)} waits for ${fault.ms} ms`)
   }
 
   async advance(duration: Duration): Promise<void> {
     const ms = durationMs(duration)
-    this.#world.chronicle.note(`${typeof duration === 'number' ? `${duration} ms` : duration} pass`)
+    this.#world.history.record(`${typeof duration === 'number' ? `${duration} ms` : duration} pass`)
     await this.#world.advance(ms)
   }
 
   history(): string[] {
-    return this.#world.chronicle.lines()
+    return this.#world.history.lines()
   }
 
   close(): Promise<void> {
@@ -114,8 +114,8 @@ export class ControlledCluster implements TestCluster {
     return this.close()
   }
 
-  #noted(fault: Fault, words: string): Fault {
-    this.#world.chronicle.note(() => `${words}: struck ${fault.struck} times`)
+  #recordFault(fault: Fault, text: string): Fault {
+    this.#world.history.record(() => `${text}: struck ${fault.struck} times`)
     return fault
   }
 
@@ -126,6 +126,6 @@ export class ControlledCluster implements TestCluster {
   }
 }
 
-function about({ topic }: { readonly topic?: string | undefined }): string {
+function topicSuffix({ topic }: { readonly topic?: string | undefined }): string {
   return topic === undefined ? '' : ` of ${topic}`
 }

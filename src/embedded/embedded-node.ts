@@ -18,17 +18,17 @@ import type { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
 import type { VirtualPeers } from '../simulation/virtual-peers.ts'
-import type { Calendar, LifeClocks } from './calendar.ts'
-import { ClientDoor } from './client-door.ts'
+import type { Calendar, IncarnationClocks } from './calendar.ts'
+import { ClientPort } from './client-door.ts'
 import { LiveEvents } from './live-events.ts'
 import { NodeNetwork } from './node-network.ts'
-import type { NodeStorage, StorageLife } from './node-storage.ts'
+import type { NodeStorage, IncarnationStorage } from './node-storage.ts'
 
 const QUORUM_PORT = 9093
 const DESCRIPTORS = 10_000
 
 /** The environment that all nodes of a cluster share. */
-export interface EmbeddedMachines {
+export interface NodeEnvironment {
   readonly clock: Clock
   readonly hostTurn: () => Promise<void>
   readonly realNetwork: Network
@@ -37,11 +37,11 @@ export interface EmbeddedMachines {
   readonly peers: VirtualPeers
   readonly random: SeededRandom
   /** Unseeded, so that two clusters with the same seed do not pick the same ports. */
-  readonly doorRandom: Random
+  readonly portRandom: Random
   /** Maps a loopback port to its node's virtual host. */
   readonly hostAt: (port: number) => string | undefined
   readonly logOf: (nodeId: number) => Log
-  readonly around: (nodeId: number) => BrokerOptions
+  readonly brokerOptions: (nodeId: number) => BrokerOptions
 }
 
 export interface EmbeddedNodeOptions {
@@ -51,13 +51,13 @@ export interface EmbeddedNodeOptions {
   readonly storage: NodeStorage
 }
 
-interface Life {
+interface Incarnation {
   readonly broker: Broker
   readonly ends: HostLife
   readonly events: LiveEvents
-  readonly clocks: LifeClocks
+  readonly clocks: IncarnationClocks
   readonly network: NodeNetwork
-  readonly storage: StorageLife
+  readonly storage: IncarnationStorage
   /** Rejects when the incarnation ends. */
   readonly ended: Promise<never>
   readonly end: (error: Error) => void
@@ -66,65 +66,65 @@ interface Life {
 export class EmbeddedNode {
   readonly id: number
   readonly host: string
-  readonly door: ClientDoor
+  readonly clientPort: ClientPort
   readonly #options: EmbeddedNodeOptions
-  readonly #machines: EmbeddedMachines
-  #life: Life | null = null
-  #lives = 0
+  readonly #environment: NodeEnvironment
+  #incarnation: Incarnation | null = null
+  #incarnationCount = 0
 
-  constructor(options: EmbeddedNodeOptions, machines: EmbeddedMachines) {
+  constructor(options: EmbeddedNodeOptions, environment: NodeEnvironment) {
     this.id = options.id
     this.host = hostOf(options.id)
-    this.door = new ClientDoor(machines.realNetwork, machines.doorRandom, machines.clock)
+    this.clientPort = new ClientPort(environment.realNetwork, environment.portRandom, environment.clock)
     this.#options = options
-    this.#machines = machines
+    this.#environment = environment
   }
 
   get isRunning(): boolean {
-    return this.#life !== null
+    return this.#incarnation !== null
   }
 
   /** True if no disk operation is pending and no network event is due. */
   get isIdle(): boolean {
-    return this.#options.storage.isIdle && (this.#life?.events.isIdle ?? true)
+    return this.#options.storage.isIdle && (this.#incarnation?.events.isIdle ?? true)
   }
 
   /** Starts a new incarnation, and resolves when it is ready. */
   async start(): Promise<void> {
-    if (this.#life !== null) throw new Error(`node ${this.id} is already running`)
-    const life = this.#beget()
-    this.#life = life
-    life.broker.onFailed(() => void this.#end(life))
+    if (this.#incarnation !== null) throw new Error(`node ${this.id} is already running`)
+    const incarnation = this.#createIncarnation()
+    this.#incarnation = incarnation
+    incarnation.broker.onFailed(() => void this.#end(incarnation))
     try {
-      await Promise.race([life.broker.start(), life.ended])
+      await Promise.race([incarnation.broker.start(), incarnation.ended])
     } catch (error) {
-      await this.#end(life)
+      await this.#end(incarnation)
       throw error
     }
   }
 
   /** Acts like SIGKILL. Resolves when the port is free and no disk operation is pending. */
   async kill(): Promise<void> {
-    if (this.#life !== null) await this.#end(this.#life)
+    if (this.#incarnation !== null) await this.#end(this.#incarnation)
   }
 
   /** Stops reading from clients until `release`. */
   hold(): void {
-    this.#life?.network.hold()
+    this.#incarnation?.network.hold()
   }
 
   release(): void {
-    this.#life?.network.release()
+    this.#incarnation?.network.release()
   }
 
-  #beget(): Life {
-    const { clock, hostTurn, realNetwork, calendar, network, peers, hostAt, logOf, around } = this.#machines
+  #createIncarnation(): Incarnation {
+    const { clock, hostTurn, realNetwork, calendar, network, peers, hostAt, logOf, brokerOptions } = this.#environment
     const clocks = calendar.clocksOver(clock)
     const events = new LiveEvents(clocks.clock, hostTurn)
     const ends: HostLife = { host: this.host, source: events }
     const storage = this.#options.storage.begin()
-    this.#lives++
-    const ownNetwork = new NodeNetwork(ends, network, this.door, realNetwork, hostAt)
+    this.#incarnationCount++
+    const ownNetwork = new NodeNetwork(ends, network, this.clientPort, realNetwork, hostAt)
     const broker = createBroker(
       this.#config(),
       {
@@ -133,26 +133,26 @@ export class EmbeddedNode {
         disk: storage.disk,
         network: ownNetwork,
         peers: peers.of(ends),
-        random: this.#machines.random.stream(`${this.host}-${this.#lives}`),
+        random: this.#environment.random.stream(`${this.host}-${this.#incarnationCount}`),
         log: logOf(this.id),
         descriptorsMax: DESCRIPTORS,
       },
-      around(this.id),
+      brokerOptions(this.id),
     )
     const { promise: ended, reject: end } = Promise.withResolvers<never>()
     return { broker, ends, events, clocks, network: ownNetwork, storage, ended, end }
   }
 
-  async #end(life: Life): Promise<void> {
-    if (this.#life !== life) return
-    this.#life = null
-    life.end(new Error(`node ${this.id} was killed during startup`))
-    life.clocks.end()
-    const stored = life.storage.end()
-    this.#machines.network.end(life.ends)
-    this.#machines.peers.end(life.ends)
-    life.events.end()
-    await Promise.all([life.network.die(), stored])
+  async #end(incarnation: Incarnation): Promise<void> {
+    if (this.#incarnation !== incarnation) return
+    this.#incarnation = null
+    incarnation.end(new Error(`node ${this.id} was killed during startup`))
+    incarnation.clocks.end()
+    const stored = incarnation.storage.end()
+    this.#environment.network.end(incarnation.ends)
+    this.#environment.peers.end(incarnation.ends)
+    incarnation.events.end()
+    await Promise.all([incarnation.network.die(), stored])
   }
 
   #config() {
@@ -164,14 +164,14 @@ export class EmbeddedNode {
         ...settings,
         'node.id': String(this.id),
         'log.dirs': storage.directory,
-        listeners: `PLAINTEXT://${this.door.host}:${this.door.port},CONTROLLER://${this.host}:${QUORUM_PORT}`,
+        listeners: `PLAINTEXT://${this.clientPort.host}:${this.clientPort.port},CONTROLLER://${this.host}:${QUORUM_PORT}`,
         'controller.quorum.voters': voters.map((id) => `${id}@${hostOf(id)}:${QUORUM_PORT}`).join(','),
       }),
     })
     if (!loaded.ok) throw new Error(loaded.problems.join('; '))
     // All nodes have the same configs, so report warnings only once.
-    if (this.id === voters[0] && this.#lives === 1)
-      for (const warning of loaded.warnings) this.#machines.logOf(this.id).error(`setting ${warning}`)
+    if (this.id === voters[0] && this.#incarnationCount === 1)
+      for (const warning of loaded.warnings) this.#environment.logOf(this.id).error(`setting ${warning}`)
     return loaded.config
   }
 }

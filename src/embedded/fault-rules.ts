@@ -6,12 +6,12 @@
  * that topic.
  */
 import { type ErrorName, errorCode } from '../protocol/errors.ts'
-import { type ApiName, refusals } from './refusals.ts'
+import { type ApiName, errorResponders } from './refusals.ts'
 import { type TopicApiName, topicLists } from './topic-lists.ts'
 
 export type FaultCode = Exclude<ErrorName, 'NONE'>
 
-interface Bounds {
+interface FaultLimit {
   /** How many requests the fault applies to. Default: unlimited. */
   readonly times?: number
 }
@@ -20,7 +20,7 @@ type OfTopic<A extends ApiName> = A extends TopicApiName
   ? { readonly topic?: string }
   : { readonly topic?: never }
 
-export type FailFault<A extends ApiName = ApiName> = Bounds &
+export type FailFault<A extends ApiName = ApiName> = FaultLimit &
   OfTopic<A> & {
     readonly code: FaultCode
     /**
@@ -30,7 +30,7 @@ export type FailFault<A extends ApiName = ApiName> = Bounds &
     readonly carriedOut?: boolean
   }
 
-export type DelayFault<A extends ApiName = ApiName> = Bounds &
+export type DelayFault<A extends ApiName = ApiName> = FaultLimit &
   OfTopic<A> & {
     /** How long the request waits before it is processed. */
     readonly ms: number
@@ -44,7 +44,7 @@ export interface Fault {
   end(): void
 }
 
-export interface RefusalStrike {
+export interface InjectedError {
   readonly code: number
   readonly topic: string | null
   readonly carriedOut: boolean
@@ -53,18 +53,18 @@ export interface RefusalStrike {
 interface Rule {
   readonly api: ApiName
   readonly topic: string | null
-  readonly effect: { readonly delayMs: number } | Omit<RefusalStrike, 'topic'>
+  readonly effect: { readonly delayMs: number } | Omit<InjectedError, 'topic'>
   timesLeft: number
   struck: number
 }
 
 /** The faults for one request. */
-export interface Strike {
+export interface Injection {
   readonly delayMs: number
-  readonly refusal: RefusalStrike | null
+  readonly error: InjectedError | null
 }
 
-const UNHARMED: Strike = { delayMs: 0, refusal: null }
+const NO_INJECTION: Injection = { delayMs: 0, error: null }
 
 export class FaultRules {
   #rules: Rule[] = []
@@ -87,33 +87,33 @@ export class FaultRules {
   /**
    * Returns the faults for a request and counts them. `names` reports whether the request includes a topic.
    */
-  strike(api: ApiName, names: (topic: string) => boolean): Strike {
-    if (this.#rules.length === 0) return UNHARMED
-    let { delayMs, refusal } = UNHARMED
+  match(api: ApiName, names: (topic: string) => boolean): Injection {
+    if (this.#rules.length === 0) return NO_INJECTION
+    let { delayMs, error } = NO_INJECTION
     for (const rule of [...this.#rules]) {
       if (rule.api !== api || (rule.topic !== null && !names(rule.topic))) continue
       if ('delayMs' in rule.effect) {
         if (delayMs > 0) continue
         delayMs = rule.effect.delayMs
       } else {
-        if (refusal !== null) continue
-        refusal = { ...rule.effect, topic: rule.topic }
+        if (error !== null) continue
+        error = { ...rule.effect, topic: rule.topic }
       }
       rule.struck++
       if (--rule.timesLeft === 0) this.#end(rule)
     }
-    return { delayMs, refusal }
+    return { delayMs, error }
   }
 
   clear(): void {
     this.#rules = []
   }
 
-  #add(api: ApiName, bounds: Bounds & { readonly topic?: string }, effect: Rule['effect']): Fault {
+  #add(api: ApiName, bounds: FaultLimit & { readonly topic?: string }, effect: Rule['effect']): Fault {
     const { times = Number.POSITIVE_INFINITY, topic = null } = bounds
-    if (!Object.hasOwn(refusals, api))
+    if (!Object.hasOwn(errorResponders, api))
       throw new RangeError(
-        `"${api}" is not a supported API; use one of ${Object.keys(refusals).join(', ')}`,
+        `"${api}" is not a supported API; use one of ${Object.keys(errorResponders).join(', ')}`,
       )
     if (times !== Number.POSITIVE_INFINITY && (!Number.isInteger(times) || times < 1))
       throw new RangeError(`times: ${times} is not a positive integer`)

@@ -15,12 +15,12 @@ import { errorCode } from '../protocol/errors.ts'
 import type { FetchRequest } from '../protocol/messages/fetch.ts'
 import type { MetadataRequest } from '../protocol/messages/metadata.ts'
 import type { ProduceRequest } from '../protocol/messages/produce.ts'
-import type { FaultRules, RefusalStrike } from './fault-rules.ts'
-import { type ApiName, type Refusing, refusals } from './refusals.ts'
+import type { FaultRules, InjectedError } from './fault-rules.ts'
+import { type ApiName, type ErrorContext, errorResponders } from './refusals.ts'
 import {
-  answeredTopics,
-  answerWith,
-  askedTopics,
+  responseTopics,
+  responseWith,
+  requestedTopics,
   hasTopics,
   type NameOf,
   requestWith,
@@ -48,25 +48,25 @@ export function faultyHandlers(rules: FaultRules, isNode: (address: string) => b
           handler.handle(request, call)
           return
         }
-        const strike = rules.strike(api, (topic) => asksFor(api, request, call, topic))
-        const goOn = (later: Call<unknown>): void => {
-          if (strike.refusal === null) handler.handle(request, later)
-          else new StruckRequest(handler, api, request, later, strike.refusal).answer()
+        const injection = rules.match(api, (topic) => includesTopic(api, request, call, topic))
+        const proceed = (later: Call<unknown>): void => {
+          if (injection.error === null) handler.handle(request, later)
+          else new FailedRequest(handler, api, request, later, injection.error).respond()
         }
-        if (strike.delayMs > 0) holdBack(call, strike.delayMs, goOn)
-        else goOn(call)
+        if (injection.delayMs > 0) delayCall(call, injection.delayMs, proceed)
+        else proceed(call)
       },
     }
   })
 }
 
 /** Keeps the request's frame during the delay, and hands it to the handler if the handler keeps it too. */
-function holdBack(call: Call<unknown>, delayMs: number, goOn: (call: Call<unknown>) => void): void {
+function delayCall(call: Call<unknown>, delayMs: number, proceed: (call: Call<unknown>) => void): void {
   const release = call.keepFrame()
   call.broker.world.clock.schedule(delayMs, () => {
     let isKept = false
-    goOn(
-      callLike(call, {
+    proceed(
+      withOverrides(call, {
         keepFrame() {
           isKept = true
           return release
@@ -78,19 +78,19 @@ function holdBack(call: Call<unknown>, delayMs: number, goOn: (call: Call<unknow
 }
 
 /** Returns `call` with some methods overridden. */
-function callLike(
+function withOverrides(
   call: Call<unknown>,
-  own: Partial<Pick<Call<unknown>, 'reply' | 'keepFrame'>>,
+  overrides: Partial<Pick<Call<unknown>, 'reply' | 'keepFrame'>>,
 ): Call<unknown> {
   return {
     apiVersion: call.apiVersion,
     clientId: call.clientId,
     connection: call.connection,
     broker: call.broker,
-    reply: own.reply ?? ((body, sent) => call.reply(body, sent)),
+    reply: overrides.reply ?? ((body, sent) => call.reply(body, sent)),
     completeWithoutResponse: () => call.completeWithoutResponse(),
     disconnect: (reason) => call.disconnect(reason),
-    keepFrame: own.keepFrame ?? (() => call.keepFrame()),
+    keepFrame: overrides.keepFrame ?? (() => call.keepFrame()),
     get memory() {
       return call.memory
     },
@@ -101,18 +101,18 @@ function namesOf(call: Call<unknown>): NameOf {
   return (topicId) => call.broker.quorum.image.topics.get(topicId)?.name
 }
 
-function asksFor(api: ApiName, request: unknown, call: Call<unknown>, topic: string): boolean {
+function includesTopic(api: ApiName, request: unknown, call: Call<unknown>, topic: string): boolean {
   if (!hasTopics(api)) return false
-  const asked = api === 'Fetch' ? wholeFetch(request as FetchRequest, call) : request
-  const topics = askedTopics(api, asked, namesOf(call))
+  const requested = api === 'Fetch' ? wholeFetch(request as FetchRequest, call) : request
+  const topics = requestedTopics(api, requested, namesOf(call))
   return (
     topics.includes(topic) ||
-    (asksForAll(api, asked, call.apiVersion) && call.broker.quorum.image.topicIds.has(topic))
+    (requestsAllTopics(api, requested, call.apiVersion) && call.broker.quorum.image.topicIds.has(topic))
   )
 }
 
 /** In some APIs, a null or empty topic list means all topics. */
-function asksForAll(api: ApiName, request: unknown, apiVersion: number): boolean {
+function requestsAllTopics(api: ApiName, request: unknown, apiVersion: number): boolean {
   const { topics } = request as { readonly topics?: readonly unknown[] | null }
   const meansAllByNone = api === 'DescribeTopicPartitions' || (api === 'Metadata' && apiVersion === 0)
   return (api === 'Metadata' && topics === null) || (meansAllByNone && topics?.length === 0)
@@ -131,102 +131,102 @@ function wholeFetch(request: FetchRequest, { broker }: Call<unknown>): FetchRequ
 }
 
 /** A request that gets an injected error. */
-class StruckRequest {
+class FailedRequest {
   readonly #handler: Handler
   readonly #api: ApiName
   readonly #request: unknown
   readonly #call: Call<unknown>
-  readonly #refusal: RefusalStrike
-  readonly #refusing: Refusing
+  readonly #error: InjectedError
+  readonly #errorContext: ErrorContext
   readonly #nameOf: NameOf
 
-  constructor(handler: Handler, api: ApiName, request: unknown, call: Call<unknown>, refusal: RefusalStrike) {
+  constructor(handler: Handler, api: ApiName, request: unknown, call: Call<unknown>, error: InjectedError) {
     this.#handler = handler
     this.#api = api
     this.#request = request
     this.#call = call
-    this.#refusal = refusal
+    this.#error = error
     const { apiVersion } = call
-    const code = codeForVersion(handler.api.key, apiVersion, refusal.code)
-    this.#refusing = { code, apiVersion, message: errorMessage(code) }
+    const code = codeForVersion(handler.api.key, apiVersion, error.code)
+    this.#errorContext = { code, apiVersion, message: errorMessage(code) }
     this.#nameOf = namesOf(call)
   }
 
-  answer(): void {
+  respond(): void {
     const api = this.#api
     if (api === 'Produce' && (this.#request as ProduceRequest).acks === ACKS_NONE) {
       // There is no response, so close the connection as the broker would.
-      this.#call.disconnect(`injected error ${this.#refusing.code} into a Produce request with acks=0`)
+      this.#call.disconnect(`injected error ${this.#errorContext.code} into a Produce request with acks=0`)
       return
     }
-    if (api === 'Fetch') this.#answerFetch(this.#request as FetchRequest)
-    else if (this.#refusal.carriedOut) this.#carryOut(this.#request, this.#request)
-    else if (hasTopics(api)) this.#answerTopics(api)
-    else this.#call.reply(this.#refused(this.#request))
+    if (api === 'Fetch') this.#respondToFetch(this.#request as FetchRequest)
+    else if (this.#error.carriedOut) this.#execute(this.#request, this.#request)
+    else if (hasTopics(api)) this.#respondPerTopic(api)
+    else this.#call.reply(this.#errorResponse(this.#request))
   }
 
-  #answerTopics(api: TopicApiName): void {
-    if (asksForAll(api, this.#request, this.#call.apiVersion)) {
-      this.#carryOut(this.#request, null)
+  #respondPerTopic(api: TopicApiName): void {
+    if (requestsAllTopics(api, this.#request, this.#call.apiVersion)) {
+      this.#execute(this.#request, null)
       return
     }
-    const rest = requestWith(api, this.#request, this.#nameOf, (topic) => !this.#isStruck(topic))
-    if (askedTopics(api, rest, this.#nameOf).length > 0) this.#carryOut(rest, this.#request)
+    const rest = requestWith(api, this.#request, this.#nameOf, (topic) => !this.#isFailed(topic))
+    if (requestedTopics(api, rest, this.#nameOf).length > 0) this.#execute(rest, this.#request)
     // Metadata must still list the brokers: clients take a response without any for a starting broker's and
     // ignore its errors. Keep the topics, because an empty list means all topics in version 0, but do not
     // create them.
     else if (api === 'Metadata')
-      this.#carryOut({ ...(this.#request as MetadataRequest), allowAutoTopicCreation: false }, this.#request)
-    else this.#call.reply(this.#refused(this.#request))
+      this.#execute({ ...(this.#request as MetadataRequest), allowAutoTopicCreation: false }, this.#request)
+    else this.#call.reply(this.#errorResponse(this.#request))
   }
 
-  #answerFetch(request: FetchRequest): void {
-    if (SESSION_CODES.has(this.#refusing.code)) {
-      this.#call.reply({ throttleTimeMs: 0, errorCode: this.#refusing.code, responses: [] })
+  #respondToFetch(request: FetchRequest): void {
+    if (SESSION_CODES.has(this.#errorContext.code)) {
+      this.#call.reply({ throttleTimeMs: 0, errorCode: this.#errorContext.code, responses: [] })
       return
     }
     const whole = oncePerPartition(wholeFetch(request, this.#call))
-    this.#carryOut({ ...request, maxWaitMs: 0 }, whole)
+    this.#execute({ ...request, maxWaitMs: 0 }, whole)
   }
 
   /**
    * Executes `request`, then overwrites the results of the failed topics. Those come from `requested`, or
    * from the response if it is null.
    */
-  #carryOut(request: unknown, asked: unknown): void {
+  #execute(request: unknown, requested: unknown): void {
     const api = this.#api
     const reply = (body: unknown, sent?: () => void): void => {
       if (!hasTopics(api)) {
-        this.#call.reply(this.#refused(asked), sent)
+        this.#call.reply(this.#errorResponse(requested), sent)
         return
       }
-      const isStruck = (topic: string | undefined): boolean => this.#isStruck(topic)
-      const named = asked ?? { topics: answeredTopics(api, body) }
-      const refused = this.#refused(requestWith(api, named, this.#nameOf, isStruck))
-      this.#call.reply(answerWith(api, body, refused, this.#nameOf, isStruck), sent)
+      const isFailed = (topic: string | undefined): boolean => this.#isFailed(topic)
+      const named = requested ?? { topics: responseTopics(api, body) }
+      const errors = this.#errorResponse(requestWith(api, named, this.#nameOf, isFailed))
+      this.#call.reply(responseWith(api, body, errors, this.#nameOf, isFailed), sent)
     }
-    this.#handler.handle(request, callLike(this.#call, { reply }))
+    this.#handler.handle(request, withOverrides(this.#call, { reply }))
   }
 
-  #isStruck(topic: string | undefined): boolean {
-    return this.#refusal.topic === null || topic === this.#refusal.topic
+  #isFailed(topic: string | undefined): boolean {
+    return this.#error.topic === null || topic === this.#error.topic
   }
 
-  #refused(request: unknown): unknown {
-    const answer = refusals[this.#api].answer(request, this.#refusing)
-    return this.#refusing.code === errorCode.NOT_LEADER_OR_FOLLOWER ? this.#withLeaders(answer) : answer
+  #errorResponse(request: unknown): unknown {
+    const errorBody = errorResponders[this.#api].respond(request, this.#errorContext)
+    return this.#errorContext.code === errorCode.NOT_LEADER_OR_FOLLOWER ? this.#withLeaders(errorBody) : errorBody
   }
 
   /** Adds the leader hints that accompany NOT_LEADER_OR_FOLLOWER (KIP-951). */
-  #withLeaders(answer: unknown): unknown {
-    const { apiVersion } = this.#refusing
-    const isTold =
+  #withLeaders(errorBody: unknown): unknown {
+    const { apiVersion } = this.#errorContext
+    const hasLeaderHints =
       (this.#api === 'Produce' && apiVersion >= FIRST_PRODUCE_WITH_LEADERS) ||
       (this.#api === 'Fetch' && apiVersion >= FIRST_FETCH_WITH_LEADERS)
-    if (!isTold) return answer
+    if (!hasLeaderHints) return errorBody
     const leaders = new CurrentLeaders(this.#call as Call<never>)
-    const { responses, ...rest } = answer as { readonly responses: readonly Record<string, unknown>[] }
-    const told = responses.map((response) => {
+    const { responses, ...rest } = errorBody as { readonly responses: readonly Record<string, unknown>[] }
+    const hinted = responses.map((response) => {
       const list = this.#api === 'Produce' ? 'partitionResponses' : 'partitions'
       const topic = { name: String(response.name ?? response.topic ?? ''), topicId: String(response.topicId) }
       const partitions = (response[list] as readonly Record<string, unknown>[]).map((partition) => ({
@@ -235,7 +235,7 @@ class StruckRequest {
       }))
       return { ...response, [list]: partitions }
     })
-    return { ...rest, responses: told, nodeEndpoints: leaders.endpoints }
+    return { ...rest, responses: hinted, nodeEndpoints: leaders.endpoints }
   }
 }
 

@@ -2,7 +2,7 @@
 import { createTopic } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type OutgoingRecord, Producer } from '../client/producer.ts'
-import { type InitialRecord, replicaCount, spelled, type TestClusterOptions } from './cluster-options.ts'
+import { type InitialRecord, replicaCount, stringifyConfigs, type TestClusterOptions } from './cluster-options.ts'
 
 export function hasInitialData({ topics = [], records = {} }: TestClusterOptions): boolean {
   return topics.length > 0 || Object.keys(records).length > 0
@@ -17,7 +17,7 @@ export async function makeInitialData(client: Cluster, options: TestClusterOptio
       replicationFactor = replicaCount(options),
       configs = {},
     } = typeof topic === 'string' ? { name: topic } : topic
-    await createTopic(client, { name, partitions, replicationFactor, configs: spelled(configs) })
+    await createTopic(client, { name, partitions, replicationFactor, configs: stringifyConfigs(configs) })
   }
   const producer = new Producer(client)
   for (const [topic, records] of Object.entries(options.records ?? {}))

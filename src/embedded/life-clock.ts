@@ -15,7 +15,7 @@ export interface Ahead {
 
 const NEVER: Timer = { cancel() {} }
 
-export class LifeClock implements Clock {
+export class IncarnationClock implements Clock {
   readonly #base: Clock
   readonly #ahead: () => Ahead
   #heap = new TimerHeap()
@@ -56,7 +56,7 @@ export class LifeClock implements Clock {
   }
 
   /** Returns true if any timer fired. */
-  look(): boolean {
+  runDue(): boolean {
     const nowMs = this.monotonicMs()
     let hasRun = false
     while (this.#heap.runOne(nowMs)) hasRun = true
@@ -78,6 +78,6 @@ export class LifeClock implements Clock {
     if (this.#isOver || dueMs >= this.#armedForMs) return
     this.#armed.cancel()
     this.#armedForMs = dueMs
-    this.#armed = this.#base.schedule(Math.max(0, dueMs - this.#base.monotonicMs()), () => void this.look())
+    this.#armed = this.#base.schedule(Math.max(0, dueMs - this.#base.monotonicMs()), () => void this.runDue())
   }
 }

@@ -16,24 +16,24 @@ import {
   type OpenMode,
 } from '../runtime/disk.ts'
 
-interface Life {
+interface Incarnation {
   isOver: boolean
-  underWay: number
+  inFlight: number
   /** Called when the last operation in flight completes. */
   drained: () => void
-  readonly files: Set<LifeFile>
+  readonly files: Set<IncarnationFile>
 }
 
-class LifeFile implements DiskFile {
+class IncarnationFile implements DiskFile {
   readonly #file: DiskFile
-  readonly #life: Life
-  #underWay = 0
+  readonly #incarnation: Incarnation
+  #inFlight = 0
   #isClosed = false
 
-  constructor(file: DiskFile, life: Life) {
+  constructor(file: DiskFile, incarnation: Incarnation) {
     this.#file = file
-    this.#life = life
-    life.files.add(this)
+    this.#incarnation = incarnation
+    incarnation.files.add(this)
   }
 
   get path(): string {
@@ -81,36 +81,36 @@ class LifeFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#life.files.delete(this)
+    this.#incarnation.files.delete(this)
     this.#file.close()
   }
 
-  lifeEnded(): void {
-    if (this.#underWay === 0) this.close()
+  closeWhenIdle(): void {
+    if (this.#inFlight === 0) this.close()
   }
 
   #use(): DiskFile {
-    if (this.#life.isOver)
+    if (this.#incarnation.isOver)
       throw new DiskError('EBADF', this.path, `the process that opened ${this.path} is dead`)
     return this.#file
   }
 
   #whileAlive<T extends readonly unknown[]>(done: (...results: T) => void): (...results: T) => void {
-    this.#underWay++
-    this.#life.underWay++
+    this.#inFlight++
+    this.#incarnation.inFlight++
     return (...results) => {
-      this.#underWay--
-      this.#life.underWay--
-      if (!this.#life.isOver) done(...results)
-      else if (this.#underWay === 0) this.close()
-      if (this.#life.underWay === 0) this.#life.drained()
+      this.#inFlight--
+      this.#incarnation.inFlight--
+      if (!this.#incarnation.isOver) done(...results)
+      else if (this.#inFlight === 0) this.close()
+      if (this.#incarnation.inFlight === 0) this.#incarnation.drained()
     }
   }
 }
 
-export class LifeDisk implements Disk {
+export class IncarnationDisk implements Disk {
   readonly #disk: Disk
-  readonly #life: Life = { isOver: false, underWay: 0, drained: () => {}, files: new Set() }
+  readonly #incarnation: Incarnation = { isOver: false, inFlight: 0, drained: () => {}, files: new Set() }
   readonly #locks = new Set<DirectoryLock>()
 
   constructor(disk: Disk) {
@@ -118,23 +118,23 @@ export class LifeDisk implements Disk {
   }
 
   get isIdle(): boolean {
-    return this.#life.isOver || this.#life.underWay === 0
+    return this.#incarnation.isOver || this.#incarnation.inFlight === 0
   }
 
   /** Resolves when no operation is in flight and all files and locks are released. */
   async end(): Promise<void> {
-    const life = this.#life
-    life.isOver = true
-    for (const file of [...life.files]) file.lifeEnded()
-    if (life.underWay > 0)
+    const incarnation = this.#incarnation
+    incarnation.isOver = true
+    for (const file of [...incarnation.files]) file.closeWhenIdle()
+    if (incarnation.inFlight > 0)
       await new Promise<void>((resolve) => {
-        life.drained = resolve
+        incarnation.drained = resolve
       })
     for (const lock of this.#locks) lock.release()
   }
 
   open(path: string, mode: OpenMode): DiskFile {
-    return new LifeFile(this.#use(path).open(path, mode), this.#life)
+    return new IncarnationFile(this.#use(path).open(path, mode), this.#incarnation)
   }
 
   list(path: string): DirectoryEntry[] {
@@ -162,11 +162,11 @@ export class LifeDisk implements Disk {
   }
 
   syncDirectory(path: string, done: (error: DiskError | null) => void): void {
-    this.#life.underWay++
+    this.#incarnation.inFlight++
     this.#use(path).syncDirectory(path, (error) => {
-      this.#life.underWay--
-      if (!this.#life.isOver) done(error)
-      if (this.#life.underWay === 0) this.#life.drained()
+      this.#incarnation.inFlight--
+      if (!this.#incarnation.isOver) done(error)
+      if (this.#incarnation.inFlight === 0) this.#incarnation.drained()
     })
   }
 
@@ -185,7 +185,7 @@ export class LifeDisk implements Disk {
   }
 
   #use(path: string): Disk {
-    if (this.#life.isOver) throw new DiskError('EBADF', path, `the process that uses ${path} is dead`)
+    if (this.#incarnation.isOver) throw new DiskError('EBADF', path, `the process that uses ${path} is dead`)
     return this.#disk
   }
 }

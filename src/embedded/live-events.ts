@@ -53,11 +53,11 @@ export class LiveEvents implements Events {
     this.#armed.cancel()
     this.#armedForMs = dueMs
     const waitMs = dueMs - this.#clock.monotonicMs()
-    if (waitMs > 0) this.#armed = this.#clock.schedule(waitMs, () => this.#look())
-    else void this.#hostTurn().then(() => this.#look())
+    if (waitMs > 0) this.#armed = this.#clock.schedule(waitMs, () => this.#runDue())
+    else void this.#hostTurn().then(() => this.#runDue())
   }
 
-  #look(): void {
+  #runDue(): void {
     const nowMs = this.#clock.monotonicMs()
     while (this.#heap.runOne(nowMs)) {}
     this.#armedForMs = Number.POSITIVE_INFINITY

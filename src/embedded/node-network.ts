@@ -7,7 +7,7 @@
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
 import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
-import type { ClientDoor } from './client-door.ts'
+import type { ClientPort } from './client-door.ts'
 
 /** A client connection that ends with the incarnation that accepted it. */
 class ClientSocket implements Connection {
@@ -98,46 +98,46 @@ class ClientSocket implements Connection {
 }
 
 export class NodeNetwork implements Network {
-  readonly #life: HostLife
+  readonly #incarnation: HostLife
   readonly #virtual: Network
-  readonly #door: ClientDoor
+  readonly #clientPort: ClientPort
   readonly #real: Network
   readonly #hostAt: (port: number) => string | undefined
   readonly #sockets = new Set<ClientSocket>()
-  readonly #pages = new Set<Listener>()
+  readonly #httpListeners = new Set<Listener>()
   /** Connections accepted during a `hold`. Null outside one. */
   #waiting: (() => void)[] | null = null
 
   /** `hostAt` maps a loopback port to its node's virtual host. */
   constructor(
-    life: HostLife,
+    incarnation: HostLife,
     virtual: VirtualNetwork,
-    door: ClientDoor,
+    clientPort: ClientPort,
     real: Network,
     hostAt: (port: number) => string | undefined,
   ) {
-    this.#life = life
-    this.#virtual = virtual.of(life)
-    this.#door = door
+    this.#incarnation = incarnation
+    this.#virtual = virtual.of(incarnation)
+    this.#clientPort = clientPort
     this.#real = real
     this.#hostAt = hostAt
   }
 
   async listen(_host: string, _port: number, accept: (connection: Connection) => void): Promise<Listener> {
-    await this.#door.open((socket) => {
+    await this.#clientPort.open((socket) => {
       const client = new ClientSocket(socket, (gone) => this.#sockets.delete(gone))
       this.#sockets.add(client)
       if (this.#waiting === null) accept(client)
       else this.#waiting.push(() => accept(client))
     })
-    const { host, port } = this.#door
-    const fromNodes = await this.#virtual.listen(this.#life.host, port, accept)
+    const { host, port } = this.#clientPort
+    const fromNodes = await this.#virtual.listen(this.#incarnation.host, port, accept)
     return {
       host,
       port,
       close: async () => {
         await fromNodes.close()
-        await this.#door.shut()
+        await this.#clientPort.close()
       },
     }
   }
@@ -148,12 +148,12 @@ export class NodeNetwork implements Network {
 
   async serveHttp(...page: Parameters<Network['serveHttp']>): Promise<Listener> {
     const listener = await this.#real.serveHttp(...page)
-    this.#pages.add(listener)
+    this.#httpListeners.add(listener)
     return listener
   }
 
   localAddresses(): string[] {
-    return [this.#door.host]
+    return [this.#clientPort.host]
   }
 
   /** Stops reading from clients until `release`. */
@@ -174,6 +174,6 @@ export class NodeNetwork implements Network {
     for (const socket of this.#sockets) socket.die()
     this.#sockets.clear()
     this.#waiting = null
-    await Promise.all([this.#door.shut(), ...[...this.#pages].map((page) => page.close())])
+    await Promise.all([this.#clientPort.close(), ...[...this.#httpListeners].map((page) => page.close())])
   }
 }

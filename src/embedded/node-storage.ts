@@ -6,10 +6,10 @@
 import type { Clock } from '../runtime/clock.ts'
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import { MemoryDisk } from '../runtime/memory-disk.ts'
-import { LifeDisk } from './life-disk.ts'
+import { IncarnationDisk } from './life-disk.ts'
 
 /** The disk of one incarnation. */
-export interface StorageLife {
+export interface IncarnationStorage {
   readonly disk: Disk
   /** Resolves when no operation is in flight. */
   end(): Promise<void>
@@ -20,18 +20,18 @@ export interface NodeStorage {
   readonly directory: string
   /** True if no operation is in flight. */
   readonly isIdle: boolean
-  begin(): StorageLife
+  begin(): IncarnationStorage
 }
 
 /** Does not track durability, because these clusters never lose power. */
 export function memoryStorage(clock: Clock): NodeStorage {
   const directory = '/data'
-  let underWay = 0
+  let inFlight = 0
   const disk = new MemoryDisk({
     later(callback) {
-      underWay++
+      inFlight++
       clock.endOfTurn(() => {
-        underWay--
+        inFlight--
         callback()
       })
     },
@@ -42,24 +42,24 @@ export function memoryStorage(clock: Clock): NodeStorage {
   return {
     directory,
     get isIdle() {
-      return underWay === 0
+      return inFlight === 0
     },
     begin: () => ({ disk, end: async () => disk.killed() }),
   }
 }
 
 /** Stores the data as a real broker would, under `parent`, which must exist. */
-export function folderStorage(realDisk: Disk, folder: string, host: string): NodeStorage {
-  let disk: LifeDisk | null = null
+export function directoryStorage(realDisk: Disk, parent: string, host: string): NodeStorage {
+  let disk: IncarnationDisk | null = null
   return {
-    directory: joinPath(folder, host),
+    directory: joinPath(parent, host),
     get isIdle() {
       return disk?.isIdle ?? true
     },
     begin() {
-      const begun = new LifeDisk(realDisk)
-      disk = begun
-      return { disk: begun, end: () => begun.end() }
+      const current = new IncarnationDisk(realDisk)
+      disk = current
+      return { disk: current, end: () => current.end() }
     },
   }
 }

@@ -17,22 +17,22 @@ import { VirtualLinks } from '../simulation/virtual-links.ts'
 import { VirtualNetwork } from '../simulation/virtual-network.ts'
 import { VirtualPeers } from '../simulation/virtual-peers.ts'
 import { Calendar } from './calendar.ts'
-import { Chronicle } from './chronicle.ts'
+import { EventHistory } from './chronicle.ts'
 import {
-  brokerSettings,
+  brokerConfigs,
   delaysOf,
   nodeCount,
   type StorageKind,
   type TestClusterOptions,
 } from './cluster-options.ts'
 import { type ClusterWorld, PASSING_MS_MAX } from './controlled-cluster.ts'
-import { type EmbeddedMachines, EmbeddedNode } from './embedded-node.ts'
+import { type NodeEnvironment, EmbeddedNode } from './embedded-node.ts'
 import { FaultRules } from './fault-rules.ts'
 import { faultyHandlers } from './faulty-handlers.ts'
 import { hasInitialData, makeInitialData } from './initial-data.ts'
 import { LiveEvents } from './live-events.ts'
-import { folderStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
-import { logOfTrouble } from './trouble-log.ts'
+import { directoryStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
+import { errorLog } from './trouble-log.ts'
 
 /**
  * Longer than the first election takes with cold code. An earlier timeout would only disrupt that election.
@@ -45,25 +45,25 @@ const SEED_LIMIT = 2 ** 32
 export class RealWorld implements ClusterWorld {
   readonly nodes: readonly EmbeddedNode[]
   readonly links: VirtualLinks
-  readonly chronicle: Chronicle
+  readonly history: EventHistory
   readonly rules = new FaultRules()
   readonly #clock = createNodeClock({ keepsAlive: true })
   readonly #startedMs = this.#clock.monotonicMs()
   readonly #calendar = new Calendar(this.#clock, () => this.#settle())
   readonly #network: VirtualNetwork
-  readonly #folder: ReturnType<typeof temporaryFolder> | null
+  readonly #directory: ReturnType<typeof temporaryFolder> | null
 
   constructor(options: TestClusterOptions, storage: StorageKind) {
-    const settings = brokerSettings(options)
+    const settings = brokerConfigs(options)
     const clock = this.#clock
     const random = new SeededRandom(options.seed ?? nodeRandom.below(SEED_LIMIT))
-    this.chronicle = new Chronicle(() => clock.monotonicMs() - this.#startedMs + this.#calendar.aheadMs)
+    this.history = new EventHistory(() => clock.monotonicMs() - this.#startedMs + this.#calendar.aheadMs)
     this.links = new VirtualLinks(this.#calendar, random.stream('links'))
     this.links.delays = delaysOf(options)
     this.#network = new VirtualNetwork(this.links, random.stream('network'))
     const voters = Array.from({ length: nodeCount(options) }, (_, index) => index + 1)
-    this.#folder = storage === 'folder' ? temporaryFolder('sluice-testing-') : null
-    const machines = this.#machines(random)
+    this.#directory = storage === 'folder' ? temporaryFolder('sluice-testing-') : null
+    const environment = this.#environment(random)
     this.nodes = voters.map(
       (id) =>
         new EmbeddedNode(
@@ -73,7 +73,7 @@ export class RealWorld implements ClusterWorld {
             settings: { 'controller.quorum.election.timeout.ms': ELECTION_TIMEOUT_MS, ...settings },
             storage: this.#storageOf(id),
           },
-          machines,
+          environment,
         ),
     )
   }
@@ -83,7 +83,7 @@ export class RealWorld implements ClusterWorld {
   }
 
   get bootstrap(): string[] {
-    return this.nodes.map(({ door }) => `${door.host}:${door.port}`)
+    return this.nodes.map(({ clientPort }) => `${clientPort.host}:${clientPort.port}`)
   }
 
   async start(options: TestClusterOptions): Promise<void> {
@@ -94,28 +94,28 @@ export class RealWorld implements ClusterWorld {
   /** Uses a client on the virtual network, which leaves no sockets to close. */
   async #makeInitialData(options: TestClusterOptions): Promise<void> {
     const clocks = this.#calendar.clocksOver(this.#clock)
-    const life = { host: 'initial-data', source: new LiveEvents(clocks.clock, hostTurn) }
-    const ways = this.#network.of(life)
+    const endpoint = { host: 'initial-data', source: new LiveEvents(clocks.clock, hostTurn) }
+    const virtual = this.#network.of(endpoint)
     const network: Network = {
-      ...ways,
-      connect: (host, port, timeoutMs) => ways.connect(this.#hostAt(port) ?? host, port, timeoutMs),
+      ...virtual,
+      connect: (host, port, timeoutMs) => virtual.connect(this.#hostAt(port) ?? host, port, timeoutMs),
     }
     const client = new Cluster(
       { clock: clocks.clock, network, random: nodeRandom },
-      { bootstrap: this.bootstrap, clientId: life.host },
+      { bootstrap: this.bootstrap, clientId: endpoint.host },
     )
     try {
       await makeInitialData(client, options)
     } finally {
       await client.close()
-      this.#network.end(life)
-      life.source.end()
+      this.#network.end(endpoint)
+      endpoint.source.end()
       clocks.end()
     }
   }
 
   #hostAt(port: number): string | undefined {
-    return this.nodes.find(({ door }) => door.port === port)?.host
+    return this.nodes.find(({ clientPort }) => clientPort.port === port)?.host
   }
 
   settled<T>(work: Promise<T>): Promise<T> {
@@ -140,7 +140,7 @@ export class RealWorld implements ClusterWorld {
     // Let sockets, listeners and pending file operations finish closing.
     await hostTurn()
     await hostTurn()
-    this.#folder?.remove()
+    this.#directory?.remove()
   }
 
   /** Resolves when every node is idle, or after `SETTLE_TURNS_MAX` turns. */
@@ -152,11 +152,11 @@ export class RealWorld implements ClusterWorld {
   }
 
   #storageOf(id: number): NodeStorage {
-    if (this.#folder === null) return memoryStorage(this.#clock)
-    return folderStorage(createNodeDisk(), this.#folder.path, hostOf(id))
+    if (this.#directory === null) return memoryStorage(this.#clock)
+    return directoryStorage(createNodeDisk(), this.#directory.path, hostOf(id))
   }
 
-  #machines(random: SeededRandom): EmbeddedMachines {
+  #environment(random: SeededRandom): NodeEnvironment {
     const hosts = new Set<string>()
     const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
     return {
@@ -167,12 +167,12 @@ export class RealWorld implements ClusterWorld {
       network: this.#network,
       peers: new VirtualPeers(this.links),
       random,
-      doorRandom: nodeRandom,
+      portRandom: nodeRandom,
       hostAt: (port) => this.#hostAt(port),
-      logOf: (id) => logOfTrouble((words) => this.chronicle.note(`node ${id}: ${words}`)),
-      around: (id) => {
+      logOf: (id) => errorLog((line) => this.history.record(`node ${id}: ${line}`)),
+      brokerOptions: (id) => {
         hosts.add(hostOf(id))
-        return { handlers, ...this.chronicle.around }
+        return { handlers, ...this.history.brokerHooks }
       },
     }
   }

@@ -56,33 +56,33 @@ import type { Fields, StructInput, StructValue } from '../protocol/schema/field.
 import type { Api } from '../protocol/schema/message.ts'
 import { ZERO_UUID } from '../protocol/uuid.ts'
 
-export interface Refusing {
+export interface ErrorContext {
   readonly code: number
   readonly apiVersion: number
   /** Used by responses that have an error message field. */
   readonly message: string
 }
 
-export interface Refusal {
+export interface ErrorResponder {
   readonly api: Api
-  readonly answer: (request: unknown, refusing: Refusing) => unknown
+  readonly respond: (request: unknown, context: ErrorContext) => unknown
 }
 
-function refusal<Q extends Fields, R extends Fields>(
+function responder<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
-  answer: (request: StructValue<Q>, refusing: Refusing) => StructInput<R>,
-): Refusal {
+  respond: (request: StructValue<Q>, context: ErrorContext) => StructInput<R>,
+): ErrorResponder {
   // The request was decoded with this API's schema.
-  return { api: api as unknown as Api, answer: answer as unknown as Refusal['answer'] }
+  return { api: api as unknown as Api, respond: respond as unknown as ErrorResponder['respond'] }
 }
 
 /** Controller commands build their own error responses. */
-function commandRefusal<Q extends Fields, R extends Fields>(api: Api<Q, R>): Refusal {
+function commandResponder<Q extends Fields, R extends Fields>(api: Api<Q, R>): ErrorResponder {
   const command = controllerCommands.find((candidate) => candidate.api.key === api.key)
   if (command === undefined) throw new Error(`${api.name} is not a controller command`)
   return {
     api: api as unknown as Api,
-    answer: (request, { code, message }) => command.refuse(request as StructValue<Fields>, code, message),
+    respond: (request, { code, message }) => command.refuse(request as StructValue<Fields>, code, message),
   }
 }
 
@@ -91,23 +91,23 @@ const FIRST_DESCRIBE_LOG_DIRS_WITH_CODE = 3
 const noOffset = -1n
 
 /** Keyed by the protocol's API names. */
-export const refusals = {
-  Produce: refusal(produce, ({ topicData }, { code: errorCode }) => ({
+export const errorResponders = {
+  Produce: responder(produce, ({ topicData }, { code: errorCode }) => ({
     responses: topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
       partitionResponses: partitionData.map(({ index }) => ({ index, errorCode, baseOffset: noOffset })),
     })),
   })),
-  Fetch: refusal(fetch, ({ topics }, { code: errorCode }) => ({
+  Fetch: responder(fetch, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     responses: topics.map(({ topic, topicId, partitions }) => ({
       topic,
       topicId,
-      partitions: partitions.map(({ partition }) => fetchRefusal(partition, errorCode)),
+      partitions: partitions.map(({ partition }) => fetchPartitionError(partition, errorCode)),
     })),
   })),
-  ListOffsets: refusal(listOffsets, ({ topics }, { code: errorCode }) => ({
+  ListOffsets: responder(listOffsets, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     topics: topics.map(({ name, partitions }) => ({
       name,
@@ -119,46 +119,46 @@ export const refusals = {
       })),
     })),
   })),
-  Metadata: refusal(metadata, ({ topics }, { code: errorCode }) => ({
+  Metadata: responder(metadata, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     brokers: [],
     topics: (topics ?? []).map(({ name, topicId }) => ({ errorCode, name, topicId, partitions: [] })),
   })),
-  OffsetCommit: refusal(offsetCommit, (request, { code }) => offsetCommitError(request, code)),
-  OffsetFetch: refusal(offsetFetch, (request, { code, apiVersion }) =>
+  OffsetCommit: responder(offsetCommit, (request, { code }) => offsetCommitError(request, code)),
+  OffsetFetch: responder(offsetFetch, (request, { code, apiVersion }) =>
     offsetFetchResponse(
-      requestedGroups(request, apiVersion).map((asked) => fetchOffsetsError(asked, code, apiVersion)),
+      requestedGroups(request, apiVersion).map((group) => fetchOffsetsError(group, code, apiVersion)),
       apiVersion,
     ),
   ),
-  ListGroups: refusal(listGroups, (_request, { code: errorCode }) => ({
+  ListGroups: responder(listGroups, (_request, { code: errorCode }) => ({
     throttleTimeMs: 0,
     errorCode,
     groups: [],
   })),
-  DescribeGroups: refusal(describeGroups, ({ groups }, { code }) => ({
+  DescribeGroups: responder(describeGroups, ({ groups }, { code }) => ({
     throttleTimeMs: 0,
     groups: groups.map((groupId) => describeGroupError(groupId, code)),
   })),
-  FindCoordinator: refusal(findCoordinator, (request, { code, apiVersion, message }) => {
-    const nobody = { errorCode: code, errorMessage: message, nodeId: -1, host: '', port: -1 }
-    if (apiVersion < FIRST_FIND_COORDINATOR_WITH_LIST) return { throttleTimeMs: 0, ...nobody }
-    return { throttleTimeMs: 0, coordinators: request.coordinatorKeys.map((key) => ({ key, ...nobody })) }
+  FindCoordinator: responder(findCoordinator, (request, { code, apiVersion, message }) => {
+    const noCoordinator = { errorCode: code, errorMessage: message, nodeId: -1, host: '', port: -1 }
+    if (apiVersion < FIRST_FIND_COORDINATOR_WITH_LIST) return { throttleTimeMs: 0, ...noCoordinator }
+    return { throttleTimeMs: 0, coordinators: request.coordinatorKeys.map((key) => ({ key, ...noCoordinator })) }
   }),
-  JoinGroup: refusal(joinGroup, ({ memberId }, { code, apiVersion }) =>
+  JoinGroup: responder(joinGroup, ({ memberId }, { code, apiVersion }) =>
     joinGroupError(code, apiVersion, memberId),
   ),
-  Heartbeat: refusal(heartbeat, (_request, { code: errorCode }) => ({ throttleTimeMs: 0, errorCode })),
-  LeaveGroup: refusal(leaveGroup, (_request, { code: errorCode }) => ({
+  Heartbeat: responder(heartbeat, (_request, { code: errorCode }) => ({ throttleTimeMs: 0, errorCode })),
+  LeaveGroup: responder(leaveGroup, (_request, { code: errorCode }) => ({
     throttleTimeMs: 0,
     errorCode,
     members: [],
   })),
-  SyncGroup: refusal(syncGroup, (_request, { code }) => syncGroupError(code)),
-  ApiVersions: refusal(apiVersions, (_request, { code: errorCode }) => ({ errorCode, apiKeys: [] })),
-  CreateTopics: commandRefusal(createTopics),
-  DeleteTopics: commandRefusal(deleteTopics),
-  DeleteRecords: refusal(deleteRecords, ({ topics }, { code: errorCode }) => ({
+  SyncGroup: responder(syncGroup, (_request, { code }) => syncGroupError(code)),
+  ApiVersions: responder(apiVersions, (_request, { code: errorCode }) => ({ errorCode, apiKeys: [] })),
+  CreateTopics: commandResponder(createTopics),
+  DeleteTopics: commandResponder(deleteTopics),
+  DeleteRecords: responder(deleteRecords, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     topics: topics.map(({ name, partitions }) => ({
       name,
@@ -169,20 +169,20 @@ export const refusals = {
       })),
     })),
   })),
-  InitProducerId: refusal(initProducerId, (_request, { code: errorCode }) => ({
+  InitProducerId: responder(initProducerId, (_request, { code: errorCode }) => ({
     throttleTimeMs: 0,
     errorCode,
     producerId: noOffset,
     producerEpoch: -1,
   })),
-  OffsetForLeaderEpoch: refusal(offsetForLeaderEpoch, ({ topics }, { code: errorCode }) => ({
+  OffsetForLeaderEpoch: responder(offsetForLeaderEpoch, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     topics: topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition }) => ({ partition, errorCode })),
     })),
   })),
-  DescribeConfigs: refusal(describeConfigs, ({ resources }, { code: errorCode, message: errorMessage }) => ({
+  DescribeConfigs: responder(describeConfigs, ({ resources }, { code: errorCode, message: errorMessage }) => ({
     throttleTimeMs: 0,
     results: resources.map(({ resourceType, resourceName }) => ({
       errorCode,
@@ -192,10 +192,10 @@ export const refusals = {
       configs: [],
     })),
   })),
-  AlterConfigs: refusal(alterConfigs, (request, { code, message }) =>
+  AlterConfigs: responder(alterConfigs, (request, { code, message }) =>
     alterConfigsErrorResponse(request, code, message),
   ),
-  AlterReplicaLogDirs: refusal(alterReplicaLogDirs, ({ dirs }, { code: errorCode }) => ({
+  AlterReplicaLogDirs: responder(alterReplicaLogDirs, ({ dirs }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     results: dirs.flatMap(({ topics }) =>
       topics.map(({ name, partitions }) => ({
@@ -204,18 +204,18 @@ export const refusals = {
       })),
     ),
   })),
-  DescribeLogDirs: refusal(describeLogDirs, (_request, { code: errorCode, apiVersion }) => ({
+  DescribeLogDirs: responder(describeLogDirs, (_request, { code: errorCode, apiVersion }) => ({
     throttleTimeMs: 0,
     errorCode,
     results: apiVersion < FIRST_DESCRIBE_LOG_DIRS_WITH_CODE ? [{ errorCode, logDir: '', topics: [] }] : [],
   })),
-  CreatePartitions: commandRefusal(createPartitions),
-  DeleteGroups: refusal(deleteGroups, ({ groupsNames }, { code: errorCode }) => ({
+  CreatePartitions: commandResponder(createPartitions),
+  DeleteGroups: responder(deleteGroups, ({ groupsNames }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     results: groupsNames.map((groupId) => ({ groupId, errorCode })),
   })),
-  IncrementalAlterConfigs: commandRefusal(incrementalAlterConfigs),
-  OffsetDelete: refusal(offsetDelete, ({ topics }, { code: errorCode }) => ({
+  IncrementalAlterConfigs: commandResponder(incrementalAlterConfigs),
+  OffsetDelete: responder(offsetDelete, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     errorCode: 0,
     topics: topics.map(({ name, partitions }) => ({
@@ -223,23 +223,23 @@ export const refusals = {
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
     })),
   })),
-  DescribeCluster: refusal(describeCluster, (_request, { code: errorCode, message: errorMessage }) => ({
+  DescribeCluster: responder(describeCluster, (_request, { code: errorCode, message: errorMessage }) => ({
     throttleTimeMs: 0,
     errorCode,
     errorMessage,
     clusterId: '',
     brokers: [],
   })),
-  ListConfigResources: refusal(listConfigResources, (_request, { code: errorCode }) => ({
+  ListConfigResources: responder(listConfigResources, (_request, { code: errorCode }) => ({
     throttleTimeMs: 0,
     errorCode,
     configResources: [],
   })),
-  DescribeTopicPartitions: refusal(describeTopicPartitions, ({ topics }, { code: errorCode }) => ({
+  DescribeTopicPartitions: responder(describeTopicPartitions, ({ topics }, { code: errorCode }) => ({
     throttleTimeMs: 0,
     topics: topics.map(({ name }) => ({ errorCode, name, topicId: ZERO_UUID, partitions: [] })),
   })),
-  ElectLeaders: refusal(electLeaders, ({ topicPartitions }, { code: errorCode, apiVersion, message }) => ({
+  ElectLeaders: responder(electLeaders, ({ topicPartitions }, { code: errorCode, apiVersion, message }) => ({
     throttleTimeMs: 0,
     ...(apiVersion > 0 ? { errorCode } : {}),
     replicaElectionResults: (topicPartitions ?? []).map(({ topic, partitions }) => ({
@@ -247,8 +247,8 @@ export const refusals = {
       partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode, errorMessage: message })),
     })),
   })),
-  AlterPartitionReassignments: commandRefusal(alterPartitionReassignments),
-  ListPartitionReassignments: refusal(
+  AlterPartitionReassignments: commandResponder(alterPartitionReassignments),
+  ListPartitionReassignments: responder(
     listPartitionReassignments,
     (_request, { code: errorCode, message: errorMessage }) => ({
       throttleTimeMs: 0,
@@ -257,16 +257,16 @@ export const refusals = {
       topics: [],
     }),
   ),
-  DescribeQuorum: commandRefusal(describeQuorum),
-  UnregisterBroker: commandRefusal(unregisterBroker),
-  UpdateFeatures: commandRefusal(updateFeatures),
-  AddRaftVoter: commandRefusal(addRaftVoter),
-  RemoveRaftVoter: commandRefusal(removeRaftVoter),
-} satisfies Readonly<Record<string, Refusal>>
+  DescribeQuorum: commandResponder(describeQuorum),
+  UnregisterBroker: commandResponder(unregisterBroker),
+  UpdateFeatures: commandResponder(updateFeatures),
+  AddRaftVoter: commandResponder(addRaftVoter),
+  RemoveRaftVoter: commandResponder(removeRaftVoter),
+} satisfies Readonly<Record<string, ErrorResponder>>
 
-export function fetchRefusal(partitionIndex: number, errorCode: number) {
+export function fetchPartitionError(partitionIndex: number, errorCode: number) {
   return { partitionIndex, errorCode, highWatermark: noOffset, abortedTransactions: null, records: null }
 }
 
 /** The APIs that faults can be injected into: all that the broker serves. */
-export type ApiName = keyof typeof refusals
+export type ApiName = keyof typeof errorResponders

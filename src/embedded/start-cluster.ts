@@ -40,6 +40,6 @@ export async function startCluster(options: StartOptions = {}): Promise<StartedC
     throw error
   }
   const count = world.nodes.length
-  world.chronicle.note(count === 1 ? 'one node serves' : `${count} nodes serve`)
+  world.history.record(count === 1 ? 'one node serves' : `${count} nodes serve`)
   return new RealCluster(world)
 }

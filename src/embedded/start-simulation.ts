@@ -11,8 +11,8 @@ import { Simulation } from '../simulation/simulation.ts'
 import { EPOCH_MS } from '../simulation/virtual-clock.ts'
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
 import { Calendar } from './calendar.ts'
-import { Chronicle } from './chronicle.ts'
-import { brokerSettings, delaysOf, nodeCount, type TestClusterOptions } from './cluster-options.ts'
+import { EventHistory } from './chronicle.ts'
+import { brokerConfigs, delaysOf, nodeCount, type TestClusterOptions } from './cluster-options.ts'
 import { type ClusterWorld, ControlledCluster, PASSING_MS_MAX } from './controlled-cluster.ts'
 import { FaultRules } from './fault-rules.ts'
 import { faultyHandlers } from './faulty-handlers.ts'
@@ -40,7 +40,7 @@ const SETTLE_MS = 5
 class VirtualWorld implements ClusterWorld {
   readonly simulation: Simulation
   readonly nodes: readonly VirtualNode[]
-  readonly chronicle: Chronicle
+  readonly history: EventHistory
   readonly rules = new FaultRules()
   readonly #calendar: Calendar
 
@@ -48,13 +48,13 @@ class VirtualWorld implements ClusterWorld {
     const count = nodeCount(options)
     const hosts = new Set(Array.from({ length: count }, (_, index) => hostOf(index + 1)))
     const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
-    this.chronicle = new Chronicle(() => this.simulation.queue.nowMs + this.#calendar.aheadMs)
+    this.history = new EventHistory(() => this.simulation.queue.nowMs + this.#calendar.aheadMs)
     this.simulation = new Simulation({
       seed: options.seed ?? 1,
       nodes: count,
-      settings: brokerSettings(options),
+      settings: brokerConfigs(options),
       surroundings: {
-        around: () => ({ handlers, ...this.chronicle.around }),
+        around: () => ({ handlers, ...this.history.brokerHooks }),
         clocksOver: (machine) => this.#calendar.clocksOver(machine),
       },
       hostTurn,
@@ -118,6 +118,6 @@ export async function startSimulation(options: TestClusterOptions = {}): Promise
   if (hasInitialData(options))
     await world.settled(makeInitialData(world.simulation.client('initial-data'), options))
   const count = world.nodes.length
-  world.chronicle.note(count === 1 ? 'one node serves' : `${count} nodes serve`)
+  world.history.record(count === 1 ? 'one node serves' : `${count} nodes serve`)
   return new VirtualCluster(world)
 }

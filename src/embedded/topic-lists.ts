@@ -6,15 +6,15 @@
 import type { ApiName } from './refusals.ts'
 
 interface TopicLists {
-  readonly asked: readonly string[]
-  readonly answered: string
+  readonly requestFields: readonly string[]
+  readonly responseField: string
 }
 
-const topicsInTopics: TopicLists = { asked: ['topics'], answered: 'topics' }
+const topicsInTopics: TopicLists = { requestFields: ['topics'], responseField: 'topics' }
 
 export const topicLists = {
-  Produce: { asked: ['topicData'], answered: 'responses' },
-  Fetch: { asked: ['topics'], answered: 'responses' },
+  Produce: { requestFields: ['topicData'], responseField: 'responses' },
+  Fetch: { requestFields: ['topics'], responseField: 'responses' },
   ListOffsets: topicsInTopics,
   Metadata: topicsInTopics,
   OffsetCommit: topicsInTopics,
@@ -22,8 +22,8 @@ export const topicLists = {
   OffsetForLeaderEpoch: topicsInTopics,
   DeleteRecords: topicsInTopics,
   CreateTopics: topicsInTopics,
-  CreatePartitions: { asked: ['topics'], answered: 'results' },
-  DeleteTopics: { asked: ['topics', 'topicNames'], answered: 'responses' },
+  CreatePartitions: { requestFields: ['topics'], responseField: 'results' },
+  DeleteTopics: { requestFields: ['topics', 'topicNames'], responseField: 'responses' },
   DescribeTopicPartitions: topicsInTopics,
 } satisfies Partial<Record<ApiName, TopicLists>>
 
@@ -50,8 +50,8 @@ function nameIn(entry: unknown, nameOf: NameOf): string | undefined {
   return typeof topicId === 'string' ? nameOf(topicId) : undefined
 }
 
-export function askedTopics(api: TopicApiName, request: unknown, nameOf: NameOf): string[] {
-  const entries = topicLists[api].asked.flatMap((field) => listIn(request, field))
+export function requestedTopics(api: TopicApiName, request: unknown, nameOf: NameOf): string[] {
+  const entries = topicLists[api].requestFields.flatMap((field) => listIn(request, field))
   return entries.flatMap((entry) => nameIn(entry, nameOf) ?? [])
 }
 
@@ -62,7 +62,7 @@ export function requestWith(
   nameOf: NameOf,
   keeps: (topic: string | undefined) => boolean,
 ): Body {
-  const lists = topicLists[api].asked.map((field) => [
+  const lists = topicLists[api].requestFields.map((field) => [
     field,
     listIn(request, field).filter((entry) => keeps(nameIn(entry, nameOf))),
   ])
@@ -70,19 +70,19 @@ export function requestWith(
 }
 
 /** Returns the response's topic entries, which can stand in for those of a request. */
-export function answeredTopics(api: TopicApiName, answer: unknown): readonly unknown[] {
-  return listIn(answer, topicLists[api].answered)
+export function responseTopics(api: TopicApiName, response: unknown): readonly unknown[] {
+  return listIn(response, topicLists[api].responseField)
 }
 
 /** Replaces the response's entries for the failed topics with those of `errors`. */
-export function answerWith(
+export function responseWith(
   api: TopicApiName,
-  answer: unknown,
-  refused: unknown,
+  response: unknown,
+  errors: unknown,
   nameOf: NameOf,
-  isStruck: (topic: string | undefined) => boolean,
+  isFailed: (topic: string | undefined) => boolean,
 ): Body {
-  const { answered } = topicLists[api]
-  const unharmed = listIn(answer, answered).filter((entry) => !isStruck(nameIn(entry, nameOf)))
-  return { ...(answer as Body), [answered]: [...unharmed, ...listIn(refused, answered)] }
+  const { responseField } = topicLists[api]
+  const kept = listIn(response, responseField).filter((entry) => !isFailed(nameIn(entry, nameOf)))
+  return { ...(response as Body), [responseField]: [...kept, ...listIn(errors, responseField)] }
 }

@@ -1,16 +1,16 @@
 /** A broker log that passes each error to a callback as one line, and drops the other levels. */
 import { type Log, type LogFields, silentLog } from '../runtime/log.ts'
 
-export function logOfTrouble(tell: (words: string) => void, bound: LogFields = {}): Log {
+export function errorLog(onLine: (line: string) => void, bound: LogFields = {}): Log {
   return {
     ...silentLog,
     error(event, fields = {}) {
-      const told = Object.entries({ ...bound, ...fields }).map(
+      const pairs = Object.entries({ ...bound, ...fields }).map(
         ([name, value]) => `${name}=${firstLine(String(value))}`,
       )
-      tell([event, ...told].join(' '))
+      onLine([event, ...pairs].join(' '))
     },
-    child: (fields) => logOfTrouble(tell, { ...bound, ...fields }),
+    child: (fields) => errorLog(onLine, { ...bound, ...fields }),
   }
 }
 

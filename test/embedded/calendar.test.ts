@@ -104,5 +104,5 @@ it.each([
 })
 
 it.each(['7', 'd', '1w', '-1s', '1 s', -5, Number.NaN])('refuses %s', (text) => {
-  expect(() => durationMs(text as '7d')).toThrow('is no duration')
+  expect(() => durationMs(text as '7d')).toThrow('is not a duration')
 })

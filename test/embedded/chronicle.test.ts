@@ -1,7 +1,7 @@
 /** What happened, in words: once each, with the cluster's time, and only the newest. */
 import { expect, it } from 'vitest'
 import type { MetadataDelta } from '../../src/coordination/metadata/delta.ts'
-import { Chronicle } from '../../src/embedded/chronicle.ts'
+import { EventHistory } from '../../src/embedded/chronicle.ts'
 import { limits } from '../../src/runtime/limits.ts'
 
 /** A delta in which a partition gets another leader. */
@@ -18,7 +18,7 @@ function moved(before: number | null, after: number, leaderEpoch: number): Metad
 }
 
 it('tells of an election once, whichever node sees it first', () => {
-  const chronicle = new Chronicle(() => 1_250)
+  const chronicle = new EventHistory(() => 1_250)
   chronicle.followed(moved(null, 1, 0))
   for (let node = 1; node <= 3; node++) chronicle.followed(moved(1, -1, 1))
   for (let node = 1; node <= 3; node++) chronicle.followed(moved(-1, 3, 2))
@@ -36,18 +36,18 @@ it('tells of an election once, whichever node sees it first', () => {
 
 it('counts days, and looks at what goes on when it is asked', () => {
   let nowMs = 0
-  const chronicle = new Chronicle(() => nowMs)
+  const chronicle = new EventHistory(() => nowMs)
   let struck = 0
-  chronicle.note(() => `struck ${struck} times`)
+  chronicle.record(() => `struck ${struck} times`)
   nowMs = 7 * 86_400_000 + 3_661_001
-  chronicle.note('later')
+  chronicle.record('later')
   struck = 2
   expect(chronicle.lines()).toEqual(['     0.000 s struck 2 times', '7 d 01:01:01.001 later'])
 })
 
 it('keeps the newest lines', () => {
-  const chronicle = new Chronicle(() => 0)
-  for (let line = 0; line < limits.historyLinesMax + 5; line++) chronicle.note(String(line))
+  const chronicle = new EventHistory(() => 0)
+  for (let line = 0; line < limits.historyLinesMax + 5; line++) chronicle.record(String(line))
   expect(chronicle.lines()).toHaveLength(limits.historyLinesMax)
   expect(chronicle.lines()[0]).toContain(' 5')
 })

@@ -1,6 +1,6 @@
 /** The port of a node: the same for all of its lives, drawn anew where it is taken, waited for when another has it. */
 import { expect, it } from 'vitest'
-import { ClientDoor } from '../../src/embedded/client-door.ts'
+import { ClientPort } from '../../src/embedded/client-door.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
 import type { Connection, Network } from '../../src/runtime/network.ts'
 
@@ -30,7 +30,7 @@ function world() {
   }
   let drawn = 0
   const random = { bytes: (sizeBytes: number) => Buffer.alloc(sizeBytes), below: () => drawn++ }
-  const door = new ClientDoor(network, random, clock)
+  const door = new ClientPort(network, random, clock)
   return { door, taken, tried, elapsedMs: () => nowMs, knock: (who: Connection) => knock(who) }
 }
 
@@ -45,10 +45,10 @@ it('draws until a port is free', async () => {
 it('waits for its port when another has it, but not for ever', async () => {
   const { door, taken, tried, elapsedMs } = world()
   await door.open(() => {})
-  await door.shut()
+  await door.close()
   await door.open(() => {})
   expect(tried).toEqual([12_000, 12_000])
-  await door.shut()
+  await door.close()
   taken.add(12_000)
   await expect(door.open(() => {})).rejects.toThrow('12000 is in use by another program')
   expect(elapsedMs()).toBe(10_000)
@@ -60,7 +60,7 @@ it('lets in only while it is open', async () => {
   const client = { destroy: () => turned.push(client) } as unknown as Connection
   await door.open((connection) => letIn.push(connection))
   knock(client)
-  await door.shut()
+  await door.close()
   knock(client)
   expect([letIn, turned]).toEqual([[client], [client]])
 })

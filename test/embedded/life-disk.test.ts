@@ -1,6 +1,6 @@
 /** A disk for one life: what the dead still ask for, and what was under way when they died. */
 import { expect, it } from 'vitest'
-import { LifeDisk } from '../../src/embedded/life-disk.ts'
+import { IncarnationDisk } from '../../src/embedded/life-disk.ts'
 import { MemoryDisk } from '../../src/runtime/memory-disk.ts'
 
 function world() {
@@ -11,7 +11,7 @@ function world() {
     wallMs: () => 0,
   })
   disk.makeDirectory('/data')
-  return { disk, life: new LifeDisk(disk), comeBack: () => pending.shift()?.() }
+  return { disk, life: new IncarnationDisk(disk), comeBack: () => pending.shift()?.() }
 }
 
 it('ends when what was under way has come back, which the dead do not hear of', async () => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { handlers } from '../../src/broker/handlers/index.ts'
 import { FaultRules } from '../../src/embedded/fault-rules.ts'
-import { type ApiName, refusals } from '../../src/embedded/refusals.ts'
+import { type ApiName, errorResponders } from '../../src/embedded/refusals.ts'
 import { topicLists } from '../../src/embedded/topic-lists.ts'
 import { compile } from '../../src/protocol/codec/compile.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
@@ -28,8 +28,8 @@ function codesIn(value: unknown): number[] {
 
 describe('refusals', () => {
   it('exist for exactly the APIs that are served', () => {
-    expect(Object.keys(refusals).sort()).toEqual(handlers.map(({ api }) => api.name).sort())
-    for (const [name, { api }] of Object.entries(refusals)) expect(api.name).toBe(name)
+    expect(Object.keys(errorResponders).sort()).toEqual(handlers.map(({ api }) => api.name).sort())
+    for (const [name, { api }] of Object.entries(errorResponders)) expect(api.name).toBe(name)
   })
 
   it.each(handlers.map((handler) => [handler.api.name as ApiName, handler] as const))(
@@ -44,7 +44,7 @@ describe('refusals', () => {
         if (!header.ok) throw header.error
         const request = compile(api.request, version).decode(frame, header.position)
         if (!request.ok) throw request.error
-        const answer = refusals[name].answer(request.value, { code, apiVersion: version, message: 'refused' })
+        const answer = errorResponders[name].respond(request.value, { code, apiVersion: version, message: 'refused' })
         const bytes = Buffer.concat([...encodeResponse(api, version, 1, answer as never)]).subarray(4)
         const decoded = decodeResponse(api, version, bytes)
         if (!decoded.ok) throw decoded.error
@@ -62,22 +62,22 @@ describe('fault rules', () => {
     const first = rules.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
     const second = rules.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true })
     const strikes = ['other', 'orders', 'orders', 'orders'].map((asked) =>
-      rules.strike('Produce', (topic) => topic === asked),
+      rules.match('Produce', (topic) => topic === asked),
     )
-    expect(strikes.map(({ refusal }) => refusal?.code)).toEqual([7, 6, 6, 7])
-    expect(strikes.map(({ refusal }) => refusal?.topic)).toEqual([null, 'orders', 'orders', null])
+    expect(strikes.map(({ error }) => error?.code)).toEqual([7, 6, 6, 7])
+    expect(strikes.map(({ error }) => error?.topic)).toEqual([null, 'orders', 'orders', null])
     expect([first.struck, second.struck]).toEqual([2, 2])
     second.end()
-    expect(rules.strike('Produce', always)).toEqual({ delayMs: 0, refusal: null })
-    expect(rules.strike('Fetch', always)).toEqual({ delayMs: 0, refusal: null })
+    expect(rules.match('Produce', always)).toEqual({ delayMs: 0, refusal: null })
+    expect(rules.match('Fetch', always)).toEqual({ delayMs: 0, refusal: null })
   })
 
   it('let a request both wait and be refused', () => {
     const rules = new FaultRules()
     rules.delay('Metadata', { ms: 20, times: 1 })
     rules.fail('Metadata', { code: 'LEADER_NOT_AVAILABLE' })
-    expect(rules.strike('Metadata', always)).toMatchObject({ delayMs: 20, refusal: { code: 5 } })
-    expect(rules.strike('Metadata', always)).toMatchObject({ delayMs: 0, refusal: { code: 5 } })
+    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 20, refusal: { code: 5 } })
+    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 0, refusal: { code: 5 } })
   })
 
   it.each([

@@ -33,7 +33,7 @@ export function alterValue(
 ): AlteredValue {
   const { name, configOperation, value } = operation
   if (configOperation === alterOperation.delete) return { ok: true, value: null }
-  if (value === null) return refused(errorCode.INVALID_REQUEST, `Null value not supported for : ${name}`)
+  if (value === null) return rejection(errorCode.INVALID_REQUEST, `Null value not supported for : ${name}`)
   switch (configOperation) {
     case alterOperation.set:
       return { ok: true, value }
@@ -43,12 +43,12 @@ export function alterValue(
       if (definition?.type !== 'LIST') {
         const verb = appends ? 'APPEND' : 'SUBTRACT'
         const message = `Can't ${verb} to key ${name} because its type is not LIST.`
-        return refused(errorCode.INVALID_CONFIG, message)
+        return rejection(errorCode.INVALID_CONFIG, message)
       }
       return { ok: true, value: alteredList(current ?? '', value, appends) }
     }
     default:
-      return refused(errorCode.INVALID_REQUEST, `Unknown operation type ${configOperation} for : ${name}`)
+      return rejection(errorCode.INVALID_REQUEST, `Unknown operation type ${configOperation} for : ${name}`)
   }
 }
 
@@ -66,6 +66,6 @@ function elements(list: string): string[] {
     .filter((element) => element !== '')
 }
 
-function refused(code: number, errorMessage: string): AlteredValue {
+function rejection(code: number, errorMessage: string): AlteredValue {
   return { ok: false, problem: { errorCode: code, errorMessage } }
 }

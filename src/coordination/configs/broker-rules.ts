@@ -40,7 +40,7 @@ function requirementProblem(values: ReadonlyMap<string, string | null>): string 
     of('max.connections.per.ip') === 0 &&
       (values.get('max.connections.per.ip.overrides') ?? '') === '' &&
       'max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set.',
-  ].find((words) => words !== false)
+  ].find((message) => message !== false)
   return broken === undefined ? undefined : `requirement failed: ${broken}`
 }
 
@@ -52,27 +52,27 @@ export function brokerConfigProblem(
   const given = [...changes]
   const names = given.map(([name]) => name)
   const fixed = names.filter((name) => brokerDefinition(name)?.update === 'read-only')
-  if (fixed.length > 0) return refused(`Cannot update these configs dynamically: [${fixed.join(', ')}]`)
+  if (fixed.length > 0) return rejection(`Cannot update these configs dynamically: [${fixed.join(', ')}]`)
   const bare = names.filter((name) => listenerPrefixable.has(name))
   if (bare.length > 0) {
     const rule =
       'These security configs can be dynamically updated only per-listener using the listener prefix'
-    return refused(`${rule}: [${bare.join(', ')}]`)
+    return rejection(`${rule}: [${bare.join(', ')}]`)
   }
   const perBroker = names.filter((name) => brokerDefinition(name)?.update === 'per-broker')
   if (clusterWide && perBroker.length > 0) {
     const rule = 'Cannot update these configs at default cluster level, broker id must be specified'
-    return refused(`${rule}: [${perBroker.join(', ')}]`)
+    return rejection(`${rule}: [${perBroker.join(', ')}]`)
   }
   for (const [name, text] of given) {
     const definition = brokerDefinition(name)
     if (definition === undefined || text === null) continue
     const parsed = parseConfigValue(definition, text)
-    if (!parsed.ok) return refused(parsed.problem)
+    if (!parsed.ok) return rejection(parsed.problem)
   }
   const values = new Map(given)
   const problem = retentionProblem(values) ?? requirementProblem(values)
-  return problem === undefined ? undefined : refused(problem)
+  return problem === undefined ? undefined : rejection(problem)
 }
 
 /** Validates a static configuration, with one message per problem. Ignores unknown names. */
@@ -89,6 +89,6 @@ export function staticConfigProblems(values: Iterable<readonly [string, string]>
   return problem === undefined ? problems : [...problems, problem]
 }
 
-function refused(errorMessage: string): Problem {
+function rejection(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }

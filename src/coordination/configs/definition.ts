@@ -4,10 +4,10 @@
  * The data, with Kafka's names and defaults, is in `definitions/*.json`. This file types it and looks it up
  * by name.
  */
-import brokerFacts from './definitions/broker.json' with { type: 'json' }
-import clientMetricsFacts from './definitions/client-metrics.json' with { type: 'json' }
-import groupFacts from './definitions/group.json' with { type: 'json' }
-import topicFacts from './definitions/topic.json' with { type: 'json' }
+import brokerJson from './definitions/broker.json' with { type: 'json' }
+import clientMetricsJson from './definitions/client-metrics.json' with { type: 'json' }
+import groupJson from './definitions/group.json' with { type: 'json' }
+import topicJson from './definitions/topic.json' with { type: 'json' }
 import { parseValidator, type Validator } from './validator.ts'
 
 /** The resource type ids of DescribeConfigs and ConfigRecord. */
@@ -64,7 +64,7 @@ export interface ConfigDefinition {
   readonly synonyms: readonly ConfigSynonym[]
 }
 
-interface Facts {
+interface RawDefinition {
   readonly type: string
   readonly default?: string | null
   readonly valid?: string
@@ -89,30 +89,30 @@ function updateOf(text: string | undefined): UpdateMode {
   return text === 'per-broker' || text === 'read-only' ? text : 'cluster-wide'
 }
 
-function synonymsOf(name: string, facts: Facts, ownName: boolean): ConfigSynonym[] {
-  if (facts.brokerSynonyms !== undefined) {
-    return facts.brokerSynonyms.map((synonym) => ({ name: synonym.name, factor: BigInt(synonym.factor) }))
+function synonymsOf(name: string, raw: RawDefinition, ownName: boolean): ConfigSynonym[] {
+  if (raw.brokerSynonyms !== undefined) {
+    return raw.brokerSynonyms.map((synonym) => ({ name: synonym.name, factor: BigInt(synonym.factor) }))
   }
-  if (facts.brokerConfig !== undefined) return [{ name: facts.brokerConfig, factor: 1n }]
-  if (facts.synonyms !== undefined) return facts.synonyms.map((synonym) => ({ name: synonym, factor: 1n }))
+  if (raw.brokerConfig !== undefined) return [{ name: raw.brokerConfig, factor: 1n }]
+  if (raw.synonyms !== undefined) return raw.synonyms.map((synonym) => ({ name: synonym, factor: 1n }))
   return ownName ? [{ name, factor: 1n }] : []
 }
 
 function definitionsOf(
-  configs: Readonly<Record<string, Facts>>,
+  configs: Readonly<Record<string, RawDefinition>>,
   ownName: boolean,
 ): ReadonlyMap<string, ConfigDefinition> {
   const definitions = new Map<string, ConfigDefinition>()
-  for (const [name, facts] of Object.entries(configs)) {
+  for (const [name, raw] of Object.entries(configs)) {
     definitions.set(name, {
       name,
-      type: typeOf(name, facts.type),
-      default: facts.default ?? null,
-      validator: parseValidator(facts.valid),
-      sensitive: facts.sensitive ?? false,
-      internal: facts.internal ?? false,
-      update: updateOf(facts.update),
-      synonyms: synonymsOf(name, facts, ownName),
+      type: typeOf(name, raw.type),
+      default: raw.default ?? null,
+      validator: parseValidator(raw.valid),
+      sensitive: raw.sensitive ?? false,
+      internal: raw.internal ?? false,
+      update: updateOf(raw.update),
+      synonyms: synonymsOf(name, raw, ownName),
     })
   }
   return definitions
@@ -130,7 +130,7 @@ function withOwnDefaults(
 }
 
 /** In alphabetical order. */
-export const topicDefinitions = definitionsOf(topicFacts.configs, false)
+export const topicDefinitions = definitionsOf(topicJson.configs, false)
 
 /** Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s. */
 const ownDefaults: Readonly<Record<string, string>> = {
@@ -140,19 +140,19 @@ const ownDefaults: Readonly<Record<string, string>> = {
 
 /** Includes the dynamic-only configs. */
 export const brokerDefinitions = withOwnDefaults(
-  definitionsOf({ ...brokerFacts.configs, ...brokerFacts.dynamicOnly }, true),
+  definitionsOf({ ...brokerJson.configs, ...brokerJson.dynamicOnly }, true),
 )
 
 /** The configs that can only be set dynamically: the replication quotas. */
-export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerFacts.dynamicOnly))
+export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerJson.dynamicOnly))
 
 /** Configs of consumer, share and streams groups. A classic group has none. */
-export const groupDefinitions = definitionsOf(groupFacts.configs, false)
+export const groupDefinitions = definitionsOf(groupJson.configs, false)
 
-export const clientMetricsDefinitions = definitionsOf(clientMetricsFacts.configs, false)
+export const clientMetricsDefinitions = definitionsOf(clientMetricsJson.configs, false)
 
 /** Configs that accept a `listener.name.<listener>.` prefix, and that can change dynamically only with it. */
-export const listenerPrefixable: ReadonlySet<string> = new Set(brokerFacts.listenerPrefixable)
+export const listenerPrefixable: ReadonlySet<string> = new Set(brokerJson.listenerPrefixable)
 
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(.+)$/
 
@@ -169,6 +169,6 @@ export function brokerDefinition(name: string): ConfigDefinition | undefined {
   const exact = brokerDefinitions.get(name)
   if (exact !== undefined) return exact
   const base = withoutListenerPrefix(name)
-  const behind = base === undefined ? undefined : brokerDefinitions.get(base)
-  return behind && { ...behind, name, synonyms: [{ name, factor: 1n }, ...behind.synonyms] }
+  const inherited = base === undefined ? undefined : brokerDefinitions.get(base)
+  return inherited && { ...inherited, name, synonyms: [{ name, factor: 1n }, ...inherited.synonyms] }
 }

@@ -18,14 +18,14 @@ export function groupConfigProblem(
 ): Problem | undefined {
   const given = [...values]
   for (const [name] of given) {
-    if (!groupDefinitions.has(name)) return refused(`Unknown group config name: ${name}`)
+    if (!groupDefinitions.has(name)) return rejection(`Unknown group config name: ${name}`)
   }
   const numbers = new Map<string, number>()
   for (const [name, text] of given) {
     const definition = groupDefinitions.get(name)
     if (definition === undefined) continue
     const parsed = parseConfigValue(definition, text)
-    if (!parsed.ok) return refused(parsed.problem)
+    if (!parsed.ok) return rejection(parsed.problem)
     if (typeof parsed.value === 'number') numbers.set(name, parsed.value)
   }
   for (const [name, value] of numbers) {
@@ -51,10 +51,10 @@ function brokerNumber(name: string, layers: BrokerConfigLayers): number | undefi
 function boundProblem(name: string, value: number, layers: BrokerConfigLayers): Problem | undefined {
   const min = boundName(name, 'min')
   const least = min === undefined ? undefined : brokerNumber(min, layers)
-  if (least !== undefined && value < least) return refused(`${name} must be greater than or equal to ${min}`)
+  if (least !== undefined && value < least) return rejection(`${name} must be greater than or equal to ${min}`)
   const max = boundName(name, 'max')
   const most = max === undefined ? undefined : brokerNumber(max, layers)
-  if (most !== undefined && value > most) return refused(`${name} must be less than or equal to ${max}`)
+  if (most !== undefined && value > most) return rejection(`${name} must be less than or equal to ${max}`)
   return undefined
 }
 
@@ -69,12 +69,12 @@ function heartbeatProblem(
     const sessionMs = numbers.get(session) ?? brokerNumber(`group.${session}`, layers)
     const heartbeatMs = numbers.get(heartbeat) ?? brokerNumber(`group.${heartbeat}`, layers)
     if (sessionMs !== undefined && heartbeatMs !== undefined && sessionMs <= heartbeatMs) {
-      return refused(`${session} must be greater than ${heartbeat}`)
+      return rejection(`${session} must be greater than ${heartbeat}`)
     }
   }
   return undefined
 }
 
-function refused(errorMessage: string): Problem {
+function rejection(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_CONFIG, errorMessage }
 }

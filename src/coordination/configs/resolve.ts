@@ -125,13 +125,13 @@ function resolveOver(
   ownSource: ConfigSource,
   layers: BrokerConfigLayers,
 ): ResolvedConfig {
-  const behind = brokerCandidates(definition, layers)
+  const inherited = brokerCandidates(definition, layers)
   const set = own.get(definition.name)
-  const [best] = behind
+  const [best] = inherited
   // Kafka lists no synonyms if the best one is a default in another unit. An explicit value is always listed.
   const [main] = definition.synonyms
   const onlyOtherDefault = best?.source === configSource.default && best.name !== main?.name
-  const synonyms = onlyOtherDefault ? [] : shown(behind)
+  const synonyms = onlyOtherDefault ? [] : shown(inherited)
   if (set !== undefined) {
     const first = { name: definition.name, value: set, source: ownSource }
     return { definition, value: set, source: ownSource, synonyms: [first, ...synonyms] }

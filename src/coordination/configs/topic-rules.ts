@@ -14,16 +14,16 @@ import type { ConfigValue } from './validator.ts'
 export function topicConfigProblem(values: Iterable<readonly [string, string | null]>): Problem | undefined {
   const given = [...values]
   const nulls = given.filter(([, text]) => text === null).map(([name]) => name)
-  if (nulls.length > 0) return refused(`Null value not supported for topic configs: ${nulls.join(',')}`)
+  if (nulls.length > 0) return rejection(`Null value not supported for topic configs: ${nulls.join(',')}`)
   for (const [name] of given) {
-    if (!topicDefinitions.has(name)) return refused(`Unknown topic config name: ${name}`)
+    if (!topicDefinitions.has(name)) return rejection(`Unknown topic config name: ${name}`)
   }
   const typed = new Map<string, ConfigValue>()
   for (const [name, text] of given) {
     const definition = topicDefinitions.get(name)
     if (definition === undefined || text === null) continue
     const parsed = parseConfigValue(definition, text)
-    if (!parsed.ok) return refused(parsed.problem)
+    if (!parsed.ok) return rejection(parsed.problem)
     typed.set(name, parsed.value)
   }
   return lagProblem(typed) ?? tieringProblem(typed)
@@ -33,18 +33,18 @@ function lagProblem(typed: ReadonlyMap<string, ConfigValue>): Problem | undefine
   const min = typed.get('min.compaction.lag.ms') ?? 0n
   const max = typed.get('max.compaction.lag.ms')
   if (max === undefined || min <= max) return undefined
-  return refused(
+  return rejection(
     `conflict topic config setting min.compaction.lag.ms (${min}) > max.compaction.lag.ms (${max})`,
   )
 }
 
 function tieringProblem(typed: ReadonlyMap<string, ConfigValue>): Problem | undefined {
   if (typed.get('remote.storage.enable') !== true) return undefined
-  return refused(
+  return rejection(
     'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.',
   )
 }
 
-function refused(errorMessage: string): Problem {
+function rejection(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_CONFIG, errorMessage }
 }

@@ -52,7 +52,7 @@ function isDefault(definition: ConfigDefinition | undefined, value: string): boo
   return value.trim() === '' || value.trim().toLowerCase() === definition?.default
 }
 
-function refusal(name: string, value: string): string | null {
+function rejectionReason(name: string, value: string): string | null {
   const base = withoutListenerPrefix(name)
   const consequence =
     base === 'max.connections'
@@ -71,7 +71,7 @@ function intendedCriticalConfig(name: string): string | undefined {
 export function unsupportedStaticProblems(statics: ReadonlyMap<string, string>): string[] {
   const problems: string[] = []
   for (const [name, value] of statics) {
-    const reason = refusal(name, value)
+    const reason = rejectionReason(name, value)
     if (reason !== null) problems.push(`${reason}; remove it to start anyway`)
     const intended = intendedCriticalConfig(name)
     if (intended !== undefined && !statics.has(intended))
@@ -86,8 +86,8 @@ export function unsupportedStaticProblems(statics: ReadonlyMap<string, string>):
   return problems
 }
 
-function dynamicRefusal(name: string, value: string): string | null {
-  if (!NOT_RECONFIGURABLE.test(name)) return refusal(name, value)
+function dynamicRejectionReason(name: string, value: string): string | null {
+  if (!NOT_RECONFIGURABLE.test(name)) return rejectionReason(name, value)
   return isSupportedBrokerConfig(name)
     ? `${name} is not applied dynamically: set it in the static configuration and restart the node`
     : `${name} is not supported`
@@ -98,7 +98,7 @@ export function unsupportedDynamicProblem(
   changes: Iterable<readonly [string, string | null]>,
 ): Problem | undefined {
   for (const [name, value] of changes) {
-    const errorMessage = value === null ? null : dynamicRefusal(name, value)
+    const errorMessage = value === null ? null : dynamicRejectionReason(name, value)
     if (errorMessage !== null) return { errorCode: errorCode.INVALID_CONFIG, errorMessage }
   }
   return undefined
@@ -118,7 +118,7 @@ export function brokerConfigWarning(name: string, value: string): string | null 
 
 /** Includes configs that are refused today, because Kafka or an earlier version may have stored them. */
 export function dynamicBrokerConfigWarning(name: string, value: string): string | null {
-  return dynamicRefusal(name, value) ?? brokerConfigWarning(name, value)
+  return dynamicRejectionReason(name, value) ?? brokerConfigWarning(name, value)
 }
 
 export function topicConfigWarning(name: string, value: string): string | null {

@@ -148,6 +148,6 @@ describe('typed values', () => {
   })
 
   it('treats a wrong type as the bug that it is', () => {
-    expect(() => booleanValue(topic('retention.ms', {}, layers({})))).toThrow('retention.ms is no boolean')
+    expect(() => booleanValue(topic('retention.ms', {}, layers({})))).toThrow('retention.ms is not of type boolean')
   })
 })
