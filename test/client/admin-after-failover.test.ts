@@ -1,4 +1,4 @@
-/** Administration by a client that has known the cluster for long: whom it asks may be dead by now. */
+/** Admin calls from a client whose cached leader or coordinator has died. */
 import { expect, it } from 'vitest'
 import { deleteGroup, describeGroup, moveOffsets } from '../../src/client/admin-groups.ts'
 import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'

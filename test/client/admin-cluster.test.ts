@@ -1,4 +1,4 @@
-/** Moves that were planned a moment ago: what is gone since then is told, or taken as done. */
+/** Reassigning a partition that was deleted after the plan was made. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 afterAll(() => broker.close())
 
-test('a partition that is gone fails a move, unless the caller takes it as done', async () => {
+test('a deleted partition fails a reassignment unless the caller ignores it', async () => {
   const cluster = connectTo(broker.bootstrap, 5_000)
   await createTopic(cluster, { name: 'here', partitions: 1, replicationFactor: 1, configs: {} })
   const moves = ['here', 'gone'].map((topic) => ({ topic, partition: 0, replicas: [1] }))

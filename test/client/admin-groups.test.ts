@@ -1,11 +1,11 @@
-/** Groups as an administrator handles them while the network fails. */
+/** Group administration under network faults. */
 import { expect, it } from 'vitest'
 import { deleteGroup, moveOffsets } from '../../src/client/admin-groups.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-it('has deleted a group though the first answer was lost on its way', async () => {
+it('deletes a group even if the first response is lost', async () => {
   const settings = { 'offsets.topic.num.partitions': '1' }
   const simulation = new Simulation({ seed: 1, nodes: 1, settings, hostTurn })
   await simulation.start()

@@ -5,7 +5,7 @@ import { decodeRecordSet } from '../../src/client/record-set.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
 
 describe('murmur2', () => {
-  // Values that the Java client's own tests hold.
+  // Values from the Java client's tests.
   it.each([
     ['21', -973932308],
     ['foobar', -790332482],
@@ -24,7 +24,7 @@ describe('murmur2', () => {
 })
 
 describe('assignRanges', () => {
-  it('gives neighbours to members in the order of their ids, the first ones one more', () => {
+  it('assigns consecutive partitions by member id, with the remainder to the first members', () => {
     const members = ['c', 'a', 'b'].map((memberId) => ({ memberId, topics: ['t'] }))
     const shares = assignRanges(members, new Map([['t', 7]]))
     expect([...shares].map(([memberId, share]) => [memberId, share.get('t')])).toEqual([
@@ -34,7 +34,7 @@ describe('assignRanges', () => {
     ])
   })
 
-  it('leaves members out that do not want a topic, or for whom nothing is left', () => {
+  it('assigns nothing to unsubscribed or surplus members', () => {
     const members = [
       { memberId: 'a', topics: ['t'] },
       { memberId: 'b', topics: ['u'] },
@@ -59,7 +59,7 @@ describe('decodeRecordSet', () => {
   const first = buildBatch([record('a'), record('b')], { baseOffset: 10 })
   const second = buildBatch([record('c')], { baseOffset: 12, compression: 'gzip' })
 
-  it('skips what is below the offset and leaves a cut batch for the next fetch', () => {
+  it('skips records below the offset and leaves a partial batch for the next fetch', () => {
     const { records, nextOffset } = decodeRecordSet(
       Buffer.concat([first, second, second.subarray(0, 70)]),
       11,
@@ -71,13 +71,13 @@ describe('decodeRecordSet', () => {
     expect(nextOffset).toBe(13)
   })
 
-  it('refuses a batch whose checksum is wrong', () => {
+  it('rejects a batch with an invalid checksum', () => {
     const damaged = Buffer.from(first)
     damaged[damaged.length - 1] = (damaged.at(-1) ?? 0) ^ 1
     expect(() => decodeRecordSet(damaged, 10)).toThrow('checksum')
   })
 
-  it('leaves out what an aborted transaction wrote, until its marker', () => {
+  it('omits the records of an aborted transaction up to its marker', () => {
     const transactional = { producerId: 7n, producerEpoch: 0, baseSequence: 0, isTransactional: true }
     const aborted = buildBatch([record('no')], { ...transactional, baseOffset: 0 })
     const marker = buildBatch([{ key: Buffer.from([0, 0, 0, 0]), value: Buffer.alloc(6), timestampMs: 5 }], {

@@ -1,11 +1,11 @@
-/** What a client remembers of the cluster, when it is true no more. */
+/** A client with stale cached metadata. */
 import { expect, it } from 'vitest'
 import { addPartitions } from '../../src/client/admin-topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-it('finds a partition by which a topic has grown', async () => {
+it('finds a partition that was added to a cached topic', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const client = world.client()
   expect(await world.settled(client.leader('orders', 0))).toBe(1)
@@ -14,7 +14,7 @@ it('finds a partition by which a topic has grown', async () => {
   await expect(world.settled(client.leader('orders', 2))).rejects.toThrow('has no partition 2')
 })
 
-it('does not wait for a frozen broker again and again', async () => {
+it('does not wait for a frozen broker repeatedly', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const client = simulation.client('reader', { requestTimeoutMs: 2_000 })
@@ -27,14 +27,14 @@ it('does not wait for a frozen broker again and again', async () => {
   expect(simulation.queue.nowMs - startMs).toBeLessThan(1_000)
 })
 
-it('asks another broker when the first takes its connection and says nothing', async () => {
+it('tries another broker when the first accepts the connection but does not respond', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   simulation.node(1).freeze(simulation.queue.nowMs + 60_000)
   const startMs = simulation.queue.nowMs
   const client = simulation.client('operator')
   await simulation.settled(client.refresh([]))
-  // Nor does its end wait for that broker.
+  // Closing does not wait for that broker either.
   await simulation.settled(client.close())
   expect(simulation.queue.nowMs - startMs).toBeLessThan(2_000)
 })

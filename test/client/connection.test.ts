@@ -1,4 +1,4 @@
-/** Answers as they come over the wire: in pieces of any size, many at once, and each whole for as long as somebody keeps it. */
+/** Response framing, timeouts and closing of a broker connection. */
 import { expect, it } from 'vitest'
 import { Cluster } from '../../src/client/cluster.ts'
 import { BrokerConnection } from '../../src/client/connection.ts'
@@ -16,18 +16,18 @@ const REQUEST = { maxWaitMs: 0, minBytes: 1, topics: [] }
 const PARTITION = { partitionIndex: 0, errorCode: 0, highWatermark: 0n, abortedTransactions: null }
 const OPTIONS = { clientId: 'test', connectTimeoutMs: 1_000, requestTimeoutMs: 60_000 }
 
-/** The other end of a connection: it says what it is told to, in pieces. */
-class Wire {
+/** A fake broker socket that sends scripted bytes in pieces. */
+class FakeBroker {
   #receiver: Receiver | null = null
   correlationIds: number[] = []
   isEnded = false
   isDestroyed = false
   isAborted = false
-  /** Says this instead of a greeting. */
-  nonsense: Buffer | null = null
-  /** Has the system take what was written last. */
+  /** Sent instead of the ApiVersions response. */
+  malformedHandshake: Buffer | null = null
+  /** Completes the last write. */
   take: () => void = () => {}
-  /** What it was given to fill. */
+  /** The receive buffers that the connection has used. */
   readonly windows = new Set<ArrayBufferLike>()
 
   readonly network: Pick<Network, 'connect'> = {
@@ -41,7 +41,7 @@ class Wire {
           const frame = Buffer.concat(buffers)
           const correlationId = frame.readInt32BE(8)
           if (frame.readInt16BE(4) !== apiVersions.key) this.correlationIds.push(correlationId)
-          else queueMicrotask(() => this.say(this.nonsense ?? this.#greeting(correlationId), 7))
+          else queueMicrotask(() => this.send(this.malformedHandshake ?? this.#greeting(correlationId), 7))
         },
         end: () => {
           this.isEnded = true
@@ -69,8 +69,8 @@ class Wire {
     this.#receiver?.closed(null)
   }
 
-  /** As many bytes at a time as there is room for, at most `pieceBytes`. */
-  say(bytes: Buffer, pieceBytes: number): void {
+  /** Sends in reads of at most `pieceBytes`. */
+  send(bytes: Buffer, pieceBytes: number): void {
     for (let from = 0; from < bytes.length; ) {
       const room = this.#receiver?.nextBuffer() ?? Buffer.alloc(0)
       expect(room.length).toBeGreaterThan(0)
@@ -82,7 +82,7 @@ class Wire {
   }
 }
 
-function open(wire: Wire, clock: Clock = createNodeClock({ keepsAlive: false })): Promise<BrokerConnection> {
+function open(wire: FakeBroker, clock: Clock = createNodeClock({ keepsAlive: false })): Promise<BrokerConnection> {
   return BrokerConnection.open(wire.network as Network, clock, 'broker', 9092, OPTIONS)
 }
 
@@ -93,9 +93,9 @@ function answer(correlationId: number, records: Buffer): readonly Buffer[] {
   })
 }
 
-it('keeps every answer whole, however they are cut and however large they are', async () => {
+it('keeps responses intact for any chunking and size', async () => {
   const random = new SeededRandom(7).stream('answers')
-  const wire = new Wire()
+  const wire = new FakeBroker()
   const connection = await open(wire)
   const sizes = Array.from({ length: 300 }, (_, index) =>
     index % 50 === 0 ? 200_000 + random.below(200_000) : random.below(3_000),
@@ -105,33 +105,33 @@ it('keeps every answer whole, however they are cut and however large they are', 
   const said = wire.correlationIds.map((correlationId, index) => answer(correlationId, recordsOf(index)))
   while (said.length > 0) {
     const together = said.splice(0, 1 + random.below(5)).flat()
-    wire.say(Buffer.concat(together), 1 + random.below(70_000))
+    wire.send(Buffer.concat(together), 1 + random.below(70_000))
   }
   const answers = await Promise.all(asked)
   for (const [index, { responses }] of answers.entries())
     expect(responses[0]?.partitions[0]?.records?.equals(recordsOf(index))).toBe(true)
 })
 
-it('moves what it has of a large answer a few times only, however small the pieces are', async () => {
-  const wire = new Wire()
+it('copies a large response only a few times, however small the reads are', async () => {
+  const wire = new FakeBroker()
   const connection = await open(wire)
   const asked = connection.request(fetch, REQUEST)
   const records = Buffer.alloc(4_000_000, 1)
-  wire.say(Buffer.concat(answer(wire.correlationIds[0] ?? 0, records)), 1_400)
+  wire.send(Buffer.concat(answer(wire.correlationIds[0] ?? 0, records)), 1_400)
   const { responses } = await asked
   expect(responses[0]?.partitions[0]?.records?.equals(records)).toBe(true)
   expect(wire.windows.size).toBeLessThan(10)
 })
 
-it('does not stay connected to what answers its greeting with nonsense', async () => {
-  const wire = new Wire()
-  wire.nonsense = Buffer.from([0, 0, 0, 5, 0, 0, 0, 1, 0xff])
+it('closes the connection after a malformed handshake response', async () => {
+  const wire = new FakeBroker()
+  wire.malformedHandshake = Buffer.from([0, 0, 0, 5, 0, 0, 0, 1, 0xff])
   await expect(open(wire)).rejects.toMatchObject({ code: 'BAD_ANSWER' })
   expect(wire.isEnded).toBe(true)
 })
 
-/** A clock whose timers ring when they are told to. */
-function clockInHand(): { readonly clock: Clock; readonly waiting: ReadonlySet<() => void> } {
+/** A clock whose timers the test fires. */
+function manualClock(): { readonly clock: Clock; readonly waiting: ReadonlySet<() => void> } {
   const waiting = new Set<() => void>()
   const schedule = (_delayMs: number, callback: () => void) => {
     waiting.add(callback)
@@ -140,9 +140,9 @@ function clockInHand(): { readonly clock: Clock; readonly waiting: ReadonlySet<(
   return { clock: { ...createNodeClock({ keepsAlive: false }), schedule }, waiting }
 }
 
-it('waits for no answer to what could not be written', async () => {
-  const wire = new Wire()
-  const { clock, waiting } = clockInHand()
+it('leaves nothing pending for a request that cannot be encoded', async () => {
+  const wire = new FakeBroker()
+  const { clock, waiting } = manualClock()
   const connection = await open(wire, clock)
   const topics = [{ topic: 'x'.repeat(40_000), partitions: [] }]
   await expect(connection.request(fetch, { ...REQUEST, topics })).rejects.toThrow()
@@ -150,9 +150,9 @@ it('waits for no answer to what could not be written', async () => {
   expect(connection.isOpen).toBe(true)
 })
 
-it('lets go of a broker that does not close its side', async () => {
-  const [frozen, alive] = [new Wire(), new Wire()]
-  const { clock, waiting } = clockInHand()
+it('destroys the socket if the broker does not close its side', async () => {
+  const [frozen, alive] = [new FakeBroker(), new FakeBroker()]
+  const { clock, waiting } = manualClock()
   for (const wire of [frozen, alive]) (await open(wire, clock)).close()
   alive.lose()
   expect(waiting.size).toBe(1)
@@ -160,9 +160,9 @@ it('lets go of a broker that does not close its side', async () => {
   expect([frozen.isDestroyed, alive.isDestroyed]).toEqual([true, false])
 })
 
-it('takes back what it sent when it gives up on an answer', async () => {
-  const wire = new Wire()
-  const { clock, waiting } = clockInHand()
+it('resets the connection when a request times out', async () => {
+  const wire = new FakeBroker()
+  const { clock, waiting } = manualClock()
   const connection = await open(wire, clock)
   const asked = connection.request(fetch, REQUEST)
   for (const callback of waiting) callback()
@@ -170,8 +170,8 @@ it('takes back what it sent when it gives up on an answer', async () => {
   expect(wire.isAborted).toBe(true)
 })
 
-it('takes what wants no answer only as fast as it leaves', async () => {
-  const wire = new Wire()
+it('applies back-pressure to requests without a response', async () => {
+  const wire = new FakeBroker()
   const connection = await open(wire)
   let isSent = false
   const posted = connection.post(fetch, REQUEST).then(() => {
@@ -183,8 +183,8 @@ it('takes what wants no answer only as fast as it leaves', async () => {
   await posted
 })
 
-it('does not take for sent what the broker never took', async () => {
-  const wire = new Wire()
+it('fails a write that the broker never accepted', async () => {
+  const wire = new FakeBroker()
   const connection = await open(wire)
   const posted = connection.post(fetch, REQUEST)
   wire.lose()
@@ -192,12 +192,12 @@ it('does not take for sent what the broker never took', async () => {
   await expect(posted).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
 })
 
-it('closes in the end all that it has opened, also beside one that spoke nonsense', async () => {
-  const wires: Wire[] = []
+it('closes every connection, even after a malformed handshake on one', async () => {
+  const wires: FakeBroker[] = []
   const network = {
     connect: (host: string, port: number, timeoutMs: number) => {
-      const wire = new Wire()
-      if (wires.length === 0) wire.nonsense = Buffer.from([0, 0, 0, 0])
+      const wire = new FakeBroker()
+      if (wires.length === 0) wire.malformedHandshake = Buffer.from([0, 0, 0, 0])
       wires.push(wire)
       return wire.network.connect(host, port, timeoutMs)
     },

@@ -1,4 +1,4 @@
-/** Readers in groups: what one of them leaves, whoever comes next has to find. */
+/** Group consumers across generations, rebalances and faults. */
 import { expect, it, vi } from 'vitest'
 import { deleteGroup, moveOffsets } from '../../src/client/admin-groups.ts'
 import { addPartitions, deleteTopic } from '../../src/client/admin-topics.ts'
@@ -11,7 +11,7 @@ import { offsetCommit } from '../../src/protocol/messages/offset-commit.ts'
 
 const TOPIC = 'orders'
 
-/** Reads as a member of the same group each time, until nothing more comes; the values that it saw. */
+/** Consumes in the same group until idle, and returns the values. */
 async function readUntilQuiet(client: Cluster, options: ConsumerOptions = {}): Promise<string[]> {
   const values: string[] = []
   await new Consumer(client, { maxWaitMs: 100, ...options }).readAsMember(
@@ -26,14 +26,14 @@ async function readUntilQuiet(client: Cluster, options: ConsumerOptions = {}): P
   return values
 }
 
-it('skips nothing that came between two generations, though the first one had read nothing', async () => {
+it('skips no records between generations, even if the first consumed nothing', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['before the group'] } })
   expect(await world.settled(readUntilQuiet(world.client()))).toEqual([])
   await world.settled(new Producer(world.client()).send(TOPIC, [{ value: Buffer.from('between') }]))
   expect(await world.settled(readUntilQuiet(world.client()))).toEqual(['between'])
 })
 
-it('leaves what the group has committed as it is, with what was noted beside it', async () => {
+it('leaves committed offsets and their metadata unchanged', async () => {
   await using world = await startSimulation({ topics: [TOPIC] })
   const client = world.client()
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: 'a note' }]
@@ -46,14 +46,14 @@ it('leaves what the group has committed as it is, with what was noted beside it'
   ])
 })
 
-it('does not take a leader that refuses for one that has nothing more', async () => {
+it('does not treat fetch errors as the end of the log', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['there'] } })
   const fault = world.fail('Fetch', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2 })
   expect(await world.settled(readUntilQuiet(world.client(), { fromBeginning: true }))).toEqual(['there'])
   expect(fault.struck).toBe(2)
 })
 
-it('stays in its group for as long as its records are worked on', async () => {
+it('keeps heartbeating while the handler runs', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['much work'] } })
   const client = world.client()
   let times = 0
@@ -66,7 +66,7 @@ it('stays in its group for as long as its records are worked on', async () => {
   expect(times).toBe(1)
 })
 
-it('stays in its group while the leader of what it reads is silent', async () => {
+it('keeps heartbeating while the partition leader is silent', async () => {
   await using world = await startSimulation({ nodes: 3, topics: [TOPIC] })
   const client = world.client()
   const leader = await world.settled(client.leader(TOPIC, 0))
@@ -82,11 +82,11 @@ it('stays in its group while the leader of what it reads is silent', async () =>
   await world.advance('40s')
   consumer.stop()
   await world.settled(reading)
-  // Once for its id, and once with it.
+  // One JoinGroup to get the member id, and one with it.
   expect([silence.struck, joins.struck]).toEqual([3, 2])
 })
 
-it('begins to read for a new group beside a partition that nobody leads, and that one when somebody does', async () => {
+it('starts a new group despite a leaderless partition, and reads that partition once it has a leader', async () => {
   const records = { [TOPIC]: [0, 1].map((partition) => ({ partition, value: `of ${partition}` })) }
   const topics = [{ name: TOPIC, partitions: 2, replicationFactor: 1 }]
   await using world = await startSimulation({ nodes: 3, topics, records })
@@ -114,7 +114,7 @@ it('begins to read for a new group beside a partition that nobody leads, and tha
   ])
 })
 
-it('says that a topic is gone which was deleted while its records were worked on', async () => {
+it('reports a topic that was deleted while the handler ran', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['the last one'] } })
   const consumer = new Consumer(world.client(), { fromBeginning: true })
   const reading = consumer.readAsMember('team', [TOPIC], async () => {
@@ -124,7 +124,7 @@ it('says that a topic is gone which was deleted while its records were worked on
   await expect(world.settled(reading)).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' })
 })
 
-it('joins again where its group was deleted while nobody heard of it', async () => {
+it('rejoins after its group was deleted during a silence', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['much work'] } })
   const client = world.client()
   const silence = world.fail('Heartbeat', { code: 'COORDINATOR_NOT_AVAILABLE' })
@@ -141,7 +141,7 @@ it('joins again where its group was deleted while nobody heard of it', async () 
   expect(times).toBe(2)
 })
 
-it('reads also the partitions by which its topic grows', async () => {
+it('consumes partitions that are added to its topic', async () => {
   await using world = await startSimulation({ topics: [TOPIC] })
   const client = world.client()
   const values: string[] = []
@@ -159,7 +159,7 @@ it('reads also the partitions by which its topic grows', async () => {
   expect(values).toEqual(['new'])
 })
 
-it('ends without an error when it is told to while its group has no coordinator', async () => {
+it('stops without an error while its group has no coordinator', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['the last one'] } })
   const consumer = new Consumer(world.client(), { fromBeginning: true })
   const reading = consumer.readAsMember('team', [TOPIC], async () => {
@@ -170,7 +170,7 @@ it('ends without an error when it is told to while its group has no coordinator'
   await world.settled(reading)
 })
 
-it('lives through sessions that are shorter than its usual pause between heartbeats', async () => {
+it('survives a session timeout shorter than the default heartbeat interval', async () => {
   const configs = { 'group.min.session.timeout.ms': 500 }
   await using world = await startSimulation({ topics: [TOPIC], configs })
   const joins = world.delay('JoinGroup', { ms: 0 })
@@ -182,7 +182,7 @@ it('lives through sessions that are shorter than its usual pause between heartbe
   expect(joins.struck).toBe(2)
 })
 
-it('goes on where the group was though its place in a partition could not be told at first', async () => {
+it('resumes at the committed offset after a partition error in OffsetFetch', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['read', 'not read'] } })
   const client = world.client()
   await world.settled(moveOffsets(client, 'team', [{ topic: TOPIC, partition: 0, offset: 1 }]))

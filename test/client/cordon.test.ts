@@ -1,4 +1,4 @@
-/** A broker with a broken disk is one that an operator wants to drain. */
+/** Cordoning a broker that has a failed log directory. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ afterAll(async () => {
   rmSync(place, { recursive: true })
 })
 
-test('a broker is cordoned when all directories are that it can use', async () => {
+test('a broker is cordoned when all its online directories are', async () => {
   const cluster = connectTo(broker.bootstrap, 5_000)
   expect(await cordon(cluster, 1, true)).toBe('told')
   expect(await cordon(cluster, 1, false)).toBe('told')

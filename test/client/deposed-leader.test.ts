@@ -1,4 +1,4 @@
-/** A reader whose leader leads no more: as a follower that broker would go on answering, with what its own log has. */
+/** A deposed leader would keep serving a consumer as a follower, from its own stale log. */
 import { expect, it } from 'vitest'
 import { elect, reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
@@ -11,7 +11,7 @@ const TOPIC = 'orders'
 const HEARD_MS = 3_000
 const POLLS_MAX = 20
 
-it('reads on at the new leader, though the old one follows it and answers', async () => {
+it('switches to the new leader although the old one still responds', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const writer = simulation.client('writer', { retryMs: 60_000, requestTimeoutMs: 2_000 })
@@ -52,7 +52,7 @@ it('reads on at the new leader, though the old one follows it and answers', asyn
   await simulation.pass(HEARD_MS)
   expect((await described())?.leaderId).toBe(replicas[0])
 
-  // It knows that it follows, and then nothing new reaches it any more.
+  // The old leader has become a follower. Now isolate it.
   for (const other of simulation.nodes.filter(({ id }) => id !== deposed)) {
     simulation.links.cut(`node-${deposed}`, `node-${other.id}`)
     simulation.links.cut(`node-${other.id}`, `node-${deposed}`)

@@ -1,4 +1,4 @@
-/** A reader of several partitions of which one cannot be read for a while. */
+/** Fetching several partitions while one is unavailable. */
 import { expect, it } from 'vitest'
 import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
 import { EARLIEST, Fetcher, type FetcherOptions } from '../../src/client/fetcher.ts'
@@ -13,7 +13,7 @@ const OPTIONS: FetcherOptions = {
   resetTo: EARLIEST,
 }
 
-it('skips no records that came together with an error which could not be put right', async () => {
+it('skips no records that arrived together with an unrecoverable error', async () => {
   const records = { orders: [0, 1].map((partition) => ({ partition, value: `of ${partition}` })) }
   await using world = await startSimulation({ topics: [{ name: 'orders', partitions: 2 }], records })
   await world.settled(deleteRecordsBefore(world.client(), 'orders', 1, 1))
@@ -33,7 +33,7 @@ it('skips no records that came together with an error which could not be put rig
   expect(fetcher.positions.map(({ offset }) => offset)).toEqual([1, 1])
 })
 
-it('reads on what has a leader beside a partition that has none, and that one when somebody leads it again', async () => {
+it('keeps fetching despite a leaderless partition, and fetches it once it has a leader', async () => {
   const records = { orders: [0, 1].map((partition) => ({ partition, value: `of ${partition}` })) }
   const topics = [{ name: 'orders', partitions: 2, replicationFactor: 1 }]
   await using world = await startSimulation({ nodes: 3, topics, records })

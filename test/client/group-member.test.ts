@@ -1,4 +1,4 @@
-/** A member of a group against brokers of a simulated world. */
+/** A group member against simulated brokers. */
 import { expect, it } from 'vitest'
 import { addPartitions, createTopic } from '../../src/client/admin-topics.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
@@ -10,7 +10,7 @@ import { Simulation } from '../../src/simulation/simulation.ts'
 const timeouts = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 }
 const settings = { 'offsets.topic.num.partitions': '1', 'group.initial.rebalance.delay.ms': '0' }
 
-it('looks for its coordinator again when nobody answers there any more', async () => {
+it('rediscovers its coordinator when the old one is unreachable', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, settings, hostTurn })
   await simulation.start()
   const cluster = simulation.client('member', { requestTimeoutMs: 1_000 })
@@ -29,7 +29,7 @@ it('looks for its coordinator again when nobody answers there any more', async (
   expect(await simulation.settled(member.heartbeat())).toBe(true)
 }, 30_000)
 
-it('divides the partitions that a topic has grown by since it was last looked at', async () => {
+it('assigns partitions that were added since the topic was cached', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const member = new GroupMember(world.client(), { groupId: 'team', topics: ['orders'], ...timeouts })
   expect(await world.settled(member.join())).toHaveLength(1)
@@ -37,7 +37,7 @@ it('divides the partitions that a topic has grown by since it was last looked at
   expect(await world.settled(member.join())).toHaveLength(2)
 })
 
-it('leads a group of which another member wants a topic that is missing', async () => {
+it('leads a group in which another member subscribes to a missing topic', async () => {
   await using world = await startSimulation({ topics: [{ name: 'orders', partitions: 2 }] })
   const memberOf = (topics: string[]) =>
     new GroupMember(world.client(), { groupId: 'team', topics, ...timeouts })
@@ -50,7 +50,7 @@ it('leads a group of which another member wants a topic that is missing', async 
   expect(shares.map((share) => share.length)).toEqual([1, 1])
 })
 
-it('asks a coordinator that knows no member with pauses, and not for ever', async () => {
+it('backs off and eventually gives up on repeated UNKNOWN_MEMBER_ID', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const fault = world.fail('JoinGroup', { code: 'UNKNOWN_MEMBER_ID' })
   const member = new GroupMember(world.client(), { groupId: 'team', topics: ['orders'], ...timeouts })
@@ -60,7 +60,7 @@ it('asks a coordinator that knows no member with pauses, and not for ever', asyn
   expect(await world.settled(member.join())).toHaveLength(1)
 })
 
-it('joins again where its coordinator says that the group divides its partitions', async () => {
+it('rejoins after REBALANCE_IN_PROGRESS', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const fault = world.fail('JoinGroup', { code: 'REBALANCE_IN_PROGRESS', times: 1 })
   const member = new GroupMember(world.client(), { groupId: 'team', topics: ['orders'], ...timeouts })
@@ -72,7 +72,7 @@ it.each([
   { api: 'SyncGroup', code: 'REBALANCE_IN_PROGRESS' },
   { api: 'SyncGroup', code: 'UNKNOWN_MEMBER_ID' },
   { api: 'JoinGroup', code: 'MEMBER_ID_REQUIRED' },
-] as const)('gives up on a group whose $api says $code for ever, and asks with pauses', async (one) => {
+] as const)('backs off and gives up when $api always returns $code', async (one) => {
   await using world = await startSimulation({ topics: ['orders'] })
   const fault = world.fail(one.api, { code: one.code })
   const member = new GroupMember(world.client(), { groupId: 'team', topics: ['orders'], ...timeouts })

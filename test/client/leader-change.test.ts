@@ -1,4 +1,4 @@
-/** Our client against a real cluster: who leads is looked up again when nobody answers there any more. */
+/** The client against a real cluster: it looks up the leader again when the old one is unreachable. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => brokers.close())
 
-test('a producer and an offset look-up go to the new leader when the old one is dead for good', async () => {
+test('a producer and an offset lookup switch to the new leader when the old one is dead', async () => {
   const cluster = connectTo(brokers.bootstrap, 15_000)
   const producer = new Producer(cluster, { idempotent: true })
   await createTopic(cluster, { name: 'led', partitions: 1, replicationFactor: 3, configs: {} })

@@ -1,4 +1,4 @@
-/** Plans of an operator who drains a node while moves are under way. */
+/** Planning a drain while reassignments are in progress. */
 import { expect, test } from 'vitest'
 import { movesUnderWay, reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
@@ -7,7 +7,7 @@ import { startSimulation } from '../../src/embedded/start-simulation.ts'
 
 const TOPIC = 'held'
 
-test('a drain that is asked for again goes on, and gives no partition more replicas', async () => {
+test('a repeated drain continues without adding replicas', async () => {
   await using world = await startSimulation({ nodes: 5, seed: 1 })
   const client = world.client()
   await world.settled(createTopic(client, { name: TOPIC, partitions: 1, replicationFactor: 3, configs: {} }))
@@ -16,7 +16,7 @@ test('a drain that is asked for again goes on, and gives no partition more repli
   const [move] = await world.settled(drainPlan(client, leaving))
   if (move === undefined) throw new Error('there is nothing to drain')
   const [taking = 0] = move.target.filter((node) => !staying.includes(node))
-  // What it is to fetch does not come, so the move is not done.
+  // Isolate the new replica, so that the reassignment stays in progress.
   await world.partition([taking], staying.concat(leaving))
   await world.settled(reassign(client, [{ topic: TOPIC, partition: 0, replicas: move.target }]))
   expect(await world.settled(movesUnderWay(client))).toMatchObject([
@@ -28,7 +28,7 @@ test('a drain that is asked for again goes on, and gives no partition more repli
   expect(back?.target).not.toContain(taking)
 })
 
-test('a node is drained while another one that holds the same partition is away', async () => {
+test('drains a node while another replica of the same partition is offline', async () => {
   await using world = await startSimulation({ nodes: 4, topics: [{ name: TOPIC, partitions: 2 }] })
   const client = world.client()
   const [partition] = await world.settled(describePartitions(client, TOPIC))
@@ -37,6 +37,6 @@ test('a node is drained while another one that holds the same partition is away'
   await world.kill(away)
   await world.advance('10s')
   const [move] = await world.settled(drainPlan(client, leaving))
-  // Another partition is led by the one that is free already, and who is away may get nothing new.
+  // The free broker already leads another partition, and the offline one may receive nothing new.
   expect(move?.target).toEqual([staying, away, free])
 })

@@ -1,4 +1,4 @@
-/** The producer against brokers of a simulated world, where an answer can be lost on purpose. */
+/** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
 import { movesUnderWay, reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
@@ -9,7 +9,7 @@ import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-it('keeps what an idempotent producer sends after a send whose fate it does not know', async () => {
+it('does not lose an idempotent send that follows one with an unknown outcome', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn })
   await simulation.start()
   const admin = simulation.client('admin')
@@ -38,7 +38,7 @@ it('keeps what an idempotent producer sends after a send whose fate it does not 
   expect(values).toEqual(['first', 'its answer is lost', 'last'])
 }, 30_000)
 
-it('names the topic so that the broker finds it also where nobody would tell of an error', async () => {
+it('identifies the topic correctly with acks=0', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const client = world.client()
   await world.settled(new Producer(client, { acks: 0 }).send('orders', [{ value: Buffer.from('x') }]))
@@ -46,7 +46,7 @@ it('names the topic so that the broker finds it also where nobody would tell of 
   expect(await world.settled(lookUpOffset(client, 'orders', 0, LATEST))).toBe(1)
 })
 
-it('counts headers to the size of a batch, which the broker bounds', async () => {
+it('counts headers towards the batch size', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const record = { value: Buffer.alloc(500), headers: [{ key: 'trace', value: Buffer.alloc(500) }] }
   const records = Array.from({ length: 2_000 }, () => record)
@@ -54,7 +54,7 @@ it('counts headers to the size of a batch, which the broker bounds', async () =>
   expect(sent.length).toBeGreaterThan(1)
 })
 
-it('lets no other send come between the batches of a large one', async () => {
+it('keeps the batches of a large send consecutive', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const producer = new Producer(world.client(), { batchSizeBytesMax: 100 })
   const sends = [2, 1].map((count) => producer.send('orders', Array(count).fill({ value: Buffer.alloc(90) })))
@@ -62,7 +62,7 @@ it('lets no other send come between the batches of a large one', async () => {
   expect(sent.map((batches) => batches.map(({ baseOffset }) => baseOffset))).toEqual([[0, 1], [2]])
 })
 
-it('keeps the order of sends though the topic of the first has to be looked up again', async () => {
+it('keeps sends in order when the first retries its metadata lookup', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   world.fail('Metadata', { topic: 'orders', code: 'LEADER_NOT_AVAILABLE', times: 1 })
   const producer = new Producer(world.client())
@@ -71,7 +71,7 @@ it('keeps the order of sends though the topic of the first has to be looked up a
   expect(sent.map(([batch]) => batch?.baseOffset)).toEqual([0, 1])
 })
 
-it('finds the new leader though no answer tells of it', async () => {
+it('finds the new leader with acks=0', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
   const [admin, client] = [world.client(), world.client()]
   const producer = new Producer(client, { acks: 0 })
@@ -89,7 +89,7 @@ it('finds the new leader though no answer tells of it', async () => {
   expect([before, await end()]).toEqual([1, 2])
 })
 
-it('sends to the next leader though the silence of the first has used up the time', async () => {
+it('retries on the new leader after a silent one used up the retry time', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const client = simulation.client('writer', { retryMs: 5_000 })

@@ -1,4 +1,4 @@
-/** A client whose first broker is cut off from the others, and goes on telling what was true before. */
+/** A client whose first broker is isolated and returns stale metadata. */
 import { expect, it } from 'vitest'
 import { reassign } from '../../src/client/admin-cluster.ts'
 import { addPartitions, createTopic, describePartitions } from '../../src/client/admin-topics.ts'
@@ -7,10 +7,10 @@ import { Producer } from '../../src/client/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-/** Until the others have another leader for what it led. */
-const HEARD_MS = 5_000
+/** Long enough for the other brokers to elect new leaders. */
+const FAILOVER_MS = 5_000
 
-it('finds the new leader though the broker that it asks first believes to lead still', async () => {
+it('finds the new leader although the first broker still claims to lead', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const client = simulation.client('writer', { retryMs: 60_000, requestTimeoutMs: 2_000 })
@@ -28,14 +28,14 @@ it('finds the new leader though the broker that it asks first believes to lead s
     simulation.links.cut(other, 'node-1')
   }
   await simulation.settled(send())
-  // Whichever of them it asks.
+  // Whichever broker it tries first.
   for (let asked = 0; asked < 6; asked++) {
     client.forget('orders')
     expect(await simulation.settled(client.leader('orders', partition))).not.toBe(1)
   }
 }, 30_000)
 
-it('finds the new coordinator of a group though that broker believes to be it', async () => {
+it('finds the new coordinator although the first broker still claims to coordinate', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const client = simulation.client('reader', { retryMs: 60_000, requestTimeoutMs: 2_000 })
@@ -45,7 +45,7 @@ it('finds the new coordinator of a group though that broker believes to be it', 
     simulation.links.cut('node-1', other)
     simulation.links.cut(other, 'node-1')
   }
-  await simulation.pass(HEARD_MS)
+  await simulation.pass(FAILOVER_MS)
   const told = new Set<number>()
   for (let asked = 0; asked < 6; asked++) {
     client.forgetCoordinator(`g${group}`)
@@ -54,14 +54,14 @@ it('finds the new coordinator of a group though that broker believes to be it', 
   expect(told.size).toBe(2)
 }, 30_000)
 
-it('knows a new topic though the broker that it asks first has not heard of it', async () => {
+it('finds a new topic that the first broker does not know', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   for (const other of ['node-2', 'node-3']) {
     simulation.links.cut('node-1', other)
     simulation.links.cut(other, 'node-1')
   }
-  await simulation.pass(HEARD_MS)
+  await simulation.pass(FAILOVER_MS)
   const admin = simulation.client('admin', { retryMs: 60_000, requestTimeoutMs: 2_000 })
   const topic = { name: 'orders', partitions: 1, replicationFactor: 2, configs: {} }
   await simulation.settled(admin.retrying(() => createTopic(admin, topic)))
@@ -70,13 +70,13 @@ it('knows a new topic though the broker that it asks first has not heard of it',
   await expect(simulation.settled(client.topic('others'))).rejects.toMatchObject({ retriable: false })
 }, 30_000)
 
-it('knows a new partition though a broker that it asks has not heard of it (seed 673467)', async () => {
+it('finds a new partition that one broker does not know (seed 673467)', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const admin = simulation.client('admin', { retryMs: 60_000, requestTimeoutMs: 2_000 })
   const topic = { name: 'orders', partitions: 1, replicationFactor: 2, configs: {} }
   await simulation.settled(createTopic(admin, topic))
-  // Each asks another one next.
+  // Each client starts its rotation at a different broker.
   const clients = [0, 1, 2].map((asked) => simulation.client(`reader-${asked}`))
   for (const [asked, client] of clients.entries())
     for (let looked = 0; looked <= asked; looked++) {
@@ -87,14 +87,14 @@ it('knows a new partition though a broker that it asks has not heard of it (seed
     simulation.links.cut('node-1', other)
     simulation.links.cut(other, 'node-1')
   }
-  await simulation.pass(HEARD_MS)
+  await simulation.pass(FAILOVER_MS)
   await simulation.settled(admin.retrying(() => addPartitions(admin, 'orders', 2), 60_000))
   for (const client of clients)
     expect(await simulation.settled(client.leader('orders', 1))).toBeGreaterThanOrEqual(1)
   await expect(simulation.settled(admin.leader('orders', 2))).rejects.toMatchObject({ retriable: false })
 }, 30_000)
 
-it('finds the new leader though no answer tells of it, and that broker does not know it', async () => {
+it('finds the new leader with acks=0 although the first broker does not know it', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const [admin, client] = [simulation.client('admin'), simulation.client('writer', { retryMs: 60_000 })]
@@ -113,7 +113,7 @@ it('finds the new leader though no answer tells of it, and that broker does not 
   }
   const move = { topic: 'orders', partition, replicas: [2] }
   await simulation.settled(admin.retrying(() => reassign(admin, [move]), 60_000))
-  await simulation.pass(HEARD_MS)
+  await simulation.pass(FAILOVER_MS)
   while ((await simulation.settled(admin.leader('orders', partition))) !== 2) admin.forget('orders')
   const end = () => simulation.settled(lookUpOffset(admin, 'orders', partition, LATEST))
   const before = await end()

@@ -1,4 +1,4 @@
-/** Time that a test lets pass: what grows old by it, and that the cluster stands as it did. */
+/** Advancing time expires data and sessions, and leaves the cluster healthy. */
 import { expect, it } from 'vitest'
 import { moveOffsets } from '../../src/client/admin-groups.ts'
 import { describePartitions } from '../../src/client/admin-topics.ts'
@@ -24,7 +24,7 @@ async function beginOf(client: ReturnType<typeof ownClient>, topic: string): Pro
 const leadersIn = (cluster: StartedCluster): string[] =>
   cluster.history().filter((line) => line.includes('leads'))
 
-it('lets retention take what is old, and leaves the rest', async () => {
+it('applies retention only to old records', async () => {
   await using cluster = await startCluster({
     nodes: 3,
     topics: [
@@ -41,14 +41,14 @@ it('lets retention take what is old, and leaves the rest', async () => {
   expect(leadersIn(cluster)).toEqual([])
   const [partition] = await describePartitions(client, 'week')
   expect(partition?.isrNodes).toHaveLength(3)
-  // What is written now has the time of its client, unless the cluster stamps it.
+  // A record carries the client's time unless the topic uses log append time.
   await new Producer(client).send('week', [{ value: Buffer.from('new'), timestampMs: cluster.nowMs }])
   await cluster.advance('1d')
   expect(await readValues(stockClient(cluster), 'week', 1)).toEqual(['new'])
   await client.close()
 })
 
-it('ends the sessions of members that are silent for the cluster', async () => {
+it('expires the sessions of silent members', async () => {
   await using cluster = await startCluster({ nodes: 1, topics: ['t'], records: { t: ['a'] } })
   const kafka = stockClient(cluster)
   const consumer = kafka.consumer({
@@ -79,14 +79,14 @@ it('ends the sessions of members that are silent for the cluster', async () => {
     (await admin.describeGroups(['g'])).groups[0]?.members.length ?? -1
   expect(await members()).toBe(1)
   await cluster.advance('31s')
-  // The client is alive: it hears that it is not known any more, and joins as somebody new.
+  // The client is still alive: it gets UNKNOWN_MEMBER_ID and joins as a new member.
   await cameBack
   expect(new Set(joined).size).toBe(2)
   await consumer.disconnect()
   await admin.disconnect()
 })
 
-it('forgets what an abandoned group has committed', async () => {
+it('expires the offsets of an abandoned group', async () => {
   await using cluster = await startCluster({
     nodes: 3,
     topics: ['t'],
@@ -103,7 +103,7 @@ it('forgets what an abandoned group has committed', async () => {
   await client.close()
 })
 
-it('starts nothing over that a node has missed while it was down', async () => {
+it('counts the time that passed while a node was down', async () => {
   await using cluster = await startCluster({
     nodes: 3,
     topics: [{ name: 't', configs: { 'retention.ms': 3_600_000 } }],

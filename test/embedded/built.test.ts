@@ -1,7 +1,7 @@
 /**
- * What users get: `sluice/testing` as it is built, in a bare process, under node:test, and under the compiler.
+ * The built `sluice/testing` package in a bare process, under node:test, and under the compiler.
  *
- * It needs `npm run build` and `npm run types`, which `npm test` runs first.
+ * Needs `npm run build` and `npm run types`, which `npm test` runs first.
  */
 import { execFile, execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ const ROOT = resolve(import.meta.dirname, '../..')
 const MODULES = dirname(dirname(createRequire(import.meta.url).resolve('kafkajs/package.json')))
 const COMPILER = join(MODULES, 'typescript/bin/tsc')
 
-/** A project of a user's, in which `sluice` is installed. */
+/** A user's project with `sluice` installed. */
 let project: string
 
 beforeAll(() => {
@@ -36,7 +36,7 @@ function write(name: string, text: string): string {
 }
 
 describe('in a bare process', () => {
-  it('starts, serves a stock client, and leaves nothing that keeps the process', async () => {
+  it('starts, serves a stock client, and leaves no handle open', async () => {
     const file = write(
       'bare.js',
       `import { startCluster } from 'sluice/testing'
@@ -58,7 +58,7 @@ console.log(JSON.stringify({ startMs, sent, before, after: process.getActiveReso
     const told = JSON.parse(stdout)
     expect(told.sent).toMatchObject({ topicName: 't', errorCode: 0 })
     expect(told.after).toEqual(told.before)
-    // Many times what it takes: that it is quick is measured elsewhere.
+    // A generous limit: startup time is measured elsewhere.
     expect(told.startMs).toBeLessThan(5_000)
   })
 
@@ -105,7 +105,7 @@ test('counts', async () => {
 })
 `,
     )
-    // Of a run inside another, node:test reports to that one.
+    // With this variable set, a nested node:test run reports to its parent.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env
     const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', file], {
       env,
@@ -113,7 +113,7 @@ test('counts', async () => {
     expect(stdout).toMatch(/# pass 1\n# fail 0/)
   })
 
-  it('leaves what was there before: its programs, not its insides', () => {
+  it('does not export its internal modules', () => {
     const { resolve: find } = createRequire(join(project, 'package.json'))
     expect(find('sluice/bin/sluice.js')).toBe(join(ROOT, 'bin/sluice.js'))
     expect(find('sluice/package.json')).toBe(join(ROOT, 'package.json'))
@@ -148,7 +148,7 @@ export { both, brokers, struck }
     expect(told).toBe('')
   })
 
-  it('does not compile with what cannot be', () => {
+  it('rejects invalid usage at compile time', () => {
     const wrong = [
       [`cluster.fail('Prduce', { code: 'NOT_LEADER_OR_FOLLOWER' })`, '"Prduce"'],
       [`cluster.fail('Produce', { code: 'NOT_LEADER' })`, '"NOT_LEADER"'],

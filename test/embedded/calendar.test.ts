@@ -1,4 +1,4 @@
-/** The clocks of a life: what a leap brings forward and in which order, and that a life that is over is silent. */
+/** The clocks of node incarnations: which timers a leap fires, and in which order. */
 import { expect, it } from 'vitest'
 import { Calendar } from '../../src/embedded/calendar.ts'
 import { durationMs } from '../../src/embedded/duration.ts'
@@ -17,7 +17,7 @@ function world() {
   return { machine, calendar, pass, leap: (ms: number) => calendar.leap(ms) }
 }
 
-it('leaps from one thing that is due to the next, over all lives', async () => {
+it('leaps from timer to timer across all incarnations', async () => {
   const { calendar, machine, leap } = world()
   const [one, other] = [calendar.clocksOver(machine).calendar, calendar.clocksOver(machine).calendar]
   const told: string[] = []
@@ -35,7 +35,7 @@ it('leaps from one thing that is due to the next, over all lives', async () => {
   expect(calendar.aheadMs).toBe(1_000)
 })
 
-it('moves no clock by which nodes judge each other', async () => {
+it('does not move the failure detection clock in a leap', async () => {
   const { calendar, machine, leap, pass } = world()
   const { clock, calendar: old } = calendar.clocksOver(machine)
   const told: string[] = []
@@ -52,7 +52,7 @@ it('moves no clock by which nodes judge each other', async () => {
   expect(told).toEqual(['retention', 'session'])
 })
 
-it('passes time for everybody, each thing in its turn', async () => {
+it('fires the timers of both clocks in order when time passes', async () => {
   const { calendar, machine } = world()
   const [one, other] = [calendar.clocksOver(machine), calendar.clocksOver(machine)]
   const told: string[] = []
@@ -66,7 +66,7 @@ it('passes time for everybody, each thing in its turn', async () => {
   expect(other.calendar.monotonicMs()).toBe(500)
 })
 
-it('keeps time like any clock when nothing is leapt over', async () => {
+it('follows the base clock without a leap', async () => {
   const { calendar, machine, pass } = world()
   const { calendar: clock } = calendar.clocksOver(machine)
   const told: number[] = []
@@ -78,7 +78,7 @@ it('keeps time like any clock when nothing is leapt over', async () => {
   expect(told).toEqual([30, 70])
 })
 
-it('says nothing to a life that is over', async () => {
+it('fires no timer of an ended incarnation', async () => {
   const { calendar, machine, leap, pass } = world()
   const life = calendar.clocksOver(machine)
   const told: string[] = []
@@ -99,10 +99,10 @@ it.each([
   ['36h', 129_600_000],
   ['7d', 604_800_000],
   [42, 42],
-] as const)('reads %s', (text, ms) => {
+] as const)('parses %s', (text, ms) => {
   expect(durationMs(text)).toBe(ms)
 })
 
-it.each(['7', 'd', '1w', '-1s', '1 s', -5, Number.NaN])('refuses %s', (text) => {
+it.each(['7', 'd', '1w', '-1s', '1 s', -5, Number.NaN])('rejects %s', (text) => {
   expect(() => durationMs(text as '7d')).toThrow('is not a duration')
 })

@@ -1,4 +1,4 @@
-/** What happened, in words: once each, with the cluster's time, and only the newest. */
+/** The event history: deduplicated, timestamped and bounded. */
 import { expect, it } from 'vitest'
 import type { MetadataDelta } from '../../src/coordination/metadata/delta.ts'
 import { EventHistory } from '../../src/embedded/chronicle.ts'
@@ -17,12 +17,12 @@ function moved(before: number | null, after: number, leaderEpoch: number): Metad
   return { partitionsChanged: [change] } as unknown as MetadataDelta
 }
 
-it('tells of an election once, whichever node sees it first', () => {
+it('records an election once, whichever node reports it first', () => {
   const chronicle = new EventHistory(() => 1_250)
   chronicle.followed(moved(null, 1, 0))
   for (let node = 1; node <= 3; node++) chronicle.followed(moved(1, -1, 1))
   for (let node = 1; node <= 3; node++) chronicle.followed(moved(-1, 3, 2))
-  // A node that was away learns of it late.
+  // A node that was offline reports it late.
   chronicle.followed(moved(1, -1, 1))
   chronicle.leaderKnown(-1, 4)
   for (let node = 1; node <= 3; node++) chronicle.leaderKnown(2, 4)
@@ -34,7 +34,7 @@ it('tells of an election once, whichever node sees it first', () => {
   ])
 })
 
-it('counts days, and looks at what goes on when it is asked', () => {
+it('formats days, and evaluates lazy lines when they are read', () => {
   let nowMs = 0
   const chronicle = new EventHistory(() => nowMs)
   let struck = 0
@@ -45,7 +45,7 @@ it('counts days, and looks at what goes on when it is asked', () => {
   expect(chronicle.lines()).toEqual(['     0.000 s struck 2 times', '7 d 01:01:01.001 later'])
 })
 
-it('keeps the newest lines', () => {
+it('keeps only the latest lines', () => {
   const chronicle = new EventHistory(() => 0)
   for (let line = 0; line < limits.historyLinesMax + 5; line++) chronicle.record(String(line))
   expect(chronicle.lines()).toHaveLength(limits.historyLinesMax)

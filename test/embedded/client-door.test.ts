@@ -1,10 +1,10 @@
-/** The port of a node: the same for all of its lives, drawn anew where it is taken, waited for when another has it. */
+/** A node's client port is chosen among free ports and stays the same across restarts. */
 import { expect, it } from 'vitest'
 import { ClientPort } from '../../src/embedded/client-door.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
 import type { Connection, Network } from '../../src/runtime/network.ts'
 
-/** A network of which some ports are taken, and time that passes only by waiting. */
+/** A network with some ports in use, and a clock that advances only by waiting. */
 function world() {
   const taken = new Set<number>()
   const tried: number[] = []
@@ -34,7 +34,7 @@ function world() {
   return { door, taken, tried, elapsedMs: () => nowMs, knock: (who: Connection) => knock(who) }
 }
 
-it('draws until a port is free', async () => {
+it('tries random ports until one is free', async () => {
   const { door, taken, tried } = world()
   for (const port of [12_000, 12_001]) taken.add(port)
   await door.open(() => {})
@@ -42,7 +42,7 @@ it('draws until a port is free', async () => {
   expect(door.port).toBe(12_002)
 })
 
-it('waits for its port when another has it, but not for ever', async () => {
+it('waits a limited time for its port to become free', async () => {
   const { door, taken, tried, elapsedMs } = world()
   await door.open(() => {})
   await door.close()
@@ -54,7 +54,7 @@ it('waits for its port when another has it, but not for ever', async () => {
   expect(elapsedMs()).toBe(10_000)
 })
 
-it('lets in only while it is open', async () => {
+it('accepts connections only while open', async () => {
   const { door, knock } = world()
   const [letIn, turned]: [Connection[], Connection[]] = [[], []]
   const client = { destroy: () => turned.push(client) } as unknown as Connection

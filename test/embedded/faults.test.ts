@@ -1,4 +1,4 @@
-/** Faults in front of real brokers: what clients are told, what is carried out all the same, and what is left alone. */
+/** Fault injection with real brokers: the responses, what is still executed, and what is unaffected. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { BrokerConnection } from '../../src/client/connection.ts'
 import { Producer } from '../../src/client/producer.ts'
@@ -63,7 +63,7 @@ async function endOf(topic: string): Promise<bigint> {
 
 describe('fail', () => {
   it.each([3, 5, 8, 9, 10, 12])(
-    'refuses one topic of a produce request of version %i, and no other',
+    'fails only the selected topic of a Produce request of version %i',
     async (version) => {
       const [ordersBefore, pricesBefore] = [await endOf('orders'), await endOf('prices')]
       const fault = strikes(
@@ -100,20 +100,20 @@ describe('fail', () => {
     expect(answer.responses[0]?.partitionResponses[0]?.errorCode).toBe(errorCode.KAFKA_STORAGE_ERROR)
   })
 
-  it('says to an older version what it knows', async () => {
+  it('maps the error code for an older version', async () => {
     strikes(cluster.fail('Produce', { code: 'KAFKA_STORAGE_ERROR' }))
     expect((await send(['orders'], 4)).orders?.errorCode).toBe(errorCode.NOT_LEADER_OR_FOLLOWER)
     expect((await send(['orders'], 5)).orders?.errorCode).toBe(errorCode.KAFKA_STORAGE_ERROR)
   })
 
-  it('carries a request out and loses its answer', async () => {
+  it('executes a request and still responds with the error', async () => {
     const before = await endOf('orders')
     strikes(cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 1 }))
     expect((await send(TOPICS)).orders?.errorCode).toBe(errorCode.REQUEST_TIMED_OUT)
     expect(await endOf('orders')).toBe(before + 1n)
   })
 
-  it('hangs up where nobody reads an answer', async () => {
+  it('disconnects with acks=0', async () => {
     const other = await connectionTo(cluster.bootstrap[0] ?? '')
     strikes(cluster.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', topic: 'orders' }))
     const before = await endOf('orders')
@@ -126,7 +126,7 @@ describe('fail', () => {
     expect(await endOf('orders')).toBe(before)
   })
 
-  it('refuses partitions of a fetch with a session, also those that it does not name again', async () => {
+  it('fails the partitions of a fetch session, including those that the request omits', async () => {
     const wanted = TOPICS.map((topic) => ({
       topic,
       partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1_000 }],
@@ -149,7 +149,7 @@ describe('fail', () => {
       { partitionIndex: 0, errorCode: errorCode.UNKNOWN_LEADER_EPOCH, highWatermark: -1n },
     ])
     expect(orders?.partitions[0]?.records?.length ?? 0).toBe(0)
-    // Nothing was lost by it: the same session goes on.
+    // The session is still valid.
     const after = await connection.request(
       fetch,
       { maxWaitMs: 0, minBytes: 0, sessionId: first.sessionId, sessionEpoch: 2, topics: [] },
@@ -160,7 +160,7 @@ describe('fail', () => {
     ).toBeGreaterThan(0)
   })
 
-  it('tells what is wrong with a session of the fetch as a whole', async () => {
+  it('returns a session error at the top level', async () => {
     strikes(cluster.fail('Fetch', { code: 'FETCH_SESSION_ID_NOT_FOUND', times: 1 }))
     const answer = await connection.request(
       fetch,
@@ -171,7 +171,7 @@ describe('fail', () => {
   })
 
   it.each([0, 1, 4, 9, 12, 13])(
-    'refuses a topic in Metadata version %i, asked for by name or with all',
+    'fails a topic in Metadata version %i, requested by name or with all topics',
     async (versionMax) => {
       strikes(cluster.fail('Metadata', { code: 'LEADER_NOT_AVAILABLE', topic: 'orders' }))
       for (const topics of [TOPICS.map((name) => ({ name })), versionMax === 0 ? [] : null]) {
@@ -184,7 +184,7 @@ describe('fail', () => {
     },
   )
 
-  it('refuses what is asked of the controller, with words', async () => {
+  it('fails a controller request with an error message', async () => {
     strikes(cluster.fail('CreateTopics', { code: 'POLICY_VIOLATION', topic: 'forbidden' }))
     const answer = await connection.request(createTopics, {
       topics: ['forbidden', 'allowed'].map((name) => ({
@@ -204,7 +204,7 @@ describe('fail', () => {
     expect(told.allowed?.errorCode).toBe(0)
   })
 
-  it.each([0, 3, 4, 6])('refuses FindCoordinator version %i', async (versionMax) => {
+  it.each([0, 3, 4, 6])('fails FindCoordinator version %i', async (versionMax) => {
     strikes(cluster.fail('FindCoordinator', { code: 'COORDINATOR_NOT_AVAILABLE' }))
     const body = versionMax < 4 ? { key: 'g' } : { keyType: 0, coordinatorKeys: ['g'] }
     const answer = await connection.request(findCoordinator, body as { key: string }, { versionMax })
@@ -212,7 +212,7 @@ describe('fail', () => {
     expect(code).toBe(errorCode.COORDINATOR_NOT_AVAILABLE)
   })
 
-  it('leaves the nodes among themselves alone', async () => {
+  it('does not affect requests between nodes', async () => {
     await using three = await startCluster({
       nodes: 3,
       topics: ['kept'],
@@ -229,39 +229,39 @@ describe('fail', () => {
 })
 
 describe('delay', () => {
-  it('keeps a request and its bytes for that long', async () => {
+  it('delays a request and retains its frame', async () => {
     const before = await endOf('orders')
     strikes(cluster.delay('Produce', { ms: 150, times: 2 }))
     const beganMs = performance.now()
-    // Both stand in the same memory while they wait.
+    // Both frames are in the same slab during the delay.
     const answers = await Promise.all([send(['orders']), send(['orders'])])
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(150)
     expect(answers.map(({ orders }) => orders?.baseOffset).sort()).toEqual([before, before + 1n])
   })
 })
 
-it('tells of its brokers also where every topic of a Metadata is refused', async () => {
+it('still lists the brokers when every topic of a Metadata request fails', async () => {
   strikes(cluster.fail('Metadata', { code: 'INVALID_TOPIC_EXCEPTION' }))
   const answer = await connection.request(metadata, { topics: [{ name: 'orders' }] })
   expect(answer.topics).toMatchObject([{ name: 'orders', errorCode: errorCode.INVALID_TOPIC_EXCEPTION }])
-  // The Java client takes an answer without any for that of a broker that starts, and never tells of the error.
+  // The Java client takes a response without brokers for a starting broker's, and never reports the error.
   expect(answer.brokers).toHaveLength(1)
 })
 
-it('tells of no other topics where the only one of an old Metadata is refused', async () => {
+it('lists no other topics when the only topic of a version 0 Metadata request fails', async () => {
   strikes(cluster.fail('Metadata', { code: 'INVALID_TOPIC_EXCEPTION', topic: 'orders' }))
   const answer = await connection.request(metadata, { topics: [{ name: 'orders' }] }, { versionMax: 0 })
   expect(answer.topics.map(({ name }) => name)).toEqual(['orders'])
 })
 
-it.each([0, 1])('strikes also a Metadata of version %d that asks for all topics', async (versionMax) => {
+it.each([0, 1])('applies to a Metadata request of version %d for all topics', async (versionMax) => {
   const all = versionMax === 0 ? [] : null
   strikes(cluster.fail('Metadata', { code: 'INVALID_TOPIC_EXCEPTION', topic: 'orders' }))
   const answer = await connection.request(metadata, { topics: all }, { versionMax })
   expect(answer.topics.find(({ name }) => name === 'orders')?.errorCode).toBe(17)
 })
 
-it('history tells how often faults struck', async () => {
+it('history reports how often each fault was injected', async () => {
   strikes(cluster.fail('OffsetFetch', { code: 'NOT_COORDINATOR', carriedOut: true }))
   const lines = cluster.history()
   expect(lines[0]).toMatch(/^ +\d+\.\d{3} s node 1 controls the cluster \(epoch 1\)$/)

@@ -1,4 +1,4 @@
-/** A disk for one life: what the dead still ask for, and what was under way when they died. */
+/** The disk of an incarnation that has ended. */
 import { expect, it } from 'vitest'
 import { IncarnationDisk } from '../../src/embedded/life-disk.ts'
 import { MemoryDisk } from '../../src/runtime/memory-disk.ts'
@@ -14,7 +14,7 @@ function world() {
   return { disk, life: new IncarnationDisk(disk), comeBack: () => pending.shift()?.() }
 }
 
-it('ends when what was under way has come back, which the dead do not hear of', async () => {
+it('waits for operations in flight without running their callbacks', async () => {
   const { disk, life, comeBack } = world()
   const heard: string[] = []
   const file = life.open('/data/log', 'create')
@@ -36,7 +36,7 @@ it('ends when what was under way has come back, which the dead do not hear of', 
   expect(disk.open('/data/log', 'read').sizeBytes()).toBe(7)
 })
 
-it('lets the dead do nothing more', async () => {
+it('rejects new operations', async () => {
   const { disk, life } = world()
   const file = life.open('/data/log', 'create')
   file.writeSync([Buffer.from('alive')], 0)

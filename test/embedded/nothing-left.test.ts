@@ -1,4 +1,4 @@
-/** What a cluster leaves behind in its process when it is closed: nothing. */
+/** A closed cluster leaves no handles or files behind. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -7,14 +7,14 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 
-/** A place for temporary folders that no other test file uses. */
+/** A temporary directory that no other test file uses. */
 const place = mkdtempSync(join(tmpdir(), 'nothing-left-'))
 process.env.TMPDIR = place
 afterAll(() => rmSync(place, { recursive: true }))
 
 const folders = (): string[] => readdirSync(place)
 
-/** The runner has timers of its own; a bare process is looked at in `built.test.ts`. */
+/** Ignores timers, because the test runner has its own. `built.test.ts` checks a bare process. */
 const handles = (): string[] =>
   process
     .getActiveResourcesInfo()
@@ -38,11 +38,11 @@ describe('a closed cluster', () => {
     expect(handles()).toEqual(before)
     expect(folders()).toEqual([])
     for (const port of ports) await canListen(port)
-    // What the test itself has just closed goes with its turn.
+    // Let the test's own sockets finish closing.
     await hostTurn()
   })
 
-  it('leaves no node behind that was about to start again', async () => {
+  it('leaves no node behind that was about to restart', async () => {
     const before = handles()
     const cluster = await startCluster()
     const restarting = cluster.restart(1)
@@ -50,7 +50,7 @@ describe('a closed cluster', () => {
     expect(handles()).toEqual(before)
   })
 
-  it('leaves nothing behind when its start fails half-way', async () => {
+  it('leaves nothing behind when startup fails', async () => {
     const before = handles()
     const topics = [{ name: 'impossible', replicationFactor: 3 }]
     await expect(startCluster({ nodes: 2, storage: 'folder', topics })).rejects.toThrow(
@@ -61,7 +61,7 @@ describe('a closed cluster', () => {
   })
 })
 
-/** Nobody else listens there. */
+/** Resolves if the port is free. */
 function canListen(port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const server = createServer()

@@ -1,4 +1,4 @@
-/** Our own client against a cluster inside the test; and one connection, for requests of a certain version. */
+/** Sluice's client for an in-process cluster, and a single connection for requests of a specific version. */
 import { Cluster } from '../../src/client/cluster.ts'
 import { BrokerConnection } from '../../src/client/connection.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
@@ -19,7 +19,7 @@ export function connectionTo(address: string): Promise<BrokerConnection> {
   })
 }
 
-/** Asks until the answer is as wanted. */
+/** Polls until the result is accepted. */
 export async function until<T>(
   client: Cluster,
   ask: () => Promise<T>,

@@ -1,4 +1,4 @@
-/** Every API that is served can be refused, in every version, with the code where clients look for it. */
+/** Every version of every API has an error response, with the code where clients expect it. */
 import { describe, expect, it } from 'vitest'
 import { handlers } from '../../src/broker/handlers/index.ts'
 import { FaultRules } from '../../src/embedded/fault-rules.ts'
@@ -17,7 +17,7 @@ import { typicalRequests } from '../cluster/typical-requests.ts'
 const subject = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAg', group: 'readers' }
 const code = errorCode.POLICY_VIOLATION
 
-/** All codes in an answer, wherever they stand. */
+/** Collects the error codes at any depth of a response. */
 function codesIn(value: unknown): number[] {
   if (Array.isArray(value)) return value.flatMap(codesIn)
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return []
@@ -26,14 +26,14 @@ function codesIn(value: unknown): number[] {
   )
 }
 
-describe('refusals', () => {
+describe('error responses', () => {
   it('exist for exactly the APIs that are served', () => {
     expect(Object.keys(errorResponders).sort()).toEqual(handlers.map(({ api }) => api.name).sort())
     for (const [name, { api }] of Object.entries(errorResponders)) expect(api.name).toBe(name)
   })
 
   it.each(handlers.map((handler) => [handler.api.name as ApiName, handler] as const))(
-    'tell the code in every version of %s',
+    'carry the code in every version of %s',
     (name, { api, versions }) => {
       const typical = typicalRequests.find((request) => request.api.name === name)
       expect(typical).toBeDefined()
@@ -57,7 +57,7 @@ describe('refusals', () => {
 describe('fault rules', () => {
   const always = (): boolean => true
 
-  it('strike in order, as often as they were told, and only their topic', () => {
+  it('apply in order, `times` times, and only to their topic', () => {
     const rules = new FaultRules()
     const first = rules.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
     const second = rules.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true })
@@ -68,16 +68,16 @@ describe('fault rules', () => {
     expect(strikes.map(({ error }) => error?.topic)).toEqual([null, 'orders', 'orders', null])
     expect([first.struck, second.struck]).toEqual([2, 2])
     second.end()
-    expect(rules.match('Produce', always)).toEqual({ delayMs: 0, refusal: null })
-    expect(rules.match('Fetch', always)).toEqual({ delayMs: 0, refusal: null })
+    expect(rules.match('Produce', always)).toEqual({ delayMs: 0, error: null })
+    expect(rules.match('Fetch', always)).toEqual({ delayMs: 0, error: null })
   })
 
-  it('let a request both wait and be refused', () => {
+  it('can both delay and fail a request', () => {
     const rules = new FaultRules()
     rules.delay('Metadata', { ms: 20, times: 1 })
     rules.fail('Metadata', { code: 'LEADER_NOT_AVAILABLE' })
-    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 20, refusal: { code: 5 } })
-    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 0, refusal: { code: 5 } })
+    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 20, error: { code: 5 } })
+    expect(rules.match('Metadata', always)).toMatchObject({ delayMs: 0, error: { code: 5 } })
   })
 
   it.each([
@@ -95,13 +95,13 @@ describe('fault rules', () => {
     [() => new FaultRules().delay('Fetch', { ms: -1 }), /ms: -1/],
     [
       () => new FaultRules().fail('Heartbeat', { code: 'NOT_COORDINATOR', topic: 't' as never }),
-      /names no topics/,
+      /have no topics/,
     ],
-  ])('say what is wrong (%#)', (make, words) => {
+  ])('reject invalid options (%#)', (make, words) => {
     expect(make).toThrow(words)
   })
 
-  it('may be bound to a topic where a request names some', () => {
+  it('can be limited to a topic if the API has topics', () => {
     for (const api of Object.keys(topicLists) as (keyof typeof topicLists)[])
       expect(() => new FaultRules().fail(api, { code: 'POLICY_VIOLATION', topic: 'orders' })).not.toThrow()
   })

@@ -1,4 +1,4 @@
-/** A cluster inside the test: stock clients on it, deaths and cuts, and that nothing of it is left. */
+/** An in-process cluster with stock clients, killed nodes and network partitions. */
 import { describe, expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
@@ -8,7 +8,7 @@ import { ownClient, until } from './own-client.ts'
 import { readValues, stockClient } from './stock-client.ts'
 
 describe('startCluster', () => {
-  it('serves a stock client, with what was asked for in place', async () => {
+  it('serves a stock client, with the initial topics and records', async () => {
     await using cluster = await startCluster({
       nodes: 3,
       topics: [
@@ -36,7 +36,7 @@ describe('startCluster', () => {
     await producer.disconnect()
   })
 
-  it('loses nothing when a node is killed, and takes it back where it was', async () => {
+  it('loses no records when a node is killed and restarted', async () => {
     await using cluster = await startCluster({ nodes: 3, topics: ['orders'] })
     const client = ownClient(cluster.bootstrap)
     const producer = new Producer(client)
@@ -66,14 +66,14 @@ describe('startCluster', () => {
     await client.close()
   })
 
-  it('parts nodes from each other, not from their clients', async () => {
+  it('partitions nodes from each other but not from clients', async () => {
     await using cluster = await startCluster({ nodes: 3, topics: ['orders'] })
     const client = ownClient(cluster.bootstrap)
     const [partition] = await describePartitions(client, 'orders')
     const leader = partition?.leaderId ?? 0
     const others = cluster.nodes.filter((id) => id !== leader)
     await cluster.partition([leader], others)
-    // As long as it takes to be sure that a node is gone.
+    // Long enough for failure detection.
     await cluster.advance('10s')
     const alone = ownClient([cluster.bootstrap[leader - 1] ?? ''])
     await alone.refresh([])
@@ -89,7 +89,7 @@ describe('startCluster', () => {
     for (const one of [client, alone, rest]) await one.close()
   })
 
-  it('keeps its data in a folder over the lives of its nodes', async () => {
+  it('keeps data in a directory across restarts', async () => {
     await using cluster = await startCluster({
       nodes: 3,
       storage: 'folder',
@@ -108,7 +108,7 @@ describe('startCluster', () => {
     expect(await readValues(stockClient(cluster), 'kept', 2)).toEqual(['a', 'b'])
   })
 
-  it('lets nodes be far from each other', async () => {
+  it('adds latency between nodes', async () => {
     await using cluster = await startCluster({
       nodes: 3,
       latency: { leastMs: 20, mostMs: 30 },
@@ -119,13 +119,13 @@ describe('startCluster', () => {
     await client.topic('far')
     const beganMs = performance.now()
     await new Producer(client).send('far', [{ value: Buffer.from('v') }])
-    // To a follower, and back with what it has: nothing is acknowledged sooner.
+    // An acknowledgement takes at least one round trip to a follower.
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(40)
     await client.close()
     expect(cluster.history().join('\n')).toMatch(/setting no\.such\.setting/)
   })
 
-  it('gives clusters side by side ports and topics of their own', async () => {
+  it('gives concurrent clusters separate ports and topics', async () => {
     const clusters = await Promise.all(
       [1, 2, 3].map(() => startCluster({ nodes: 2, seed: 5, topics: ['t'] })),
     )
@@ -138,11 +138,11 @@ describe('startCluster', () => {
     [{ nodes: 0 }, /nodes: 0/],
     [{ latency: 'moon' as 'lan' }, /"moon" is not one of none, lan/],
     [{ configs: { 'broker.session.timeout.ms': 'soon' } }, /broker\.session\.timeout\.ms/],
-  ])('says what is wrong with %j', async (options, words) => {
+  ])('rejects the options %j', async (options, words) => {
     await expect(startCluster(options)).rejects.toThrow(words)
   })
 
-  it('says what cannot be done', async () => {
+  it('rejects invalid operations', async () => {
     await using cluster = await startCluster()
     await expect(cluster.kill(4)).rejects.toThrow('there is no node 4; the nodes are 1')
     await expect(cluster.partition([1])).rejects.toThrow('two groups')

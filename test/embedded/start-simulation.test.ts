@@ -1,4 +1,4 @@
-/** The same cluster in a world of its own: the same hands on it, and the same history from the same seed. */
+/** The simulated cluster has the same controls, and the same seed gives the same history. */
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
@@ -35,17 +35,17 @@ async function story(
   return { hash: cluster.hash, history: cluster.history(), offsets }
 }
 
-it('tells the same story twice from one seed, and another from another', async () => {
+it('is deterministic per seed', async () => {
   const [once, again, other] = [await story(11), await story(11), await story(12)]
   expect(again).toEqual(once)
   expect(other.hash).not.toBe(once.hash)
-  // A request whose answer was lost was sent again, and taken once.
+  // A request whose response was lost was retried and deduplicated.
   for (const { offsets } of [once, other]) expect(offsets).toEqual([1, 2, 3, 4])
   expect(once.history.join('\n')).toMatch(/node 2 is killed[\s\S]*cut: 3 \| 1, 2[\s\S]*3d pass/)
   expect(once.history.join('\n')).toContain('struck 2 times')
 })
 
-it('lets brokers give up those that they do not hear, as time goes by', async () => {
+it('fences unreachable brokers as time advances', async () => {
   await using cluster = await startSimulation({ seed: 3, nodes: 3, topics: ['orders'] })
   const client = cluster.client()
   const leaderOf = async (): Promise<number> => {
@@ -61,7 +61,7 @@ it('lets brokers give up those that they do not hear, as time goes by', async ()
   expect(cluster.history().join('\n')).toMatch(new RegExp(`orders-0: node \\d leads, after node ${before}`))
 })
 
-it('lets days pass in a moment, and with them retention', async () => {
+it('advances by days and applies retention', async () => {
   await using cluster = await startSimulation({
     nodes: 3,
     topics: [{ name: 'week', configs: { 'retention.ms': 604_800_000 } }],
@@ -77,12 +77,12 @@ it('lets days pass in a moment, and with them retention', async () => {
   expect(cluster.history().some((line) => line.includes('leads'))).toBe(false)
 })
 
-it('fails a call that can never end', async () => {
+it('fails a call that can never settle', async () => {
   await using cluster = await startSimulation({ nodes: 1 })
   await expect(cluster.settled(new Promise(() => {}))).rejects.toThrow('not within')
 })
 
-it('tells who waits for a node that it was killed during startup', async () => {
+it('rejects a pending restart when the node is killed during startup', async () => {
   await using world = await startSimulation()
   await world.kill(1)
   const beganMs = world.nowMs

@@ -1,4 +1,4 @@
-/** kafkajs as users have it, against a cluster inside the test. */
+/** Unmodified kafkajs against an in-process cluster. */
 import kafkajs, { type Kafka } from 'kafkajs'
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
@@ -11,7 +11,7 @@ export function stockClient({ bootstrap }: { readonly bootstrap: string[] }): Ka
   })
 }
 
-/** The first `count` values of a topic, as a group of its own reads them. */
+/** Reads the first `count` values of a topic in a new group. */
 export async function readValues(kafka: Kafka, topic: string, count: number): Promise<string[]> {
   const consumer = kafka.consumer({ groupId: `reader-of-${topic}`, maxWaitTimeInMs: 100 })
   const values: string[] = []

@@ -1,10 +1,9 @@
 /**
- * Metadata (3), versions 0–13: brokers, topics and leaders, as the client's listener shows them.
+ * Metadata (3), versions 0–13: brokers, topics and leaders, with the addresses of the client's listener.
  *
- * A topic that is missing and may be created on first use is created inside this very request, and answered
- * with its leader at once: Kafka answers 3, which kafkajs does not retry (observed 5). An invalid name is
- * answered with 17, an unknown id with 100. An answer that names a leader whose connection has just broken waits a moment
- * for its successor (`suspected-leaders.ts`).
+ * A topic that is created automatically is created within the request and returned with its leaders. Kafka
+ * returns UNKNOWN_TOPIC_OR_PARTITION instead, which kafkajs does not retry. If the connection to a leader has
+ * just broken, the response waits briefly for a new leader (`suspected-leaders.ts`).
  */
 import { asksByIdTooEarly, describeMetadata } from '../../coordination/metadata/describe/describe-metadata.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
@@ -19,13 +18,13 @@ import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto
 import { clientView } from './common/client-view.ts'
 import { replyAsync, type Call, serve } from './common/handler.ts'
 
-/** Names that are asked for, do not exist, and may be made. */
+/** The requested topics that do not exist and may be created automatically. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
   const { broker } = call
   if (!request.allowAutoTopicCreation || request.topics === null) return []
   if (asksByIdTooEarly(request, call.apiVersion)) return []
   if (!broker.settings.boolean('auto.create.topics.enable')) return []
-  const wanted = new Map<string, TopicSpec>()
+  const specs = new Map<string, TopicSpec>()
   for (const { name, topicId } of request.topics) {
     if (
       name === null ||
@@ -35,11 +34,11 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
       topicNameProblem(name) !== undefined
     )
       continue
-    if (name === '__consumer_offsets') wanted.set(name, offsetsTopic(broker))
+    if (name === '__consumer_offsets') specs.set(name, offsetsTopic(broker))
     else if (!isInternalTopic(name))
-      wanted.set(name, { name, partitions: -1, replicationFactor: -1, configs: {} })
+      specs.set(name, { name, partitions: -1, replicationFactor: -1, configs: {} })
   }
-  return [...wanted.values()]
+  return [...specs.values()]
 }
 
 function describe(request: MetadataRequest, call: Call<MetadataResponseInput>): MetadataResponseInput {
@@ -58,7 +57,7 @@ async function createAndDescribe(
   const failures = await createMissingTopics(call.broker, missing)
   const body = describe(request, call)
   if (failures.size === 0) return body
-  // A retriable code: the next request may find that the topic can be made.
+  // Too few brokers becomes a retriable error, because more may register before the next request.
   const topics = body.topics.map((topic) =>
     topic.name !== null &&
     failures.has(topic.name) &&

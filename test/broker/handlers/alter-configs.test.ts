@@ -1,4 +1,4 @@
-/** Settings that one broker takes from its client, and the controller, another node, decides on. */
+/** Config changes that one broker receives and a controller on another node decides. */
 import { describe, expect, it } from 'vitest'
 import type { ControllerFacts } from '../../../src/broker/controller/command.ts'
 import { alterConfigsCommand } from '../../../src/broker/handlers/alter-configs.ts'
@@ -11,7 +11,9 @@ import { applied, cluster, heartbeat, node, withTopic } from '../../coordination
 
 const BROKER = 4
 
-/** Broker 2 is back, which was not in sync any more when 3, the last, fell: nobody leads. */
+/**
+ * A leaderless partition: broker 3, the last ISR member, is down, and broker 2 is back but outside the ISR.
+ */
 function leaderless(): MetadataImage {
   let image = withTopic(cluster(null, null, null), 't', { assignments: [[2, 3]] })
   for (const brokerId of [2, 3])
@@ -22,7 +24,7 @@ function leaderless(): MetadataImage {
   return applied(image, decideBrokerHeartbeat(image, heartbeat(2, 2n), node).records)
 }
 
-/** Controller 1 decides on what broker 2 took. */
+/** Controller 1 decides requests that broker 2 received. */
 class Bench {
   image = leaderless()
 
@@ -41,11 +43,11 @@ class Bench {
   }
 }
 
-describe('a setting of one broker', () => {
+describe('a per-broker config', () => {
   const name = 'unclean.leader.election.enable'
   const resource = { resourceType: BROKER, resourceName: '2' }
 
-  it('elects nobody uncleanly where the controller may not', async () => {
+  it('triggers no unclean election that the controller\'s config forbids', async () => {
     const bench = new Bench()
     expect(bench.leader).toBe(-1)
     const configs = [{ name, configOperation: 0, value: 'true' }]
@@ -55,7 +57,7 @@ describe('a setting of one broker', () => {
     expect(bench.leader).toBe(-1)
   })
 
-  it('elects nobody uncleanly either where all settings of the broker are replaced', async () => {
+  it('triggers no unclean election through AlterConfigs either', async () => {
     const bench = new Bench()
     const request = { resources: [{ ...resource, configs: [{ name, value: 'true' }] }], validateOnly: false }
     const { responses } = await alterConfigsCommand.carryOut(request, bench.facts, 2)

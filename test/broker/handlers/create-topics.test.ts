@@ -1,4 +1,4 @@
-/** Topics that are asked for by somebody who does not know whether they exist. */
+/** CreateTopics for a topic that may already exist. */
 import { expect, it } from 'vitest'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
@@ -6,7 +6,7 @@ import { Simulation } from '../../../src/simulation/simulation.ts'
 
 const TOPIC_ALREADY_EXISTS = 36
 
-it('says soon that a topic exists, also while a broker that is not fenced yet is silent', async () => {
+it('reports an existing topic promptly while an unfenced broker is silent', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const [client, other] = [simulation.client('client'), simulation.client('other')]
@@ -22,7 +22,7 @@ it('says soon that a topic exists, also while a broker that is not fenced yet is
     simulation.links.cut('node-1', host)
     simulation.links.cut(host, 'node-1')
   }
-  // Something that the silent one does not hear of.
+  // A change that the silent broker does not receive.
   const another = create('payments', other)
   await simulation.pass(100)
   const sinceMs = simulation.queue.nowMs

@@ -1,4 +1,4 @@
-/** A consumer that waits at the end of a log, over real handlers on a network and a clock in memory. */
+/** A consumer's parked fetch, with real handlers on an in-memory network and clock. */
 import { afterEach, expect, it, vi } from 'vitest'
 import { Partition } from '../../../src/broker/partitions/partition.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
@@ -14,9 +14,9 @@ afterEach(async () => {
 })
 
 it.each([
-  ['more than comes', 2],
-  ['as much as comes', 1],
-])('is woken by the next record also where old segments went meanwhile, %s', async (_case, segments) => {
+  ['more bytes than arrive', 2],
+  ['as many bytes as arrive', 1],
+])('wakes on the next record even if retention removed old segments meanwhile, %s', async (_case, segments) => {
   const made = await ReplicaCluster.start({
     assignments: [[1]],
     racks: [null],
@@ -40,7 +40,7 @@ it.each([
   expect(made.clock.nowMs - sinceMs).toBeLessThan(100)
 })
 
-it('does not have all that has come read again for every batch when the client wants much at once', async () => {
+it('does not reread the log for every batch when min_bytes is large', async () => {
   const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null] })
   cluster = made
   const producer = await made.connect(1)
@@ -54,7 +54,7 @@ it('does not have all that has come read again for every batch when the client w
     topics: [{ topicId: made.topicId, partitions: [partition] }],
     forgottenTopicsData: [],
   }
-  // While a sync is under way more is written, so that the log never ends at the high watermark.
+  // Write during each sync, so that the log end offset stays above the high watermark.
   const { storage } = made.node(1)
   storage.later = (callback, operation) => made.clock.schedule(operation === 'sync' ? 4 : 1, callback)
   const reads = vi.spyOn(made.node(1).partition().log, 'read')
@@ -76,7 +76,7 @@ it('does not have all that has come read again for every batch when the client w
   expect(reads.mock.calls.length).toBeLessThan(20)
 })
 
-it('waits at each partition once, though one of them moves while another is still being read', async () => {
+it('watches each partition once if one advances while another is being read', async () => {
   const made = await ReplicaCluster.start({ assignments: [[1], [1]], racks: [null] })
   cluster = made
   const producer = await made.connect(1)
@@ -116,7 +116,7 @@ it('waits at each partition once, though one of them moves while another is stil
   expect(ends.mock.calls.length).toBe(waits.mock.calls.length)
 })
 
-it('is answered with no more than fetch.max.bytes allows, however much it asks for', async () => {
+it('limits the response to fetch.max.bytes', async () => {
   const settings = { 'fetch.max.bytes': '1024' }
   const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null], settings })
   cluster = made

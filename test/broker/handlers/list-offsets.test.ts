@@ -5,7 +5,7 @@ import { produce } from '../../../src/protocol/messages/produce.ts'
 import { refreshCrc } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 
-it('looks nothing up for a partition that is named twice, as Kafka', async () => {
+it('rejects a repeated partition, as Kafka does', async () => {
   await using cluster = await startSimulation({
     seed: 1,
     nodes: 1,
@@ -17,7 +17,7 @@ it('looks nothing up for a partition that is named twice, as Kafka', async () =>
   expect(answer.topics[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([42, 0, 42])
 })
 
-it('tells the latest time that there is as it is, and not as one before all others', async () => {
+it('returns the maximum timestamp without overflow', async () => {
   const configs = { 'message.timestamp.after.max.ms': '9223372036854775807' }
   await using cluster = await startSimulation({ seed: 1, nodes: 1, topics: [{ name: 'orders', configs }] })
   const client = cluster.client()

@@ -1,10 +1,10 @@
-/** Topics that are made on first use, when several clients are the first. */
+/** Automatic topic creation by concurrent clients. */
 import { expect, it } from 'vitest'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
-it('tells everybody who leads a topic that several clients ask for first, through different brokers', async () => {
+it('returns the leader to every client that requests a new topic through a different broker', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
   await simulation.start()
   const clients = simulation.nodes.map(({ id }) => ({ id, client: simulation.client(`client-${id}`) }))

@@ -7,7 +7,7 @@ import type { Log } from '../../../src/storage/log.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
 import { batch, produceTo } from '../replication/replication-requests.ts'
 
-it('lets no client write to a topic that the cluster itself writes', async () => {
+it('rejects writes to an internal topic', async () => {
   await using cluster = await startSimulation({ seed: 1, nodes: 1 })
   for (const idempotent of [true, false]) {
     const producer = new Producer(cluster.client(), { idempotent })
@@ -16,7 +16,7 @@ it('lets no client write to a topic that the cluster itself writes', async () =>
   }
 })
 
-it('keeps records whole that are on their way to the disk when the same request fails by a bug', async () => {
+it('keeps pending writes intact when the handler throws', async () => {
   const made = await ReplicaCluster.start({ assignments: [[1], [1]], racks: [null] })
   const { topicId } = made
   const node = made.node(1)
@@ -24,7 +24,7 @@ it('keeps records whole that are on their way to the disk when the same request 
   vi.spyOn(segments, 'active', 'get').mockImplementation(() => {
     throw new Error('a bug')
   })
-  // So large that it is written on the side.
+  // Large enough to be written asynchronously.
   const value = 'v'.repeat(100_000)
   node.storage.later = (callback) => made.clock.schedule(20, callback)
   const [producer, other] = [await made.connect(1), await made.connect(1)]

@@ -1,4 +1,4 @@
-/** A node that lags is given the time of the request to catch up before it becomes a voter. */
+/** A lagging node has until the request's timeout to catch up and become a voter. */
 import { describe, expect, it } from 'vitest'
 import type { ControllerFacts } from '../../../src/broker/controller/command.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand } from '../../../src/broker/handlers/raft-voters.ts'
@@ -15,7 +15,7 @@ const request = {
   ackWhenCommitted: true,
 }
 
-/** Adds node 2 to a quorum that refuses it so often; answers what was said and what was waited for. */
+/** Adds node 2 to a quorum that rejects it this many times. Returns the response and the waits. */
 async function add(refusals: number) {
   const waits: [number, number[], number][] = []
   let asked = 0
@@ -39,7 +39,7 @@ async function add(refusals: number) {
 }
 
 describe('adding a voter', () => {
-  it('waits for one that lags, and asks again', async () => {
+  it('waits for a lagging node and retries', async () => {
     expect(await add(2)).toEqual({
       code: 0,
       waits: [
@@ -49,7 +49,7 @@ describe('adding a voter', () => {
     })
   })
 
-  it('is refused when the time is over', async () => {
+  it('fails after the timeout', async () => {
     const { code, waits } = await add(Number.POSITIVE_INFINITY)
     expect(code).toBe(errorCode.REQUEST_TIMED_OUT)
     expect(waits).toHaveLength(9)
@@ -61,7 +61,7 @@ describe('removing a voter', () => {
     ['change-in-progress', errorCode.REQUEST_TIMED_OUT],
     ['not-leader', errorCode.REQUEST_TIMED_OUT],
     ['no-majority-left', errorCode.INVALID_REQUEST],
-  ] as const)('that is refused for %s is answered with %i', async (reason, code) => {
+  ] as const)('maps the rejection %s to error %i', async (reason, code) => {
     const voter = { id: 2, directoryId: request.voterDirectoryId, endpoints: [] }
     const quorum = {
       clusterId: 'cluster',

@@ -1,10 +1,10 @@
-/** A small request that names one group very often must not make an answer that fills the memory. */
+/** A small request that repeats a group must not produce a huge response. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../../src/embedded/testing.ts'
 import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 
-it('tells a group once, however often it is asked for', async () => {
+it('describes a repeated group once', async () => {
   await using cluster = await startSimulation({ seed: 1, nodes: 1 })
   const client = cluster.client()
   const names = ['g', 'h', 'g', 'g']

@@ -68,7 +68,7 @@ function open(memoryBytesMax = 1_000_000) {
 }
 
 describe('ClientConnection', () => {
-  it('works on one request at a time, but lets produce requests overlap', () => {
+  it('processes one request at a time, but overlaps Produce requests', () => {
     const { socket, answer, turn, labels } = open()
     socket.feed(
       Buffer.concat([frame(PRODUCE, 'p1'), frame(PRODUCE, 'p2'), frame(OTHER, 'm'), frame(PRODUCE, 'p3')]),
@@ -83,7 +83,7 @@ describe('ClientConnection', () => {
     expect(labels()).toEqual(['p1', 'p2', 'm', 'p3'])
   })
 
-  it('answers in the order of the requests, all that is ready in one write', () => {
+  it('writes completed responses in request order, in one write', () => {
     const { socket, answer, turn } = open()
     socket.feed(Buffer.concat([frame(PRODUCE, 'a'), frame(PRODUCE, 'b'), frame(PRODUCE, 'c')]))
     answer('c')
@@ -95,7 +95,7 @@ describe('ClientConnection', () => {
     expect(socket.writes).toEqual(['abc'])
   })
 
-  it('pitfall 15: a request without an answer (acks=0) leaves no gap in the order', () => {
+  it('keeps the order when a request has no response (acks=0)', () => {
     const { socket, answer, turn } = open()
     socket.feed(Buffer.concat([frame(PRODUCE, 'a'), frame(PRODUCE, 'silent'), frame(PRODUCE, 'b')]))
     answer('b')
@@ -105,7 +105,7 @@ describe('ClientConnection', () => {
     expect(socket.writes).toEqual(['ab'])
   })
 
-  it('stops reading while the peer takes no answers, and goes on when it does', () => {
+  it('pauses reading while the client reads no responses', () => {
     const { socket, connection, answer, turn } = open()
     socket.feed(frame(PRODUCE, 'a'))
     socket.unsentBytes = limits.unsentBytesPerConnectionPause + 1
@@ -118,7 +118,7 @@ describe('ClientConnection', () => {
     expect(connection.closed).toBe(false)
   })
 
-  it('stops reading when too many requests wait', () => {
+  it('pauses reading when too many requests are queued', () => {
     const { socket } = open()
     const flood = Array.from({ length: limits.waitingRequestsPerConnectionMax + 2 }, (_, index) =>
       frame(OTHER, `r${index}`),
@@ -127,7 +127,7 @@ describe('ClientConnection', () => {
     expect(socket.paused).toBe(true)
   })
 
-  it('stops reading when the memory of all is used up, and goes on when half of it is free', () => {
+  it('pauses reading when the memory budget is exhausted, and resumes at half', () => {
     const { socket, answer, turn, memory } = open(100)
     socket.feed(frame(PRODUCE, 'x'.repeat(120)))
     expect(socket.paused).toBe(true)
@@ -137,7 +137,7 @@ describe('ClientConnection', () => {
     expect(socket.paused).toBe(false)
   })
 
-  it('begins nothing more for a peer that takes no answers, and goes on when it does', () => {
+  it('starts no request while the client reads no responses', () => {
     const { socket, answer, turn, labels } = open()
     socket.feed(Buffer.concat([frame(OTHER, 'a'), frame(OTHER, 'b'), frame(OTHER, 'c')]))
     answer('a', 'x'.repeat(limits.memoryShareBytesMin + 1))
@@ -151,7 +151,7 @@ describe('ClientConnection', () => {
     expect(socket.paused).toBe(false)
   })
 
-  it('knows a peer that takes a large answer slowly from one that takes nothing', () => {
+  it('distinguishes a slow reader of a large response from a stalled one', () => {
     const { socket, connection, answer, turn } = open()
     socket.feed(frame(OTHER, 'a'))
     answer('a', 'x'.repeat(1_000))
@@ -165,7 +165,7 @@ describe('ClientConnection', () => {
     expect(connection.stalledMs(110_000)).toBe(0)
   })
 
-  it('reads on while the memory is used up by others', () => {
+  it('keeps reading while other connections hold the memory', () => {
     const { socket, memory, labels, answer, turn } = open(100)
     memory.reserve(1_000)
     socket.feed(frame(OTHER, 'small'))
@@ -175,7 +175,7 @@ describe('ClientConnection', () => {
     expect([socket.paused, memory.usedBytes]).toEqual([false, 1_000])
   })
 
-  it('takes no room for what arrives once a large request is there', () => {
+  it('releases the reservation when a large request is complete', () => {
     const { socket, arrivals, labels } = open(limits.requestMemoryBytesMax)
     let admitted = 0
     const other = { sizeBytes: limits.frameSizeBytesMax, admitted: () => admitted++ }
@@ -187,7 +187,7 @@ describe('ClientConnection', () => {
     expect([labels().length, admitted]).toEqual([1, 1])
   })
 
-  it('reads on when there is memory again, though it had stopped for want of room for a large request', () => {
+  it('resumes when memory is free, even if it first paused for admission', () => {
     const { socket, arrivals, memory } = open()
     const other = { sizeBytes: limits.frameSizeBytesMax, admitted() {} }
     arrivals.enter(other)
@@ -200,7 +200,7 @@ describe('ClientConnection', () => {
     expect(socket.paused).toBe(false)
   })
 
-  it('closes on a frame that cannot be, and drops answers that come too late', () => {
+  it('closes on an invalid frame and drops late responses', () => {
     const { socket, connection, answer, turn } = open()
     socket.feed(frame(PRODUCE, 'late'))
     socket.feed(Buffer.from([0xff, 0xff, 0xff, 0xff]))
@@ -210,7 +210,7 @@ describe('ClientConnection', () => {
     expect(socket.writes).toEqual([])
   })
 
-  it('takes all records that had come before the peer went, who may wait for no answer', () => {
+  it('processes Produce requests that arrived before the client disconnected', () => {
     const { socket, memory, answer, labels } = open()
     const sent = [frame(OTHER, 'm'), frame(PRODUCE, 'p1'), frame(OTHER, 'n'), frame(PRODUCE, 'p2')]
     socket.feed(Buffer.concat(sent))
@@ -221,7 +221,7 @@ describe('ClientConnection', () => {
     expect(memory.usedBytes).toBe(0)
   })
 
-  it('tells who wants to know that it is gone, once', () => {
+  it('calls close listeners once', () => {
     const { socket, connection } = open()
     let told = 0
     connection.onClosed(() => told++)

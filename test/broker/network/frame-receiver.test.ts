@@ -26,7 +26,7 @@ function feed(receiver: FrameReceiver, stream: Buffer, pieces: readonly number[]
 }
 
 describe('FrameReceiver', () => {
-  it('delivers every frame whole and in order, however the stream is cut and whoever keeps the memory', () => {
+  it('delivers frames intact and in order for any chunking and retention of slabs', () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 20_000 }), { maxLength: 20 }),
@@ -53,7 +53,7 @@ describe('FrameReceiver', () => {
           )
           feed(receiver, Buffer.concat(bodies.map((body) => framed(Buffer.from(body)))), pieces)
           expect(delivered).toBe(bodies.length)
-          // Nothing that was kept has been overwritten by what came later (trap 20).
+          // Later reads must not have overwritten a retained frame.
           for (const { bytes, expected, slab } of kept) {
             expect(bytes.equals(expected)).toBe(true)
             slab.release()
@@ -66,7 +66,7 @@ describe('FrameReceiver', () => {
     )
   })
 
-  it('believes a declared size only as far as bytes have arrived', () => {
+  it('allocates only as bytes arrive, whatever size is declared', () => {
     const pool = new SlabPool()
     const receiver = new FrameReceiver(pool, { frame() {}, malformed() {} }, () => limits.frameSizeBytesMax)
     const declaration = Buffer.alloc(4)
@@ -77,7 +77,7 @@ describe('FrameReceiver', () => {
   })
 
   it.each([-1, limits.frameSizeBytesMax + 1, 0x7fffffff])(
-    'refuses a frame of %d bytes and delivers nothing more',
+    'rejects a frame of %d bytes and delivers nothing more',
     (size) => {
       const pool = new SlabPool()
       let refused = ''
@@ -93,7 +93,7 @@ describe('FrameReceiver', () => {
     },
   )
 
-  it('gives the memory of one large frame back', () => {
+  it('releases the memory of a large frame', () => {
     const pool = new SlabPool()
     const receiver = new FrameReceiver(pool, { frame() {}, malformed() {} }, () => limits.frameSizeBytesMax)
     feed(receiver, framed(Buffer.alloc(20 * 1024 * 1024)), [256 * 1024])
@@ -104,7 +104,7 @@ describe('FrameReceiver', () => {
 })
 
 describe('SlabPool', () => {
-  it('asserts that a slab is given back exactly once', () => {
+  it('throws unless a slab is released exactly once', () => {
     const slab = new SlabPool().lend(100)
     slab.release()
     expect(() => slab.release()).toThrow('twice')

@@ -53,8 +53,8 @@ async function open() {
   return { listeners, dial, dialTo, served, clock, metrics }
 }
 
-describe('clients that come before the broker is ready', () => {
-  it('are served when it is', async () => {
+describe('clients that connect before the broker is ready', () => {
+  it('are served once it is ready', async () => {
     const { listeners, dial, served } = await open()
     dial().feed(REQUEST)
     expect(served).toHaveLength(0)
@@ -64,7 +64,7 @@ describe('clients that come before the broker is ready', () => {
     expect(served).toHaveLength(2)
   })
 
-  it('count against the bound, and cost nothing when they are gone', async () => {
+  it('count against the connection limit until they disconnect', async () => {
     const { listeners, dial, served } = await open()
     for (let round = 0; round < 5; round++) {
       const sockets = Array.from({ length: CONNECTIONS_MAX + 1 }, dial)
@@ -79,7 +79,7 @@ describe('clients that come before the broker is ready', () => {
     expect(served).toHaveLength(0)
   })
 
-  it('keep no memory when they are gone, whatever they had sent behind their first request', async () => {
+  it('hold no memory after they disconnect, even with pipelined requests', async () => {
     const { dial, metrics } = await open()
     const socket = dial()
     socket.feed(Buffer.concat([REQUEST, PRODUCE]))
@@ -87,7 +87,7 @@ describe('clients that come before the broker is ready', () => {
     expect(metrics.text()).toContain('\nkafka_network_request_memory_bytes 0\n')
   })
 
-  it('are not read beyond the memory for requests, for nothing gives it back yet', async () => {
+  it('are not read beyond the memory budget', async () => {
     const { listeners, dial, served } = await open()
     const large = Buffer.alloc(limits.requestMemoryBytesMax + 5)
     large.writeInt32BE(large.length - 4)
@@ -99,7 +99,7 @@ describe('clients that come before the broker is ready', () => {
     expect([served.length, next.paused]).toEqual([1, false])
   })
 
-  it('are hung up on when it stops instead', async () => {
+  it('are disconnected if the broker stops instead', async () => {
     const { listeners, dial } = await open()
     const [silent, asking] = [dial(), dial()]
     asking.feed(REQUEST)
@@ -108,7 +108,7 @@ describe('clients that come before the broker is ready', () => {
   })
 })
 
-it('has a place for brokers on a listener of their own, however many clients there are', async () => {
+it('accepts brokers on the inter-broker listener at the connection limit', async () => {
   const { dial, dialTo, clock } = await open()
   const clients = Array.from({ length: CONNECTIONS_MAX }, () => {
     clock.advance(1)
@@ -121,7 +121,7 @@ it('has a place for brokers on a listener of their own, however many clients the
   expect(brokers.findIndex(({ destroyed }) => destroyed)).toBe(CONNECTIONS_MAX - 1)
 })
 
-describe('records that are held', () => {
+describe('paused Produce requests', () => {
   const HELD_MS = 100
 
   async function holding() {
@@ -131,7 +131,7 @@ describe('records that are held', () => {
     return all
   }
 
-  it('wait with what their client sent behind them, and keep nobody else waiting', async () => {
+  it('block only their own connection', async () => {
     const { listeners, dial, served } = await holding()
     const writer = dial()
     writer.feed(Buffer.concat([PRODUCE, PRODUCE, REQUEST]))
@@ -144,7 +144,7 @@ describe('records that are held', () => {
     expect(served.map(({ frame }) => frame[1])).toEqual([3, 0, 0, 3])
   })
 
-  it('are taken after that time in any case, and at once where their client has gone', async () => {
+  it('resume after the timeout, or immediately if their client disconnects', async () => {
     const { dial, clock, served } = await holding()
     const [patient, gone] = [dial(), dial()]
     for (const socket of [patient, gone]) socket.feed(PRODUCE)
@@ -155,7 +155,7 @@ describe('records that are held', () => {
     expect(served).toHaveLength(2)
   })
 
-  it('are not read without end', async () => {
+  it('apply back-pressure', async () => {
     const { listeners, dial } = await holding()
     const writer = dial()
     writer.feed(Buffer.concat(Array(limits.waitingRequestsPerConnectionMax).fill(PRODUCE)))
@@ -166,12 +166,12 @@ describe('records that are held', () => {
 })
 
 describe('large requests', () => {
-  /** Declares the largest request that there may be, and sends a little of it. */
+  /** Declares the maximum request size and sends a small part. */
   const begun = Buffer.alloc(1_000)
   begun.writeInt32BE(limits.frameSizeBytesMax)
   const roomFor = Math.floor(limits.arrivingRequestsBytesMax / limits.frameSizeBytesMax)
 
-  it('are read on only as long as there is room for all of them', async () => {
+  it('are read only while their full size can be reserved', async () => {
     const { listeners, dial } = await open()
     listeners.admit()
     const sockets = Array.from({ length: roomFor + 2 }, dial)
@@ -182,7 +182,7 @@ describe('large requests', () => {
     expect(waiting()).toEqual(sockets.slice(roomFor + 1))
   })
 
-  it('that do not arrive make way for those that wait', async () => {
+  it('are closed if they stall while others wait', async () => {
     const { listeners, dial, clock, served } = await open()
     listeners.admit()
     const silent = Array.from({ length: roomFor }, dial)
@@ -200,7 +200,7 @@ describe('large requests', () => {
     expect([next.paused, next.destroyed]).toEqual([false, false])
   })
 
-  it('have time to arrive from when there is room, however long they waited for it', async () => {
+  it('start their arrival timeout on admission', async () => {
     const { listeners, dial, clock } = await open()
     listeners.admit()
     const sockets = Array.from({ length: roomFor + 1 }, dial)
@@ -213,7 +213,7 @@ describe('large requests', () => {
     expect([waiting?.paused, waiting?.destroyed]).toEqual([false, false])
   })
 
-  it('keep their room while they are not read for want of memory', async () => {
+  it('keep their reservation while paused for lack of memory', async () => {
     const { listeners, dial, clock, served } = await open()
     listeners.admit()
     const greedy = Buffer.alloc(limits.requestMemoryBytesMax + 5)

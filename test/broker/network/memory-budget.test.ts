@@ -6,7 +6,7 @@ const MiB = 1024 * 1024
 const GREEDY_BYTES = 55 * MiB
 
 describe('MemoryBudget', () => {
-  it('gives greedy users less and less, so that they never use it up', () => {
+  it('grants shrinking shares, so that large users never exhaust it', () => {
     const memory = new MemoryBudget(64 * MiB)
     const shares: number[] = []
     for (let user = 0; user < 40; user++) {
@@ -19,7 +19,7 @@ describe('MemoryBudget', () => {
     expect(memory.exhausted).toBe(false)
   })
 
-  it('never refuses what little somebody needs, and never gives more than is wanted', () => {
+  it('always grants small amounts, and never more than requested', () => {
     const memory = new MemoryBudget(MiB)
     memory.reserve(2 * MiB)
     expect(memory.exhausted).toBe(true)
@@ -27,7 +27,7 @@ describe('MemoryBudget', () => {
     expect(memory.share(100)).toBe(100)
   })
 
-  it('wakes those who wait when half of it is free, once', () => {
+  it('wakes paused readers once when half is free', () => {
     const memory = new MemoryBudget(100)
     let woken = 0
     memory.reserve(101)

@@ -1,4 +1,4 @@
-/** Setting texts against what a running Kafka accepted and refused, word for word. */
+/** Config parsing, compared with the exact messages of a running Kafka. */
 import { describe, expect, it } from 'vitest'
 import {
   brokerDefinition,
@@ -77,7 +77,7 @@ const refused: [string, string, string][] = [
 ]
 
 describe('parseConfigValue', () => {
-  it.each(refused)('observed 21: %s=%s is refused in the words of Kafka', (name, text, problem) => {
+  it.each(refused)('rejects %s=%s with Kafka\'s message', (name, text, problem) => {
     expect(parseTopic(name, text)).toEqual({ ok: false, problem })
   })
 
@@ -96,11 +96,11 @@ describe('parseConfigValue', () => {
     ['follower.replication.throttled.replicas', '*', ['*']],
     ['follower.replication.throttled.replicas', '0:1,1:2', ['0:1', '1:2']],
     ['compression.gzip.level', '-1', -1],
-  ])('%s=%s is taken', (name, text, value) => {
+  ])('accepts %s=%s', (name, text, value) => {
     expect(parseTopic(name, text)).toEqual({ ok: true, value })
   })
 
-  it('takes the default of every setting', () => {
+  it('accepts the default of every config', () => {
     const all = [
       ...topicDefinitions.values(),
       ...brokerDefinitions.values(),
@@ -114,7 +114,7 @@ describe('parseConfigValue', () => {
     expect(bad.map(({ name }) => name)).toEqual([])
   })
 
-  it('reads a share group offset reset as a duration', () => {
+  it('parses a share group\'s offset reset duration', () => {
     const definition = groupDefinitions.get('share.auto.offset.reset')
     if (definition === undefined) throw new Error('no share.auto.offset.reset')
     expect(parseConfigValue(definition, 'by_duration:PT1H').ok).toBe(true)
@@ -122,7 +122,7 @@ describe('parseConfigValue', () => {
     expect(parseConfigValue(definition, 'never').ok).toBe(false)
   })
 
-  it('knows settings behind a listener prefix', () => {
+  it('finds configs with a listener prefix', () => {
     const definition = brokerDefinition('listener.name.internal.ssl.keystore.location')
     expect(definition?.type).toBe('STRING')
     expect(definition?.synonyms.map(({ name }) => name)).toEqual([

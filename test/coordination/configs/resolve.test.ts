@@ -47,7 +47,7 @@ function places(resolved: { synonyms: readonly { name: string; value: string; so
 }
 
 describe('resolveTopicConfig', () => {
-  it('observed 29: lists every place in order of precedence', () => {
+  it('lists every source in order of precedence', () => {
     const over = layers({
       dynamic: { 'log.retention.ms': '5000' },
       dynamicDefault: { 'log.retention.ms': '6000' },
@@ -61,7 +61,7 @@ describe('resolveTopicConfig', () => {
     expect([unset.value, unset.source]).toEqual(['5000', 2])
   })
 
-  it('turns hours and minutes into milliseconds, the finer unit first', () => {
+  it('converts hours and minutes to milliseconds, preferring the finer unit', () => {
     const hours = topic('retention.ms', {}, layers({ static: { 'log.retention.hours': '2' } }))
     expect([hours.value, hours.source]).toEqual(['7200000', 4])
     expect(places(hours)).toBe('log.retention.hours/2/4 log.retention.hours/168/5')
@@ -75,7 +75,7 @@ describe('resolveTopicConfig', () => {
     expect(forever.value).toBe('-1')
   })
 
-  it('shows no synonym where only the default in another unit is left', () => {
+  it('lists no synonym if only a default in another unit remains', () => {
     const unset = topic('segment.ms', {}, layers({}))
     expect([unset.value, unset.source, places(unset)]).toEqual(['604800000', 5, ''])
     const plain = topic('max.message.bytes', {}, layers({}))
@@ -84,7 +84,7 @@ describe('resolveTopicConfig', () => {
     expect(places(own)).toBe('segment.ms/12/1')
   })
 
-  it('agrees with the default of every topic setting', () => {
+  it('matches the default of every topic config', () => {
     for (const definition of topicDefinitions.values()) {
       const resolved = resolveTopicConfig(definition, new Map(), layers({}))
       expect([definition.name, resolved.value]).toEqual([definition.name, definition.default])
@@ -93,7 +93,7 @@ describe('resolveTopicConfig', () => {
 })
 
 describe('resolveBrokerConfig', () => {
-  it('has only its own value, with the synonyms behind it', () => {
+  it('uses its own value and lists the synonyms after it', () => {
     const over = layers({ dynamic: { 'log.retention.ms': '5000' }, static: { 'log.retention.hours': '3' } })
     expect(broker('log.retention.ms', over).value).toBe('5000')
     expect(places(broker('log.retention.ms', over))).toBe(
@@ -106,7 +106,7 @@ describe('resolveBrokerConfig', () => {
     expect(broker('log.roll.ms', over)).toMatchObject({ value: null, source: 5, synonyms: [] })
   })
 
-  it('prefers this broker to the cluster to the file to the default', () => {
+  it('prefers per-broker, then cluster-wide, then static, then default values', () => {
     const over = layers({
       dynamic: { 'num.io.threads': '9' },
       dynamicDefault: { 'num.io.threads': '7' },
@@ -119,7 +119,7 @@ describe('resolveBrokerConfig', () => {
 })
 
 describe('resolveGroupConfig', () => {
-  it('falls to the broker setting, and to its own default where there is none', () => {
+  it('falls back to the broker config, or else to its own default', () => {
     const session = groupDefinitions.get('consumer.session.timeout.ms')
     const isolation = groupDefinitions.get('share.isolation.level')
     if (session === undefined || isolation === undefined) throw new Error('no such setting')
@@ -132,7 +132,7 @@ describe('resolveGroupConfig', () => {
 })
 
 describe('typed values', () => {
-  it('gives numbers, and Infinity for the largest LONG', () => {
+  it('returns numbers, and Infinity for the LONG maximum', () => {
     expect(numberValue(topic('retention.ms', {}, layers({})))).toBe(604_800_000)
     expect(numberValue(topic('flush.messages', {}, layers({})))).toBe(Number.POSITIVE_INFINITY)
     expect(booleanValue(topic('preallocate', { preallocate: ' TRUE' }, layers({})))).toBe(true)
@@ -143,11 +143,11 @@ describe('typed values', () => {
     expect(textValue(broker('broker.rack', layers({})))).toBeNull()
   })
 
-  it('takes the default for a stored text that no longer parses', () => {
+  it('uses the default for a stored value that no longer parses', () => {
     expect(numberValue(topic('retention.ms', { 'retention.ms': 'old' }, layers({})))).toBe(604_800_000)
   })
 
-  it('treats a wrong type as the bug that it is', () => {
+  it('throws for the wrong type', () => {
     expect(() => booleanValue(topic('retention.ms', {}, layers({})))).toThrow('retention.ms is not of type boolean')
   })
 })

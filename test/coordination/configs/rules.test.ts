@@ -1,4 +1,4 @@
-/** Which settings may stand together, and who may change them, in the words of Kafka. */
+/** Config validation rules, with Kafka's error messages. */
 import { describe, expect, it } from 'vitest'
 import { alterValue } from '../../../src/coordination/configs/alter-value.ts'
 import { brokerConfigProblem, staticConfigProblems } from '../../../src/coordination/configs/broker-rules.ts'
@@ -9,7 +9,7 @@ import { emptyLayers } from '../../../src/coordination/configs/resolve.ts'
 import { topicConfigProblem } from '../../../src/coordination/configs/topic-rules.ts'
 
 describe('topicConfigProblem', () => {
-  it('looks at names before values', () => {
+  it('checks names before values', () => {
     expect(
       topicConfigProblem([
         ['retention.ms', 'x'],
@@ -18,7 +18,7 @@ describe('topicConfigProblem', () => {
     ).toEqual({ errorCode: 40, errorMessage: 'Unknown topic config name: zzz' })
   })
 
-  it('refuses null, lags that cross, and tiering', () => {
+  it('rejects null, a minimum lag above the maximum, and tiered storage', () => {
     expect(topicConfigProblem([['retention.ms', null]])?.errorMessage).toBe(
       'Null value not supported for topic configs: retention.ms',
     )
@@ -31,14 +31,14 @@ describe('topicConfigProblem', () => {
     expect(topicConfigProblem([['remote.storage.enable', 'true']])?.errorCode).toBe(40)
   })
 
-  it('takes settings that are fine', () => {
+  it('accepts valid configs', () => {
     expect(topicConfigProblem([['min.compaction.lag.ms', '10000']])).toBeUndefined()
     expect(topicConfigProblem([['internal.segment.bytes', '100']])).toBeUndefined()
   })
 })
 
 describe('brokerConfigProblem', () => {
-  it('observed 21: read-only settings, all of them named', () => {
+  it('lists all read-only configs in the error', () => {
     expect(
       brokerConfigProblem(
         [
@@ -53,7 +53,7 @@ describe('brokerConfigProblem', () => {
     })
   })
 
-  it('keeps per-broker settings off the cluster and security settings behind a listener', () => {
+  it('rejects cluster-wide per-broker configs and unprefixed security configs', () => {
     expect(brokerConfigProblem([['listeners', 'PLAINTEXT://:1']], true)?.errorMessage).toBe(
       'Cannot update these configs at default cluster level, broker id must be specified: [listeners]',
     )
@@ -65,7 +65,7 @@ describe('brokerConfigProblem', () => {
     expect(brokerConfigProblem([[prefixed, 'x']], true)?.errorMessage).toContain(prefixed)
   })
 
-  it('checks values, lets names pass that Kafka does not define, and lets everything go', () => {
+  it('validates values, and allows unknown names and deletions', () => {
     expect(brokerConfigProblem([['message.max.bytes', '-1']], false)).toEqual({
       errorCode: 42,
       errorMessage: 'Invalid value -1 for configuration message.max.bytes: Value must be at least 0',
@@ -74,7 +74,7 @@ describe('brokerConfigProblem', () => {
     expect(brokerConfigProblem([['num.io.threads', null]], true)).toBeUndefined()
   })
 
-  it('refuses to keep records for no time at all, as Kafka does', () => {
+  it('rejects a retention of 0, as Kafka does', () => {
     const problem =
       'requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1'
     expect(brokerConfigProblem([['log.retention.ms', '0']], true)).toEqual({
@@ -99,17 +99,17 @@ describe('brokerConfigProblem', () => {
     ['replica.fetch.wait.max.ms', '30001', '30000', 'replica.socket.timeout.ms should always be at least'],
     ['connections.max.idle.ms', '0', '-1', 'should always be less than connections.max.idle.ms=0'],
     ['max.connections.per.ip', '0', '1', 'max.connections.per.ip can be set to zero only if'],
-  ])('refuses, as Kafka does, a broker that could not work with %s=%s', (name, bad, good, words) => {
+  ])('rejects %s=%s, as Kafka does', (name, bad, good, words) => {
     expect(staticConfigProblems([[name, bad]])).toEqual([expect.stringContaining(words)])
     expect(staticConfigProblems([[name, good]])).toEqual([])
   })
 
-  it('lets nobody have a segment for every batch while brokers run', () => {
+  it('rejects a dynamic log.roll.ms below 1', () => {
     expect(brokerConfigProblem([['log.roll.ms', '-1']], true)?.errorMessage).toContain('log.roll.ms must be')
     expect(brokerConfigProblem([['log.roll.ms', null]], true)).toBeUndefined()
   })
 
-  it('names what is wrong with a properties file', () => {
+  it('lists the problems of a static configuration', () => {
     expect(
       staticConfigProblems([
         ['num.partitions', 'many'],
@@ -143,11 +143,11 @@ describe('groupConfigProblem', () => {
       'x',
       'Invalid value x for configuration consumer.session.timeout.ms: Not a number of type INT',
     ],
-  ])('refuses %s=%s', (name, value, errorMessage) => {
+  ])('rejects %s=%s', (name, value, errorMessage) => {
     expect(groupConfigProblem([[name, value]], emptyLayers)).toEqual({ errorCode: 40, errorMessage })
   })
 
-  it('wants sessions longer than heartbeats, within the bounds of the broker', () => {
+  it('requires a session timeout above the heartbeat interval', () => {
     const static_ = new Map([['group.consumer.min.session.timeout.ms', '1']])
     const layers = { ...emptyLayers, static: static_ }
     expect(groupConfigProblem([['consumer.session.timeout.ms', '5000']], layers)?.errorMessage).toBe(
@@ -169,11 +169,11 @@ describe('clientMetricsConfigProblem', () => {
     ['match', 'client_id', 40, 'Illegal client matching pattern: client_id'],
     ['match', 'zz=1', 40, 'Illegal client matching pattern: zz=1'],
     ['match', 'client_id=(', 40, 'Illegal client matching pattern: client_id=('],
-  ])('refuses %s=%s', (name, value, errorCode, errorMessage) => {
+  ])('rejects %s=%s', (name, value, errorCode, errorMessage) => {
     expect(clientMetricsConfigProblem([[name, value]])).toEqual({ errorCode, errorMessage })
   })
 
-  it('takes a pattern, a list of metrics, an interval', () => {
+  it('accepts a pattern, a list of metrics and an interval', () => {
     expect(
       clientMetricsConfigProblem([
         ['match', 'client_id=app-.*,client_source_port=9[0-9]+'],
@@ -188,13 +188,13 @@ describe('alterValue', () => {
   const policy = topicDefinitions.get('cleanup.policy')
   const retention = topicDefinitions.get('retention.ms')
 
-  it('observed 8: APPEND starts from the default, and keeps one of each', () => {
+  it('APPEND starts from the default and removes duplicates', () => {
     const append = { name: 'cleanup.policy', configOperation: 2, value: 'compact' }
     expect(alterValue(append, policy, 'delete')).toEqual({ ok: true, value: 'delete,compact' })
     expect(alterValue(append, policy, 'delete,compact')).toEqual({ ok: true, value: 'delete,compact' })
   })
 
-  it('SUBTRACT leaves an empty list, DELETE nothing', () => {
+  it('SUBTRACT leaves an empty list, and DELETE removes the value', () => {
     const subtract = { name: 'cleanup.policy', configOperation: 3, value: 'delete' }
     expect(alterValue(subtract, policy, 'delete')).toEqual({ ok: true, value: '' })
     expect(alterValue({ ...subtract, configOperation: 1, value: null }, policy, 'delete')).toEqual({
@@ -203,7 +203,7 @@ describe('alterValue', () => {
     })
   })
 
-  it('refuses lists of what is none, null, and operations that nobody knows', () => {
+  it('rejects list operations on other types, null values and unknown operations', () => {
     const problem = (configOperation: number, value: string | null) =>
       alterValue({ name: 'retention.ms', configOperation, value }, retention, '1')
     expect(problem(2, '1')).toEqual({

@@ -1,4 +1,6 @@
-/** The coordinator's state from its log: what survives, transactions, tombstones, records of newer groups. */
+/**
+ * Rebuilding group state from the log: offsets, transactions, tombstones and records of newer group types.
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -40,10 +42,10 @@ function committed(state: GroupsState, partition = 0) {
   return committedOffset(state, 'g', 'orders', partition)?.offset
 }
 
-const context = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} }).context
+const context = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} }).context
 
 describe('offsets', () => {
-  it('make the group that they belong to', () => {
+  it('create their group', () => {
     const state = replay([[offset(5n), -1n]])
     expect(committed(state)).toBe(5n)
     expect(state.groups.get('g')).toMatchObject({ phase: 'Empty', protocolType: null, generation: 0 })
@@ -52,7 +54,7 @@ describe('offsets', () => {
     expect(gone.groups.has('g')).toBe(true)
   })
 
-  it('of old logs count as well', () => {
+  it('are loaded from legacy records', () => {
     const record: GroupRecord = {
       type: 'LegacyOffsetCommit',
       key: { group: 'g', topic: 'orders', partition: 0 },
@@ -63,7 +65,7 @@ describe('offsets', () => {
   })
 })
 
-it('an offset that shall be kept for ever is, also by the next coordinator', () => {
+it('an offset with unlimited retention survives a reload', () => {
   const partitions = [
     { partitionIndex: 0, committedOffset: 5n, committedLeaderEpoch: -1, committedMetadata: null },
   ]
@@ -90,7 +92,7 @@ it('an offset that shall be kept for ever is, also by the next coordinator', () 
   expect(decide(state, { type: 'expire-offsets' }, muchLater).records).toEqual([])
 })
 
-describe('offsets of a topic that was deleted and made again', () => {
+describe('offsets of a deleted and recreated topic', () => {
   const ofTopic = (topicId: string, value: bigint): GroupRecord => {
     const record = offset(value)
     if (record.type !== 'OffsetCommit' || record.value === null) throw new Error('no offset')
@@ -103,21 +105,21 @@ describe('offsets of a topic that was deleted and made again', () => {
     )
   const asked = [{ name: 'orders', topicId: NO_ID, partitionIndexes: [0] }]
 
-  it('are not told for the new one, though nobody coordinated when it was deleted', () => {
+  it('are not returned for the new topic, even without a tombstone', () => {
     const state = replay([[ofTopic('former--topic--of-name', 900n), -1n]])
     expect(told(state, asked)).toEqual([-1n])
     expect(told(state, null)).toEqual([])
   })
 
-  it('go late, and leave what was committed for the new one meanwhile', () => {
+  it('are deleted late without affecting commits for the new topic', () => {
     const state = replay([[ofTopic(present, 3n), -1n]])
     expect(decide(state, { type: 'topics-deleted', topics: ['orders'] }, context).records).toEqual([])
     expect(told(state, asked)).toEqual([3n])
   })
 })
 
-describe('offsets of transactions (trap 18)', () => {
-  it('count when the transaction commits, and never when it aborts', () => {
+describe('transactional offsets', () => {
+  it('take effect on commit and never on abort', () => {
     const open = replay([
       [offset(5n), -1n],
       [offset(9n), 1000n],
@@ -128,7 +130,7 @@ describe('offsets of transactions (trap 18)', () => {
     expect(applyTransactionEnd(open, 2000n, true)).toBe(open)
   })
 
-  it('trap 19: the later in the log counts, whoever ends last', () => {
+  it('are ordered by log offset, not by transaction end', () => {
     const state = replay([
       [offset(9n), 1000n],
       [offset(5n), -1n],
@@ -136,7 +138,7 @@ describe('offsets of transactions (trap 18)', () => {
     expect(committed(applyTransactionEnd(state, 1000n, true))).toBe(5n)
   })
 
-  it('are unstable for those who ask, and keep their group alive', () => {
+  it('are unstable while pending, and keep their group alive', () => {
     const open = replay([
       [offset(5n), -1n],
       [offset(9n), 1000n],
@@ -169,7 +171,7 @@ describe('groups of newer protocols', () => {
     value: { epoch: 2, metadataHash: 1n },
   }
 
-  it('are told and left alone, their offsets are served', () => {
+  it('are reported and ignored, but their offsets are served', () => {
     const outcome = applyRecord(emptyGroups, metadata, { offset: 0n, producerId: -1n })
     expect(outcome.notice).toEqual({ kind: 'foreign-group', recordType: 'ConsumerGroupMetadata' })
     const state = replay([[offset(5n, 'modern'), -1n]], outcome.state)
@@ -179,7 +181,7 @@ describe('groups of newer protocols', () => {
     expect(gone.foreign.size).toBe(0)
   })
 
-  it('take no classic members and no commits', () => {
+  it('reject classic members and commits', () => {
     const state = replay([[metadata, -1n]])
     const join = decide(
       state,
@@ -208,7 +210,7 @@ describe('groups of newer protocols', () => {
 })
 
 describe('record versions', () => {
-  it('keep what each record has to keep', () => {
+  it('preserve the fields of each record', () => {
     const plain = offset(5n)
     if (plain.type !== 'OffsetCommit' || plain.value === null) throw new Error('no offset')
     const expiring: GroupRecord = { ...plain, value: { ...plain.value, expireTimestamp: 99n } }
@@ -219,8 +221,8 @@ describe('record versions', () => {
   })
 })
 
-describe('every stored record of Kafka', () => {
-  it('is applied, or told of, and never in the way', () => {
+describe('every record type that Kafka stores', () => {
+  it('is applied or reported, and never fails the load', () => {
     const file = join(import.meta.dirname, '../../golden/stored.jsonl.gz')
     const vectors = gunzipSync(readFileSync(file))
       .toString()
@@ -241,7 +243,7 @@ describe('every stored record of Kafka', () => {
       }
     }
     expect(records).toBeGreaterThan(500)
-    // Every key ended in a tombstone: nothing is left but groups that offsets made.
+    // Every key ended with a tombstone, so only groups created by offsets remain.
     expect([state.offsets.size, state.foreign.size]).toEqual([0, 0])
     expect([...state.groups.values()].every(({ members }) => members.size === 0)).toBe(true)
   })

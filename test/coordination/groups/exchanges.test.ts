@@ -1,4 +1,6 @@
-/** What a running Kafka answered about groups, asked of our decisions on a state of the same groups. */
+/**
+ * Replays group requests recorded from a running Kafka against the same state, and compares the responses.
+ */
 import { describe, expect, it } from 'vitest'
 import { groupOperations } from '../../../src/coordination/authorized-operations.ts'
 import { applyRecord } from '../../../src/coordination/groups/apply.ts'
@@ -33,7 +35,7 @@ const topicIds: Readonly<Record<string, string>> = {
 }
 
 const context: GroupsContext = {
-  ...new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} }).context,
+  ...new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} }).context,
   topics: {
     idOf: (topic) => topicIds[topic],
     nameOf: (id) => Object.keys(topicIds).find((topic) => topicIds[topic] === id),
@@ -41,7 +43,7 @@ const context: GroupsContext = {
   },
 }
 
-/** The coordinator that Kafka was when it was asked: an empty classic group, and a consumer group with offsets. */
+/** Kafka's state at the recording: an empty classic group, and a consumer group with offsets. */
 function recordedGroups(): GroupsState {
   const offset = (topic: string, value: bigint): GroupRecord => ({
     type: 'OffsetCommit',
@@ -85,13 +87,13 @@ const state = recordedGroups()
 function answerOf<Api extends string>(api: Api, command: GroupCommand) {
   const [reply, ...others] = decide(state, command, context).replies
   expect(others).toEqual([])
-  if (reply?.api !== api) throw new Error(`no answer to ${api}`)
+  if (reply?.api !== api) throw new Error(`no response to ${api}`)
   return reply.body as Extract<typeof reply, { api: Api }>['body']
 }
 
 describe('recorded exchanges', () => {
-  it('JoinGroup: sessions that are too short, ids that begin with the client id (observed 12)', () => {
-    // The recorded ids end in a UUID that was drawn then.
+  it('JoinGroup: session timeouts that are too short, and member ids prefixed with the client id', () => {
+    // The recorded ids end in a random UUID.
     const recorded = exchanges.filter(({ api }) => api === 'JoinGroup')
     const uuids = recorded.map((exchange) => {
       const text = Buffer.from(exchange.responseBodyHex ?? '', 'hex').toString('latin1')

@@ -1,4 +1,4 @@
-/** Where a group is coordinated: Java's hash, and the leader of the partition. */
+/** Mapping a group to its coordinator: Java's hash and the partition's leader. */
 import { describe, expect, it } from 'vitest'
 import { coordinatorPartition, javaHashCode } from '../../../src/coordination/groups/coordinator-partition.ts'
 import { findCoordinator } from '../../../src/coordination/groups/describe/find-coordinator.ts'
@@ -32,7 +32,7 @@ describe('FindCoordinator', () => {
     return findCoordinator(image, { key: keys[0] ?? '', keyType: kind, coordinatorKeys: keys }, version, view)
   }
 
-  it('names the leader of each key', () => {
+  it('returns the leader for each key', () => {
     // 'a' hashes to 97, 'b' to 98.
     expect(find(0, ['a', 'b']).coordinators).toMatchObject([
       { key: 'a', nodeId: 2, host: 'host-2', port: 9092, errorCode: 0, errorMessage: null },
@@ -40,7 +40,7 @@ describe('FindCoordinator', () => {
     ])
   })
 
-  it('answers one key in the old shape', () => {
+  it('uses the single-key format for old versions', () => {
     expect(find(0, ['a'], 3)).toEqual({
       throttleTimeMs: 0,
       nodeId: 2,
@@ -51,14 +51,14 @@ describe('FindCoordinator', () => {
     })
   })
 
-  it('sends clients to ask again while the topic is not there, and refuses what nobody knows', () => {
+  it('returns a retriable error while the topic is missing, and rejects unknown key types', () => {
     expect(find(1, ['t']).coordinators?.[0]).toMatchObject({ errorCode: 15, nodeId: -1, host: '', port: -1 })
     expect(find(7, ['t']).coordinators?.[0]?.errorCode).toBe(42)
     expect(find(2, ['t']).coordinators?.[0]?.errorCode).toBe(42)
     expect(find(2, ['g:topic:0']).coordinators?.[0]?.errorCode).toBe(15)
   })
 
-  it('says why a client may not ask', () => {
+  it('returns the error for an unauthorized key', () => {
     const request = { key: '', keyType: 0, coordinatorKeys: ['a', 'b'] }
     const refusal = (key: string) => (key === 'a' ? 30 : 0)
     expect(

@@ -1,8 +1,7 @@
 /**
- * A coordinator's host for random histories: a log whose records are committed later than they are written, or never, and
- * successors that know nothing but the log.
+ * A coordinator host for random histories. Records commit late or never, and a successor has only the log.
  *
- * Beside the live state it keeps the one that the log alone gives; both must say the same whenever anything was written.
+ * After every write, the host compares the live state with the state replayed from the log.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { applyDecision, applyRecord } from '../../../src/coordination/groups/apply.ts'
@@ -23,7 +22,7 @@ import { errorCode } from '../../../src/protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../src/protocol/stored/groups.ts'
 import { plain } from '../metadata/support.ts'
 
-export type Asked = Extract<GroupCommand, { readonly token: number }>
+export type ClientCommand = Extract<GroupCommand, { readonly token: number }>
 
 interface Armed {
   readonly dueMs: number
@@ -43,15 +42,15 @@ export class HistoryHost {
   readonly topics = new Map<string, { readonly id: string; readonly partitions: number }>()
   nowMs = 1_000_000
   state: GroupsState = emptyGroups
-  /** Whether the log takes nothing at present. */
+  /** Whether the log rejects appends. */
   isFull = false
   readonly #answer: (reply: GroupReply) => void
-  readonly #waiting = new Map<number, Asked>()
+  readonly #waiting = new Map<number, ClientCommand>()
   readonly #timers = new Map<string, Armed>()
   #log: Written[] = []
   #fromLog: GroupsState = emptyGroups
   #committedEnd = 0
-  /** What was compared last, and found equal. */
+  /** The last state that matched the log. */
   #compared: GroupsState = emptyGroups
   #held: { readonly endOffset: number; readonly lateMs: number; replies: readonly GroupReply[] }[] = []
 
@@ -82,8 +81,8 @@ export class HistoryHost {
     }
   }
 
-  /** What the request was decided to be, or null when it was refused for want of a log. */
-  request(command: Asked): GroupsDecision | null {
+  /** Returns the decision, or null if the log rejected it. */
+  request(command: ClientCommand): GroupsDecision | null {
     this.#waiting.set(command.token, command)
     const decision = this.#execute(command)
     if (decision === null) this.#reply(errorReply(command, errorCode.COORDINATOR_NOT_AVAILABLE))
@@ -119,7 +118,7 @@ export class HistoryHost {
     this.#fromLog = applyRecord(this.#fromLog, decoded.value, position).state
   }
 
-  /** Everything up to `endOffset` is committed, and told. */
+  /** Commits up to `endOffset` and sends the replies. */
   commit(endOffset = this.#log.length): void {
     this.#committedEnd = Math.max(this.#committedEnd, endOffset)
     while (this.#held[0] !== undefined && this.#held[0].endOffset <= this.#committedEnd) {
@@ -127,8 +126,8 @@ export class HistoryHost {
     }
   }
 
-  /** Who has waited too long for a commit is told that nothing is sure. */
-  tellLate(): void {
+  /** Fails the requests that have waited too long for a commit. */
+  timeOutPending(): void {
     for (const decided of this.#held) {
       if (decided.lateMs > this.nowMs) return
       for (const { token } of decided.replies) {
@@ -141,12 +140,12 @@ export class HistoryHost {
 
   #reply(reply: GroupReply): void {
     if (!this.#waiting.delete(reply.token))
-      throw new Error(`an answer to nobody: ${reply.api} ${reply.token}`)
+      throw new Error(`a reply without a request: ${reply.api} ${reply.token}`)
     this.#answer(reply)
   }
 
-  /** Another node coordinates, whose log has that of `keptCount` of the decisions that were not committed. */
-  move(keptCount: number): void {
+  /** Fails over to a coordinator whose log has only `keptCount` of the uncommitted decisions. */
+  failOver(keptCount: number): void {
     const keptEnd = this.#held[keptCount - 1]?.endOffset ?? this.#committedEnd
     const former = [...this.#waiting.values()]
     this.#waiting.clear()
@@ -166,8 +165,8 @@ export class HistoryHost {
     return this.#held.length
   }
 
-  /** Rings what is due, in the order that `pick` makes. */
-  ring(pick: (count: number) => number): void {
+  /** Fires the due timers in the order that `pick` chooses. */
+  fireTimers(pick: (count: number) => number): void {
     for (;;) {
       const due = [...this.#timers].filter(([, { dueMs }]) => dueMs <= this.nowMs)
       const [key, armed] = due[pick(due.length)] ?? []
@@ -186,7 +185,7 @@ export class HistoryHost {
     }
   }
 
-  /** What the host or the state has lost, or null. */
+  /** Describes the first inconsistency, or returns null. */
   problem(): string | null {
     const known = new Set([
       ...parkedTokens(this.state),
@@ -223,7 +222,7 @@ export class HistoryHost {
 
 type Group = GroupsState['groups'] extends { get(key: string): infer G } ? G : never
 
-/** What a successor must know of a group that is not in the midst of a rebalance. */
+/** The state that a successor must have for a group that is not rebalancing. */
 function settled(group: Group): unknown {
   if (group === undefined) return undefined
   const { phase, generation, protocolType, protocolName, leaderId, stateChangedMs } = group

@@ -1,8 +1,8 @@
 /**
- * A member of a group in a random history: what an honest client does, whatever happens to its requests.
+ * A well-behaved eager or cooperative group member for random histories.
  *
- * It joins, divides the partitions if it leads, reads, commits, and joins again when it is told to; eager or cooperative.
- * Its life may end at any moment; the next one has the same name, if it has one.
+ * It joins, assigns partitions if it is the leader, consumes, commits and rejoins. It can die at any time. A
+ * static member's next incarnation has the same instance id.
  */
 
 import type { GroupReply } from '../../../src/coordination/groups/decision.ts'
@@ -13,14 +13,14 @@ import {
 } from '../../../src/protocol/consumer-protocol.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
-import type { Asked } from './history-host.ts'
+import type { ClientCommand } from './history-host.ts'
 
 type Body<A extends GroupReply['api']> = Extract<GroupReply, { readonly api: A }>['body']
 
 export interface Surroundings {
   readonly nowMs: () => number
   readonly partitionsOf: (topic: string) => number
-  readonly send: (member: HistoryMember, command: (token: number) => Asked) => number
+  readonly send: (member: HistoryMember, command: (token: number) => ClientCommand) => number
   readonly say: (line: string) => void
 }
 
@@ -49,7 +49,7 @@ export class HistoryMember {
   owned: readonly string[] = []
   #protocols: readonly string[]
   #protocol: string | null = null
-  /** How many partitions this member divided as the leader; null: another one leads. */
+  /** The partition counts that this member assigned as leader. Null if it is not the leader. */
   #divided: string | null = null
   #awaits: { readonly token: number; readonly untilMs: number } | null = null
   #beats: { readonly token: number; readonly untilMs: number } | null = null
@@ -66,7 +66,7 @@ export class HistoryMember {
     if (this.stage === 'dead') return
     const nowMs = this.#around.nowMs()
     if (this.#awaits !== null && nowMs >= this.#awaits.untilMs) {
-      // The connection is given up; what was asked may still arrive.
+      // The client drops the connection, but the request may still arrive.
       this.#awaits = null
       this.stage = 'out'
     }
@@ -119,7 +119,7 @@ export class HistoryMember {
     }))
   }
 
-  #ask(timeoutMs: number, command: (token: number) => Asked): void {
+  #ask(timeoutMs: number, command: (token: number) => ClientCommand): void {
     const untilMs = this.#around.nowMs() + timeoutMs
     this.#awaits = { token: this.#around.send(this, command), untilMs }
   }
@@ -157,7 +157,7 @@ export class HistoryMember {
     this.#around.send(this, (token) => ({ type: 'offset-commit', token, apiVersion: 9, request }))
   }
 
-  /** Its application wants other strategies from now on. */
+  /** Changes the member's assignment protocols. */
   change(protocols: readonly string[]): void {
     this.#protocols = protocols
     if (this.stage === 'in') this.stage = 'out'
@@ -190,7 +190,7 @@ export class HistoryMember {
     else if (reply.api === 'sync-group') this.#synced(reply.body)
   }
 
-  /** Whether the code sends the member back to the beginning. */
+  /** Returns true if the code makes the member rejoin. */
   #refused(code: number): boolean {
     switch (code) {
       case 0:
@@ -206,7 +206,7 @@ export class HistoryMember {
         break
       case errorCode.INCONSISTENT_GROUP_PROTOCOL:
       case errorCode.GROUP_MAX_SIZE_REACHED:
-        // Clients end for these.
+        // These errors are fatal to clients.
         this.leave()
         return true
       case errorCode.FENCED_INSTANCE_ID:
@@ -232,7 +232,8 @@ export class HistoryMember {
     this.#protocol = body.protocolName ?? null
     this.stage = 'syncing'
     const leads = body.leader === this.memberId
-    // A leader of before may have divided fewer: what it is told to keep counts from now on only if nothing has changed.
+    // A previous leader may have assigned fewer partitions, so a kept assignment says nothing about the
+    // current counts.
     this.#divided = leads ? (body.skipAssignment === true ? '' : this.#counts) : null
     const assignments = leads && body.skipAssignment !== true ? this.#divide(body.members) : []
     const { groupId } = this.facts
@@ -262,7 +263,7 @@ export class HistoryMember {
       for (let partition = 0; partition < this.#around.partitionsOf(topic); partition++) {
         const name = `${topic}/${partition}`
         const taker = takers[partition % takers.length]
-        // Cooperative members give up first what another one shall have.
+        // A cooperative member must revoke a partition before another member gets it.
         const isHeld = known.some((member) => member !== taker && member.owned.has(name))
         if (taker !== undefined && !isHeld) taker.share.push(name)
       }
@@ -287,7 +288,6 @@ export class HistoryMember {
   }
 }
 
-/** The partitions in an assignment. */
 export function partitionsIn(assignment: Buffer): string[] {
   if (assignment.length === 0) return []
   const decoded = compile(consumerProtocolAssignment, SUBSCRIPTION_VERSION).decode(assignment, 2)

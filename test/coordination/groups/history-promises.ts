@@ -1,12 +1,12 @@
 /**
- * What a coordinator promises, as a small model beside it: who owns what, what was committed, and which generations there were.
+ * A model of the coordinator's guarantees: partition ownership, committed offsets and generations.
  *
- * It sees requests as they arrive, what was decided, and what was told; it never looks into a decision for what is right.
+ * It observes requests, decisions and replies, but never derives the expected result from a decision.
  */
 import type { GroupEvent, GroupReply, GroupsDecision } from '../../../src/coordination/groups/decision.ts'
 import type { GroupsState } from '../../../src/coordination/groups/state.ts'
 import { errorCode as codes } from '../../../src/protocol/errors.ts'
-import type { Asked, HistoryHost } from './history-host.ts'
+import type { ClientCommand, HistoryHost } from './history-host.ts'
 import { partitionsIn } from './history-member.ts'
 
 interface Owner {
@@ -17,7 +17,7 @@ interface Owner {
 interface Committed {
   readonly logEnd: number
   readonly key: string
-  /** null: deleted. */
+  /** Null if deleted. */
   readonly offset: bigint | null
   readonly atMs: number
 }
@@ -27,14 +27,14 @@ const FULL = codes.GROUP_MAX_SIZE_REACHED
 
 export class HistoryPromises {
   readonly #host: HistoryHost
-  readonly #asked = new Map<number, { readonly asked: Asked; readonly life: number }>()
-  /** Counts the deletions of groups: what was asked before one says nothing of the next group of the name. */
-  #life = 0
+  readonly #asked = new Map<number, { readonly asked: ClientCommand; readonly life: number }>()
+  /** Counts group deletions. A request from before a deletion does not apply to the recreated group. */
+  #deletionCount = 0
   readonly #owners = new Map<string, Owner>()
   readonly #told = new Map<string, number>()
   readonly #neededMs = new Map<string, number>()
   #journal: Committed[] = []
-  /** Offsets by partition, as the log has them. */
+  /** The offsets in the log, by partition. */
   readonly #offsets = new Map<string, Committed>()
   #compared: GroupsState['offsets'] | null = null
   #problem: string | null = null
@@ -74,8 +74,8 @@ export class HistoryPromises {
     return known.size === 0 ? null : `${[...known]} come from nowhere`
   }
 
-  request(asked: Asked): GroupsDecision | null {
-    this.#asked.set(asked.token, { asked, life: this.#life })
+  request(asked: ClientCommand): GroupsDecision | null {
+    this.#asked.set(asked.token, { asked, life: this.#deletionCount })
     const before = this.#host.state
     const decision = this.#host.request(asked)
     if (decision === null) return null
@@ -102,7 +102,7 @@ export class HistoryPromises {
   #forget(prefix: string): void {
     if (prefix.endsWith('/')) {
       this.#told.delete(prefix)
-      this.#life++
+      this.#deletionCount++
       for (const key of this.#owners.keys()) if (key.startsWith(prefix)) this.#owners.delete(key)
     }
     for (const [key, { offset }] of this.#offsets)
@@ -110,7 +110,7 @@ export class HistoryPromises {
         this.#note(key, null)
   }
 
-  #committed(asked: Extract<Asked, { type: 'offset-commit' }>, decision: GroupsDecision): void {
+  #committed(asked: Extract<ClientCommand, { type: 'offset-commit' }>, decision: GroupsDecision): void {
     const [reply] = decision.replies
     if (reply?.api !== 'offset-commit') return
     const { groupId, memberId, generationIdOrMemberEpoch: generation } = asked.request
@@ -147,7 +147,7 @@ export class HistoryPromises {
       const [group = '', topic = '', partition] = key.split('/')
       if (offset === null || this.#host.state.offsets.get(group)?.get(topic)?.get(Number(partition))) continue
       const neededMs = this.#neededMs.get(`${group}/${topic}`) ?? 0
-      // Where others read on, a topic that nobody reads any more has its time from its last commit.
+      // In a group with members, retention of an unsubscribed topic counts from its last commit.
       const isAlone = (this.#host.state.groups.get(group)?.members.size ?? 0) === 0
       const sinceMs = isAlone || neededMs === this.#host.nowMs ? Math.max(atMs, neededMs) : atMs
       if (this.#host.nowMs - sinceMs < this.#host.config.offsetsRetentionMs)
@@ -157,8 +157,8 @@ export class HistoryPromises {
     for (const groupId of ['g', 'h']) if (!this.#host.state.groups.has(groupId)) this.#forget(`${groupId}/`)
   }
 
-  /** Which topics are needed now. */
-  look(): void {
+  /** Records which topics are subscribed now. */
+  trackSubscriptions(): void {
     for (const group of this.#host.state.groups.values()) {
       if (group.phase === 'Empty') continue
       for (const { protocols } of group.members.values())
@@ -170,7 +170,7 @@ export class HistoryPromises {
   moved(): void {
     this.#journal = this.#journal.filter(({ logEnd }) => logEnd <= this.#host.logEnd)
     this.#offsets.clear()
-    // Members whose joining was not committed have never been there.
+    // Members whose join was not committed never existed.
     this.#neededMs.clear()
     for (const entry of this.#journal) this.#offsets.set(entry.key, entry)
   }
@@ -178,8 +178,8 @@ export class HistoryPromises {
   told(reply: GroupReply): void {
     const { asked, life } = this.#asked.get(reply.token) ?? {}
     this.#asked.delete(reply.token)
-    if (asked === undefined) throw new Error('an answer to nobody')
-    if (life !== this.#life) return
+    if (asked === undefined) throw new Error('a reply without a request')
+    if (life !== this.#deletionCount) return
     if (reply.api === 'join-group' && asked.type === 'join-group') {
       const { errorCode, generationId = -1 } = reply.body
       if (errorCode === INCONSISTENT || errorCode === FULL) this.refusesSome = true
@@ -206,7 +206,7 @@ export class HistoryPromises {
 
 const known = new WeakMap<Buffer, readonly string[]>()
 
-/** The topics that a member of these histories, which subscribes to no others, has in its subscription. */
+/** The topics in a member's subscription. */
 function readTopics(subscription: Buffer | undefined): readonly string[] {
   if (subscription === undefined) return []
   const before = known.get(subscription)

@@ -1,4 +1,7 @@
-/** Random histories: what the log gives is what memory had, no request is answered twice, and fences hold. */
+/**
+ * Random histories: the log replays to the in-memory state, each request gets one response, and fencing
+ * holds.
+ */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { GroupCommand, GroupReply } from '../../../src/coordination/groups/decision.ts'
@@ -9,7 +12,7 @@ import { StoryHost } from './story-host.ts'
 
 const CLIENTS = 4
 
-/** One thing that a client does, or time. */
+/** One client action, or a step of time. */
 type Act = readonly [kind: number, client: number, flavour: number]
 
 class World {
@@ -20,7 +23,7 @@ class World {
   #tokens = 0
   readonly host = new StoryHost({
     decided() {},
-    rang() {},
+    timerFired() {},
     replied: (reply) => this.#replied(reply),
     lost: (token) => this.#asked.delete(token),
   })
@@ -30,8 +33,8 @@ class World {
   }
 
   #replied(reply: GroupReply): void {
-    expect(this.#answered.has(reply.token), 'a request answered twice').toBe(false)
-    expect(this.#asked.has(reply.token), 'an answer to nobody').toBe(true)
+    expect(this.#answered.has(reply.token), 'a request got two replies').toBe(false)
+    expect(this.#asked.has(reply.token), 'a reply without a request').toBe(true)
     this.#answered.set(reply.token, reply)
     const known = this.#known[this.#clientOf.get(reply.token) ?? -1]
     if (reply.api !== 'join-group' || known === undefined) return
@@ -40,7 +43,7 @@ class World {
     if ((reply.body.generationId ?? -1) >= 0) known.generation = reply.body.generationId ?? -1
   }
 
-  /** Every request is answered or waits in the state. */
+  /** Checks that every request has a reply or is parked. */
   check(): void {
     const waiting = new Set(parkedTokens(this.host.state))
     for (const token of this.#asked) expect(this.#answered.has(token) || waiting.has(token)).toBe(true)
@@ -136,7 +139,7 @@ class World {
   }
 }
 
-/** What must be the same in memory and in a state read from the log. */
+/** The part of the state that must survive a reload. */
 function durable(state: GroupsState, keeps: ReadonlySet<string>): unknown {
   const groups = [...state.groups.values()]
     .filter(({ id }) => keeps.has(id))
@@ -158,7 +161,7 @@ function durable(state: GroupsState, keeps: ReadonlySet<string>): unknown {
 }
 
 describe('histories of a group', () => {
-  it('replay to what memory had, answer each request once, and keep the group sound', () => {
+  it('replay to the in-memory state, reply once per request, and keep the group valid', () => {
     const act = fc.tuple(fc.nat(8), fc.nat(CLIENTS - 1), fc.nat(7))
     fc.assert(
       fc.property(
@@ -170,7 +173,7 @@ describe('histories of a group', () => {
             world.act(next)
             world.check()
             const live = world.host.state
-            // A group in the midst of a rebalance is in the log as it was before it.
+            // For a rebalancing group, the log still has the previous generation.
             const settled = new Set(
               [...live.groups.values()]
                 .filter(
@@ -183,7 +186,7 @@ describe('histories of a group', () => {
             )
             expect(durable(world.host.replayed(), settled)).toEqual(durable(live, settled))
           }
-          // Left alone, nobody waits for ever and nobody stays.
+          // Without further requests, every parked request completes and every member expires.
           world.host.advance(1_000_000)
           world.check()
           expect(parkedTokens(world.host.state)).toEqual([])

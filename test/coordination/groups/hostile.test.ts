@@ -1,4 +1,4 @@
-/** What one request to a group may cost those who share the event loop with it. */
+/** Limits on the CPU time and memory that one group request can cost. */
 import { expect, it } from 'vitest'
 import { applyDecision } from '../../../src/coordination/groups/apply.ts'
 import { decide } from '../../../src/coordination/groups/decide.ts'
@@ -9,7 +9,7 @@ import { errorCode } from '../../../src/protocol/errors.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { StoryHost } from './story-host.ts'
 
-const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} })
+const { context } = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} })
 
 function join(state: GroupsState, clientId: string, protocolNames: readonly string[], apiVersion = 3) {
   const request = {
@@ -27,7 +27,7 @@ function join(state: GroupsState, clientId: string, protocolNames: readonly stri
   return { state: applyDecision(state, decision, 0n), refusal: decision.replies[0]?.body }
 }
 
-it('compares no endless lists of strategies with each other', () => {
+it('limits the number of protocols per member', () => {
   const names = (prefix: string) => Array.from({ length: 8_000 }, (_, index) => `${prefix}${index}`)
   const first = join(emptyGroups, 'a', names('a'))
   const begunMs = performance.now()
@@ -38,14 +38,14 @@ it('compares no endless lists of strategies with each other', () => {
   expect(join(emptyGroups, 'c', ['range', 'cooperative-sticky']).refusal).toBeUndefined()
 })
 
-it('takes no member whose id no answer to the others could name', () => {
+it('rejects a member id that is too long to encode', () => {
   const longest = 'c'.repeat(32_767)
   expect(join(emptyGroups, longest, ['range']).refusal).toMatchObject({
     errorCode: errorCode.INVALID_REQUEST,
   })
 })
 
-it('looks for the offset of a partition once, however often it is asked for', () => {
+it('looks up a repeated partition once', () => {
   const topic = { name: 'orders', topicId: ZERO_UUID }
   const topics = [[0, 1, 0], [1]].map((partitionIndexes) => ({ ...topic, partitionIndexes }))
   const asked = (groups: readonly string[], apiVersion: number) => {
@@ -64,7 +64,7 @@ it('looks for the offset of a partition once, however often it is asked for', ()
   expect(asked(['g', 'h', 'g'], 9)).toEqual([[0, 1], [0, 1], []])
 })
 
-it('keeps no endless list of ids that nobody joins with', () => {
+it('limits the number of pending member ids', () => {
   const { pendingMembersPerGroupMax } = coordinationLimits
   let { state } = join(emptyGroups, 'first', ['range'], 9)
   for (let index = 0; index < pendingMembersPerGroupMax; index++)

@@ -1,11 +1,11 @@
-/** Many random histories of groups at their coordinator; one that fails prints itself in words. */
+/** Runs many random group histories, and prints the transcript of one that fails. */
 import { expect, it } from 'vitest'
 import { RandomHistory } from './random-history.ts'
 
 const HISTORIES = 150
 const STEPS = 150
 
-it('shares and remembers as it promised, in any history', () => {
+it('keeps its assignment and offset guarantees in every history', () => {
   let acceptedCount = 0
   let sharedCount = 0
   for (let seed = 1; seed <= HISTORIES; seed++) {
@@ -18,7 +18,7 @@ it('shares and remembers as it promised, in any history', () => {
     told.run(STEPS)
     expect.fail(`seed ${seed}: ${problem}\n${told.lines.join('\n')}`)
   }
-  // Histories in which nobody reads would show nothing.
+  // Histories without commits would prove nothing.
   expect(acceptedCount).toBeGreaterThan(100 * HISTORIES)
   expect(sharedCount).toBeGreaterThan(10 * HISTORIES)
 })

@@ -1,12 +1,14 @@
 /**
- * One random history of a few groups at their coordinator, all of it made of a seed: honest members whose requests and answers
- * are lost, late and repeated, coordinators that move and lose what was not committed, topics that come and go, operators.
- * At the end everything heals; then each group must share all partitions, and end when its members do.
+ * One seeded random history of a few groups.
+ *
+ * Requests and responses are lost, delayed and duplicated. Coordinators fail over and lose uncommitted
+ * records. Topics are created and deleted, and operators intervene. After the faults end, each group must
+ * assign all partitions, and become empty when its members die.
  */
 import type { GroupReply } from '../../../src/coordination/groups/decision.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { Random } from '../random.ts'
-import { type Asked, HistoryHost } from './history-host.ts'
+import { type ClientCommand, HistoryHost } from './history-host.ts'
 import { HistoryMember, type MemberFacts, type Surroundings } from './history-member.ts'
 import { HistoryPromises } from './history-promises.ts'
 
@@ -29,7 +31,7 @@ const STRATEGIES: readonly [readonly string[], ...(readonly string[])[]] = [
 const REMEMBERED = 30
 
 export class RandomHistory {
-  /** The history in words, where they are wanted. */
+  /** The transcript, if enabled. */
   readonly lines: string[] = []
   readonly promises: HistoryPromises
   readonly #isTold: boolean
@@ -40,9 +42,9 @@ export class RandomHistory {
   readonly #askers = new Map<number, HistoryMember>()
   readonly #steps: readonly (readonly [weight: number, step: Step])[]
   readonly #weightSum: number
-  /** A static member that comes back is given what it had: it must want the same. */
+  /** A returning static member gets its old assignment, so it must keep its subscription. */
   readonly #staticTopics: readonly string[]
-  readonly #sent: Asked[] = []
+  readonly #sent: ClientCommand[] = []
   #network: Message[] = []
   #isCalm = false
   #commitsLate = false
@@ -133,7 +135,7 @@ export class RandomHistory {
     return this.#dice.of([['a'], ['a', 'b'], ['b']])
   }
 
-  /** A process starts where none is; some have a name of their own, which the next life has too. */
+  /** Starts a member in a free slot. A static member reuses its instance id. */
   #start(): void {
     const place = this.#dice.below(PLACES)
     const former = this.#members[place] ?? null
@@ -167,11 +169,11 @@ export class RandomHistory {
     this.say(
       `another coordinator, with ${kept} of ${this.#host.uncommittedCount} records that were not committed`,
     )
-    this.#host.move(kept)
+    this.#host.failOver(kept)
     this.promises.moved()
   }
 
-  /** The coordinator stands still; then everything comes at once, in any order. */
+  /** Freezes the coordinator. Everything that queued up then arrives at once, in random order. */
   #freeze(): void {
     const forMs = 500 + this.#dice.below(15_000)
     this.say(`the coordinator stands still for ${forMs} ms`)
@@ -192,7 +194,7 @@ export class RandomHistory {
     this.say(`topic ${name} is now ${JSON.stringify(this.#host.topics.get(name))}`)
   }
 
-  #deletion(): Asked {
+  #deletion(): ClientCommand {
     const topics = [{ name: this.#dice.of(TOPICS), partitions: [{ partitionIndex: this.#dice.below(3) }] }]
     return {
       type: 'offset-delete',
@@ -202,8 +204,8 @@ export class RandomHistory {
     }
   }
 
-  /** Somebody outside the group sets an offset. */
-  #foreignCommit(): Asked {
+  /** A client outside the group commits an offset. */
+  #foreignCommit(): ClientCommand {
     const partitions = [
       { partitionIndex: 0, committedOffset: 7n, committedLeaderEpoch: -1, committedMetadata: 'tool' },
     ]
@@ -218,14 +220,14 @@ export class RandomHistory {
     return { type: 'offset-commit', token: 0, apiVersion: 9, request }
   }
 
-  /** An operator sends static members away by their names. */
-  #expulsion(): Asked {
+  /** An operator removes static members by instance id. */
+  #expulsion(): ClientCommand {
     const members = ['i0', 'i1'].map((groupInstanceId) => ({ memberId: '', groupInstanceId, reason: null }))
     const request = { groupId: this.#dice.of(['g', 'h']), memberId: '', members }
     return { type: 'leave-group', token: 0, apiVersion: 5, request }
   }
 
-  /** What somebody asked before comes again, perhaps without the name that it had. */
+  /** Replays an earlier request, possibly without its instance id. */
   #repeat(): void {
     const before = this.#sent[this.#dice.below(this.#sent.length)]
     if (before === undefined) return
@@ -233,7 +235,7 @@ export class RandomHistory {
       this.#operate(before)
       return
     }
-    // What a cooperative member had long ago would never be given up.
+    // A cooperative member would never revoke the partitions listed in a stale request.
     if (before.request.protocols.some(({ name }) => name === 'cooperative')) return
     const isNamed = this.#dice.below(3) > 0
     const groupInstanceId = isNamed ? before.request.groupInstanceId : null
@@ -241,11 +243,11 @@ export class RandomHistory {
     this.#operate({ ...before, newMemberUuid, request: { ...before.request, groupInstanceId } })
   }
 
-  #operate(command: Asked): void {
+  #operate(command: ClientCommand): void {
     this.#arrives({ ...command, token: ++this.#tokens })
   }
 
-  #send(member: HistoryMember, command: (token: number) => Asked): number {
+  #send(member: HistoryMember, command: (token: number) => ClientCommand): number {
     const token = ++this.#tokens
     this.#askers.set(token, member)
     const asked = command(token)
@@ -261,7 +263,7 @@ export class RandomHistory {
     this.#network.push({ dueMs: this.#host.nowMs + delayMs, arrive })
   }
 
-  #arrives(asked: Asked): void {
+  #arrives(asked: ClientCommand): void {
     const decision = this.promises.request(asked)
     if (!this.#isTold) return
     const group = [...this.#host.state.groups.values()].map(
@@ -287,13 +289,13 @@ export class RandomHistory {
     for (let count = 0; count < stepCount; count++) {
       const isCommitting = this.#isCalm ? count % 20 === 0 : true
       this.#host.nowMs += STEP_MS
-      this.#host.ring((due) => this.#dice.below(due))
+      this.#host.fireTimers((due) => this.#dice.below(due))
       for (let at = this.#dueMessage(); at >= 0; at = this.#dueMessage())
         this.#network.splice(at, 1)[0]?.arrive()
       if (!this.#commitsLate) this.#host.commit()
-      this.#host.tellLate()
+      this.#host.timeOutPending()
       for (const member of this.#members) member?.act(isCommitting && this.#dice.below(4) === 0)
-      this.promises.look()
+      this.promises.trackSubscriptions()
     }
   }
 
@@ -319,7 +321,7 @@ export class RandomHistory {
     return this.promises.problem()
   }
 
-  /** Members may be out for good where their strategies do not fit, or for want of room. */
+  /** Members may be excluded permanently by incompatible protocols or the group size limit. */
   #unshared(): string | null {
     for (const groupId of this.#groups) {
       const members = this.#members.filter(

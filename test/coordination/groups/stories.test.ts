@@ -1,7 +1,7 @@
 /**
- * Group stories: `test/stories/groups/*.txt`. A line, a divider, and everything that happened.
+ * Runs the scripts in `test/stories/groups`. Each step has commands, a divider, and the expected transcript.
  *
- * `REWRITE_STORIES=1` writes the transcripts anew; the reviewer reads the difference.
+ * `REWRITE_STORIES=1` regenerates the transcripts. Review the diff afterwards.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,26 +12,26 @@ import { Story } from './story-verbs.ts'
 const folder = join(import.meta.dirname, '../../stories/groups')
 const rewrites = process.env.REWRITE_STORIES === '1'
 
-/** The story told again: comments stay, every step gets its transcript. */
-function retold(text: string): { told: string; problems: string[] } {
+/** Reruns a story, keeping its comments and regenerating each step's transcript. */
+function rerun(text: string): { rewritten: string; problems: string[] } {
   const story = new Story()
-  const told = retell(text, withoutComments, (line) => story.step(line))
-  return { told, problems: story.checkReplay() }
+  const rewritten = retell(text, withoutComments, (line) => story.step(line))
+  return { rewritten, problems: story.checkReplay() }
 }
 
 describe('group stories', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'))
 
-  it('are there', () => {
+  it('exist', () => {
     expect(files.length).toBeGreaterThanOrEqual(30)
   })
 
   it.each(files)('%s', (name) => {
     const path = join(folder, name)
     const text = readFileSync(path, 'utf8')
-    const { told, problems } = retold(text)
-    if (rewrites) writeFileSync(path, told)
-    else expect(told).toBe(text)
+    const { rewritten, problems } = rerun(text)
+    if (rewrites) writeFileSync(path, rewritten)
+    else expect(rewritten).toBe(text)
     expect(problems).toEqual([])
   })
 })

@@ -1,6 +1,6 @@
 /**
- * A coordinator's host for stories: a virtual clock, a log of encoded records, replies held until their records are
- * committed, and a restart that keeps nothing but the log.
+ * A coordinator host for stories, with a virtual clock and a log of encoded records. It holds replies until
+ * their records commit, and a restart keeps only the log.
  */
 import { applyDecision, applyRecord } from '../../../src/coordination/groups/apply.ts'
 import { decide } from '../../../src/coordination/groups/decide.ts'
@@ -23,7 +23,7 @@ interface Armed {
   readonly command: GroupEvent
 }
 
-/** Topics of every story, with their partitions. */
+/** The topics of every story, with their partition counts. */
 export const storyTopics: ReadonlyMap<string, number> = new Map([
   ['orders', 4],
   ['payments', 2],
@@ -33,11 +33,11 @@ function topicId(topic: string): string {
   return Buffer.from(topic.padEnd(16, '.')).toString('base64url')
 }
 
-/** What happens, for the transcript. */
-export interface Witness {
+/** Receives the events for the transcript. */
+export interface StoryListener {
   decided(decision: GroupsDecision): void
   replied(reply: GroupReply): void
-  rang(command: GroupEvent): void
+  timerFired(command: GroupEvent): void
   lost(token: number): void
 }
 
@@ -54,15 +54,15 @@ export class StoryHost {
   commitsAtOnce = true
   nowMs = 0
   state: GroupsState = emptyGroups
-  readonly #witness: Witness
+  readonly #witness: StoryListener
   readonly #log: { readonly key: Buffer; readonly value: Buffer | null }[] = []
   readonly #timers = new Map<string, Armed>()
   readonly #topics = new Map(storyTopics)
   #armed = 0
   #held: GroupReply[] = []
 
-  constructor(witness: Witness) {
-    this.#witness = witness
+  constructor(listener: StoryListener) {
+    this.#witness = listener
   }
 
   get context(): GroupsContext {
@@ -95,27 +95,27 @@ export class StoryHost {
     this.execute({ type: 'topics-deleted', topics })
   }
 
-  /** Everything appended is committed now. */
+  /** Commits everything appended so far. */
   commit(): void {
     const replies = this.#held
     this.#held = []
     for (const reply of replies) this.#witness.replied(reply)
   }
 
-  /** Lets time pass, ringing timers in their order. */
+  /** Advances time and fires timers in order. */
   advance(byMs: number): void {
     const endMs = this.nowMs + byMs
     for (let next = this.#nextTimer(endMs); next !== undefined; next = this.#nextTimer(endMs)) {
       const [key, armed] = next
       this.#timers.delete(key)
       this.nowMs = armed.dueMs
-      this.#witness.rang(armed.command)
+      this.#witness.timerFired(armed.command)
       this.execute(armed.command)
     }
     this.nowMs = endMs
   }
 
-  /** The process dies: what waits is lost, and the log is read again. */
+  /** Simulates a crash: pending requests are lost and the log is replayed. */
   restart(): void {
     for (const token of parkedTokens(this.state)) this.#witness.lost(token)
     for (const reply of this.#held) this.#witness.lost(reply.token)
@@ -125,7 +125,7 @@ export class StoryHost {
     this.#changeTimers(timersAfterLoad(this.state))
   }
 
-  /** The state that the log alone gives. */
+  /** The state replayed from the log. */
   replayed(): GroupsState {
     let state = emptyGroups
     for (const [offset, { key, value }] of this.#log.entries()) {

@@ -1,4 +1,4 @@
-/** How stories write commands, records, replies and groups: one line each, only what matters. */
+/** Formats commands, records, replies and groups as transcript lines. */
 import type { ClassicGroup } from '../../../src/coordination/groups/classic-group.ts'
 import type { GroupEvent, GroupReply, TimerChange } from '../../../src/coordination/groups/decision.ts'
 import type { GroupRecord } from '../../../src/coordination/groups/record.ts'

@@ -1,6 +1,6 @@
 /**
- * The verbs of group stories. A person in a story (`ann`, `bob`) is a client; what it learnt in its last JoinGroup is
- * what it uses until a step says otherwise.
+ * The commands of group stories. `ann` and `bob` are clients, which use the result of their last JoinGroup
+ * unless a step overrides it.
  */
 import { describeGroup } from '../../../src/coordination/groups/describe/describe-groups.ts'
 import { listGroups } from '../../../src/coordination/groups/describe/list-groups.ts'
@@ -53,7 +53,7 @@ class Step extends StepWords {
   }
 }
 
-/** What a consumer says of itself. */
+/** Encodes a consumer subscription. */
 function subscription(topics: readonly string[]): Buffer {
   const writer = new Writer()
   writer.int16(1, 'version')
@@ -78,18 +78,18 @@ export class Story {
       if (reply.api === 'join-group') this.#learn(who, reply.body.memberId, reply.body.generationId ?? -1)
       this.#lines.push(`${who} < ${replyText(reply)}`)
     },
-    rang: (event) => this.#lines.push(`-- ${eventText(event)}`),
+    timerFired: (event) => this.#lines.push(`-- ${eventText(event)}`),
     lost: (token) => this.#lines.push(`${this.#asked.get(token)} < connection lost`),
   })
 
-  /** Runs one line and gives its transcript. */
+  /** Runs one line and returns its transcript. */
   step(line: string): string {
     this.#lines = []
     this.#run(new Step(line))
     return this.#lines.join('\n') || 'nothing'
   }
 
-  /** Fails when the log alone does not give what stories would find after a restart. */
+  /** Returns the differences between the replayed log and the in-memory state. */
   checkReplay(): string[] {
     const live = this.#host.state
     const replayed = this.#host.replayed()
@@ -229,7 +229,7 @@ export class Story {
     })
   }
 
-  /** `leave ann` goes itself; `leave admin members=x,instance:y` sends others away. */
+  /** `leave ann` removes ann. `leave admin members=x,instance:y` removes other members. */
   #leave(step: Step): void {
     const others = step.list('members')
     const memberId = this.#people.get(step.who)?.memberId ?? ''

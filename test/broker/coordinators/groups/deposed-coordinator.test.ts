@@ -1,4 +1,4 @@
-/** A coordinator that was deposed and cannot hear of it: what others have committed since, it does not know. */
+/** An isolated coordinator does not know that it was replaced, or what its successor has committed. */
 import { expect, it } from 'vitest'
 import { moveOffsets } from '../../../../src/client/admin-groups.ts'
 import { createTopic } from '../../../../src/client/admin-topics.ts'
@@ -10,7 +10,7 @@ const GROUPS = ['a', 'b', 'c', 'd', 'e', 'f']
 const PARTITION = { topic: 'orders', partition: 0 }
 
 it.each([true, false])(
-  'tells no offset that is outdated; active controller: %s',
+  'returns no stale offset; active controller: %s',
   async (isController) => {
     const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
     await simulation.start()

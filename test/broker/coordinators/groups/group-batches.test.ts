@@ -1,4 +1,4 @@
-/** What a decision writes, in batches that the log takes: however many offsets go at once. */
+/** A decision's records are split into batches that the log accepts, however many there are. */
 import { describe, expect, it } from 'vitest'
 import { groupStateMachine } from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
 import { buildBatches } from '../../../../src/broker/coordinators/runtime/record-batches.ts'
@@ -18,8 +18,8 @@ import { StoryHost } from '../../../coordination/groups/story-host.ts'
 
 const OFFSETS = 200_000
 
-/** A group whose offsets no single batch, and no single call's arguments, can hold. */
-function crowded(): GroupsState {
+/** A group with more offsets than fit into one batch or one argument list. */
+function largeGroup(): GroupsState {
   const committed = {
     offset: 1n,
     leaderEpoch: -1,
@@ -58,19 +58,19 @@ function groupBatches(records: readonly GroupRecord[], nowMs: number, batchBytes
 }
 
 describe('a group with more offsets than one batch holds', () => {
-  const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} })
+  const { context } = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} })
 
-  it('is deleted whole', () => {
+  it('is deleted completely', () => {
     const command = { type: 'delete-groups', token: 1, apiVersion: 2, groupIds: ['g'] } as const
-    const { records } = decideDeleteGroups(crowded(), command)
+    const { records } = decideDeleteGroups(largeGroup(), command)
     const { sizes, records: count } = sizesOf(groupBatches(records, 0, 1_048_588))
     expect(count).toBe(OFFSETS + 1)
     expect(sizes.length).toBeGreaterThan(1)
     expect(Math.max(...sizes)).toBeLessThanOrEqual(1_048_588)
   })
 
-  it('loses them all when they expire together', () => {
-    const { records } = decideExpireOffsets(crowded(), { ...context, nowMs: 1e15 })
+  it('expires all its offsets together', () => {
+    const { records } = decideExpireOffsets(largeGroup(), { ...context, nowMs: 1e15 })
     const { sizes, records: count } = sizesOf(groupBatches(records, 0, 1_048_588))
     expect(count).toBe(OFFSETS + 1)
     expect(Math.max(...sizes)).toBeLessThanOrEqual(1_048_588)
@@ -82,11 +82,11 @@ describe('the batches of a decision', () => {
     offsetTombstone('g', 'orders', index),
   )
 
-  it('are one where they fit', () => {
+  it('are a single batch if the records fit', () => {
     expect(sizesOf(groupBatches(records, 7, 1_048_588)).sizes).toHaveLength(1)
   })
 
-  it('hold a record each where the bound is smaller: the log then says no', () => {
+  it('hold one record each if the limit is smaller than a record', () => {
     expect(sizesOf(groupBatches(records, 7, 1)).sizes).toHaveLength(40)
   })
 

@@ -1,4 +1,4 @@
-/** A coordinator whose partition cannot commit: it answers all the same, and goes on as soon as it can. */
+/** A group coordinator whose partition cannot commit still responds, and recovers as soon as it can. */
 import { beforeEach, expect, it } from 'vitest'
 import {
   type GroupTypes,
@@ -20,7 +20,7 @@ const NOT_ENOUGH_REPLICAS_AFTER_APPEND = 20
 const MEMBER_ID_REQUIRED = 79
 const SETTINGS = { insyncReplicasMin: 2, lagMsMax: 30_000 }
 const COMMIT_TIMEOUT_MS = 5_000
-const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} })
+const { context } = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} })
 
 let storage: ManagedWorld
 let partition: Partition
@@ -48,8 +48,8 @@ function coordinate(): Coordinator<GroupTypes> {
 }
 
 function followerHas(offset: number): void {
-  const told = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, order: 0 }
-  partition.followerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...told })
+  const result = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, order: 0 }
+  partition.followerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...result })
 }
 
 function inSync(isr: readonly number[]): void {
@@ -58,15 +58,17 @@ function inSync(isr: readonly number[]): void {
   partition.assignmentChanged({ ...assigned, partitionEpoch, isr }, SETTINGS, storage.clock.nowMs)
 }
 
-/** Commits without a member; what it was told, or null as long as it waits. */
+/**
+ * Commits without a member. The returned function gives the error code, or null while the request is pending.
+ */
 function commit(offset: bigint): () => number | null | undefined {
-  const told = askToCommit(offset)
+  const result = sendCommit(offset)
   storage.settle()
-  return told
+  return result
 }
 
-function askToCommit(offset: bigint, answered = () => {}): () => number | null | undefined {
-  let told: GroupReply | null = null
+function sendCommit(offset: bigint, onResponse = () => {}): () => number | null | undefined {
+  let result: GroupReply | null = null
   const partitions = [
     { partitionIndex: 0, committedOffset: offset, committedLeaderEpoch: -1, committedMetadata: '' },
   ]
@@ -81,15 +83,15 @@ function askToCommit(offset: bigint, answered = () => {}): () => number | null |
   coordinator.request(
     (token) => ({ type: 'offset-commit', token, apiVersion: 9, request }),
     (reply) => {
-      told = reply
-      answered()
+      result = reply
+      onResponse()
     },
   )
-  return () => (told?.api === 'offset-commit' ? told.body.topics[0]?.partitions[0]?.errorCode : null)
+  return () => (result?.api === 'offset-commit' ? result.body.topics[0]?.partitions[0]?.errorCode : null)
 }
 
-/** What a member asks for that was given no id yet. */
-const newcomer = {
+/** The JoinGroup fields of a member that has no id yet. */
+const newMember = {
   sessionTimeoutMs: 10_000,
   rebalanceTimeoutMs: 10_000,
   memberId: '',
@@ -99,7 +101,7 @@ const newcomer = {
   reason: null,
 }
 
-it('refuses at once what too few replicas would hold, and keeps its state', () => {
+it('rejects a write below min ISR immediately and keeps its state', () => {
   inSync([1])
   expect(commit(5n)()).toBe(COORDINATOR_NOT_AVAILABLE)
   expect([coordinator.phase, partition.log.logEndOffset]).toEqual(['serving', 0])
@@ -109,7 +111,7 @@ it('refuses at once what too few replicas would hold, and keeps its state', () =
   expect(later()).toBe(0)
 })
 
-it('lets nobody wait for ever for a replica that is silent', () => {
+it('times out a write that a silent follower blocks', () => {
   const waiting = commit(5n)
   expect(waiting()).toBeNull()
   storage.clock.advance(COMMIT_TIMEOUT_MS)
@@ -120,7 +122,7 @@ it('lets nobody wait for ever for a replica that is silent', () => {
   expect(later()).toBe(0)
 })
 
-it('still drops what turns out not to be in the log after that', () => {
+it('discards its state if the append fails after the timeout', () => {
   commit(5n)
   storage.clock.advance(COMMIT_TIMEOUT_MS)
   const { state } = coordinator
@@ -128,18 +130,18 @@ it('still drops what turns out not to be in the log after that', () => {
   expect(coordinator.state).not.toBe(state)
 })
 
-it('serves nobody from the state that it has just dropped', () => {
+it('serves no request from discarded state', () => {
   commit(5n)
   followerHas(1)
   const served: number[] = []
-  // Its answer lets the next request begin that its client has sent already.
-  askToCommit(6n, () => served.push(coordinator.unavailableCode))
+  // The response starts the client's next pipelined request.
+  sendCommit(6n, () => served.push(coordinator.unavailableCode))
   storage.settle()
   partition.failed(1, 56)
   expect(served).toEqual([COORDINATOR_LOAD_IN_PROGRESS])
 })
 
-it('keeps its state when the replicas in sync become too few for what it wrote', () => {
+it('keeps its state when the ISR shrinks below the minimum after an append', () => {
   const waiting = commit(5n)
   const { state } = coordinator
   inSync([1])
@@ -147,20 +149,20 @@ it('keeps its state when the replicas in sync become too few for what it wrote',
   expect(coordinator.state).toBe(state)
 })
 
-it('lets nobody wait behind what too few replicas have', () => {
+it('fails a read that waits for an under-replicated write', () => {
   commit(5n)
   inSync([1])
-  const told: number[] = []
-  coordinator.whenCommitted((code) => told.push(code))
-  expect(told).toEqual([NOT_ENOUGH_REPLICAS_AFTER_APPEND])
+  const result: number[] = []
+  coordinator.whenCommitted((code) => result.push(code))
+  expect(result).toEqual([NOT_ENOUGH_REPLICAS_AFTER_APPEND])
 })
 
-it('hands a newcomer one id, and not one for each time that it asks while nothing can be committed', () => {
+it('assigns a new member only one id while nothing can commit', () => {
   commit(5n)
   inSync([1])
-  const request = { groupId: 'team', ...newcomer }
+  const request = { groupId: 'team', ...newMember }
   const codes: (number | undefined)[] = []
-  // As stock clients do: with the id that they were given, if they were.
+  // Like stock clients, retry with the assigned id.
   for (let memberId = '', asked = 0; asked < 5; asked++)
     coordinator.request(
       (token) => ({
@@ -182,8 +184,8 @@ it('hands a newcomer one id, and not one for each time that it asks while nothin
   expect(coordinator.state.groups.get('team')?.pendingMembers.size).toBe(0)
 })
 
-it('forgets a member whose time was over while nothing could be written', () => {
-  const request = { groupId: 'g', ...newcomer }
+it('removes a member whose session expired while appends were rejected', () => {
+  const request = { groupId: 'g', ...newMember }
   const asked = { apiVersion: 3, clientId: 'c', clientHost: '/h', newMemberUuid: 'u' }
   coordinator.request(
     (token) => ({ type: 'join-group', token, request, ...asked }),
@@ -199,11 +201,11 @@ it('forgets a member whose time was over while nothing could be written', () => 
   expect(members()).toBe(0)
 })
 
-it('tells a group that is too large for its log so, rather than to look for another coordinator', () => {
+it('returns a non-retriable error if the group record exceeds the batch limit', () => {
   const { log } = partition
   log.updateConfig({ ...log.config, maxMessageBytes: 1_000 })
   const replies: GroupReply[] = []
-  const answer = (reply: GroupReply): void => {
+  const respond = (reply: GroupReply): void => {
     replies.push(reply)
   }
   const member = { groupId: 'g', memberId: '', groupInstanceId: null, protocolType: 'consumer' }
@@ -215,25 +217,25 @@ it('tells a group that is too large for its log so, rather than to look for anot
     reason: null,
   }
   const asked = { apiVersion: 3, clientId: 'c', clientHost: '/h', newMemberUuid: 'u' }
-  coordinator.request((token) => ({ type: 'join-group', token, request: join, ...asked }), answer)
+  coordinator.request((token) => ({ type: 'join-group', token, request: join, ...asked }), respond)
   storage.clock.advance(context.config.initialRebalanceDelayMs)
   const [joined] = replies
   if (joined?.api !== 'join-group') throw new Error('nobody joined')
   const { memberId, generationId = -1 } = joined.body
   const sync = { ...member, memberId, generationId, protocolName: 'range', assignments: [] }
-  coordinator.request((token) => ({ type: 'sync-group', token, apiVersion: 5, request: sync }), answer)
+  coordinator.request((token) => ({ type: 'sync-group', token, apiVersion: 5, request: sync }), respond)
   expect(replies[1]?.body).toMatchObject({ errorCode: UNKNOWN_SERVER_ERROR })
 })
 
-it('serves only when it has read also what was still on its way to the disk', () => {
-  askToCommit(5n)
+it('finishes loading only after pending writes reach the log', () => {
+  sendCommit(5n)
   const next = coordinate()
   expect(next.phase).toBe('loading')
   storage.settle()
   expect([next.phase, next.state.offsets.size]).toEqual(['serving', 1])
 })
 
-it('reads its log again when there was no file descriptor for it', () => {
+it('retries the load after running out of file descriptors', () => {
   commit(5n)
   storage.disk.fault = (operation) => (operation === 'read' ? 'EMFILE' : null)
   const next = coordinate()
@@ -244,7 +246,7 @@ it('reads its log again when there was no file descriptor for it', () => {
   expect([next.phase, next.state.groups.size]).toEqual(['serving', 1])
 })
 
-it('goes on with the log that has taken the place of the one it was reading', () => {
+it('restarts the load when the replica moves to another directory', () => {
   commit(5n)
   const { manager, clock } = storage
   const bytes = storage.read(storage.log(), 0)
@@ -262,7 +264,7 @@ it('goes on with the log that has taken the place of the one it was reading', ()
   expect([next.phase, next.state.offsets.size]).toEqual(['serving', 1])
 })
 
-it('does not read again and again what lies in a directory that has failed', () => {
+it('does not retry the load from a failed directory', () => {
   storage.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
   commit(5n)
   expect(partition.log.isOffline).toBe(true)

@@ -1,4 +1,4 @@
-/** Which coordinators a broker has: one for each partition of the groups that it leads, whenever it comes to lead it. */
+/** A broker runs one group coordinator for each offsets partition that it leads. */
 import { expect, it } from 'vitest'
 import { GroupCoordinators } from '../../../../src/broker/coordinators/groups/group-coordinators.ts'
 import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
@@ -12,7 +12,7 @@ import { partitionOn, SETTINGS } from '../../support/partition.ts'
 const image = withTopic(cluster(null, null), '__consumer_offsets')
 
 interface Surroundings {
-  /** Of the quorum, as far as this node knows. */
+  /** The quorum leader that this node knows. */
   readonly leaderId: number
   readonly isLeaseHeld: boolean
   readonly isFollowed: boolean
@@ -30,9 +30,9 @@ function groupsOn({ clock }: ManagedWorld, partition: Partition, around: Surroun
 }
 
 it.each([
-  ['a member asks', (groups: GroupCoordinators) => groups.of('payments')],
-  ['only all groups are listed', (groups: GroupCoordinators) => [...groups.all()][0]],
-])('coordinates also where a cut had to end before this node could lead, when %s', async (_case, ask) => {
+  ['a member sends a request', (groups: GroupCoordinators) => groups.of('payments')],
+  ['a client lists the groups', (groups: GroupCoordinators) => [...groups.all()][0]],
+])('starts a coordinator whose leadership waited for a truncation, when %s', async (_case, ask) => {
   const storage = new ManagedWorld()
   await storage.start()
   const { clock } = storage
@@ -62,11 +62,11 @@ it.each([
 const NOT_COORDINATOR = 16
 
 it.each([
-  ['it follows the controller', 1, true, false, 0],
-  ['its replicas go on asking, and only the controller is gone', -1, false, true, 0],
-  ['nobody leads the quorum that it knows of', -1, true, false, NOT_COORDINATOR],
-  ['it was frozen, and may not know yet who leads now', 1, false, false, NOT_COORDINATOR],
-])('vouches for offsets or not: %s', async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {
+  ['it is in contact with the controller', 1, true, false, 0],
+  ['its followers keep fetching and only the controller is gone', -1, false, true, 0],
+  ['it knows no quorum leader', -1, true, false, NOT_COORDINATOR],
+  ['it was frozen and may have missed a leader change', 1, false, false, NOT_COORDINATOR],
+])('confirms offsets only if it cannot have been deposed: %s', async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {
   const storage = new ManagedWorld()
   await storage.start()
   const partition = partitionOn(storage, { replicas: [1, 2] })
@@ -74,7 +74,7 @@ it.each([
   groups.follow(image, [])
   storage.settle()
   const coordinator = groups.of('payments')
-  if (typeof coordinator === 'number') throw new Error(`there is none: ${coordinator}`)
+  if (typeof coordinator === 'number') throw new Error(`no coordinator: ${coordinator}`)
   const codes: number[] = []
   coordinator.whenCommitted((code) => codes.push(code))
   expect(codes).toEqual([expected])

@@ -1,4 +1,4 @@
-/** A member that says good-bye and closes its connection at once, while its own join still waits there. */
+/** A member sends LeaveGroup and disconnects while its JoinGroup is still parked. */
 import { expect, it } from 'vitest'
 import { BrokerConnection } from '../../../../src/client/connection.ts'
 import { GroupMember } from '../../../../src/client/group-member.ts'
@@ -10,7 +10,7 @@ import { leaveGroup } from '../../../../src/protocol/messages/leave-group.ts'
 
 const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 }
 
-it('is given no share of the group', async () => {
+it('gets no assignment', async () => {
   await using world = await startSimulation({ topics: [{ name: 'orders', partitions: 2 }] })
   const client = world.client()
   const staying = new GroupMember(client, { groupId: 'team', topics: ['orders'], ...timeouts })

@@ -1,4 +1,4 @@
-/** A coordinator's state is made of the whole log, or not at all. */
+/** A coordinator loads the whole log or nothing. */
 import { expect, it } from 'vitest'
 import { groupStateMachine } from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
 import { type LoadResult, loadState } from '../../../../src/broker/coordinators/runtime/loader.ts'
@@ -9,7 +9,7 @@ import { StoryHost } from '../../../coordination/groups/story-host.ts'
 import { sizedBatch } from '../../../storage/support/batches.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 
-const { context } = new StoryHost({ decided() {}, replied() {}, rang() {}, lost() {} })
+const { context } = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} })
 
 function loaded(world: ManagedWorld): LoadResult<GroupsState> | null {
   let outcome: LoadResult<GroupsState> | null = null
@@ -25,14 +25,14 @@ function loaded(world: ManagedWorld): LoadResult<GroupsState> | null {
   return outcome
 }
 
-it('is not made of what damage has left of it: offsets would turn back', async () => {
+it('fails on a corrupt log instead of rolling offsets back', async () => {
   const world = new ManagedWorld()
   await world.start()
   world.create()
   expect(loaded(world)).toMatchObject({ ok: true })
   world.log().append(sizedBatch(400), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   await world.stop()
-  // Its length.
+  // Overwrite the batch length.
   world.disk.corrupt('/data/t-0/00000000000000000000.log', 8, Buffer.alloc(4))
   await world.start()
   const { logEndOffset, damage } = world.log()
@@ -40,7 +40,7 @@ it('is not made of what damage has left of it: offsets would turn back', async (
   expect(loaded(world)).toMatchObject({ ok: false })
 })
 
-it('passes over records of kinds that Kafka has given up, or will have', async () => {
+it('skips records of retired and future types', async () => {
   const world = new ManagedWorld()
   await world.start()
   world.create()
@@ -49,7 +49,7 @@ it('passes over records of kinds that Kafka has given up, or will have', async (
     { type: 'OffsetCommit', key: { group: 'g', topic: 'orders', partition: 0 }, value },
     1,
   )
-  // 18 was for the partitions of Streams groups, before they were released.
+  // Type 18 held the partitions of Streams groups before their release.
   const left = { key: Buffer.from('0012026700', 'hex'), value: Buffer.from('00000100', 'hex') }
   const batch = buildBatch([left, committed].map((record) => ({ ...record, timestampMs: 0 })))
   world.log().append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 0 })

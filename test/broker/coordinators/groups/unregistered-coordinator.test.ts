@@ -1,4 +1,6 @@
-/** A broker that has come back, and cannot register for longer than the sessions of the groups that it coordinated last. */
+/**
+ * A restarted broker cannot register for longer than the sessions of the groups that it used to coordinate.
+ */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../../../src/client/admin-topics.ts'
 import { Consumer } from '../../../../src/client/consumer.ts'
@@ -8,7 +10,7 @@ import { Simulation } from '../../../../src/simulation/simulation.ts'
 const GROUP = 'readers'
 const SESSION_MS = 6_000
 
-it('writes nothing in the epoch of its earlier life', async () => {
+it('writes nothing in the leader epoch of its previous incarnation', async () => {
   let coordinator = -1
   let hasLostPower = false
   const simulation = new Simulation({
@@ -20,7 +22,7 @@ it('writes nothing in the epoch of its earlier life', async () => {
       around: (nodeId) => ({
         followed: () => {
           if (nodeId !== coordinator || !hasLostPower) return
-          // It has caught up with the metadata, and hears of nobody from now on.
+          // Isolate the broker once it has caught up with the metadata.
           for (const { host } of simulation.nodes) {
             simulation.links.cut(host, `node-${nodeId}`)
             simulation.links.cut(`node-${nodeId}`, host)

@@ -1,6 +1,6 @@
 import type { Connection, Receiver } from '../../../../src/runtime/network.ts'
 
-/** A socket in memory: what was sent, and whether it is being read. */
+/** An in-memory socket that records writes and pauses. */
 export class FakeSocket implements Connection {
   readonly remoteAddress = '127.0.0.1'
   readonly remotePort = 1
