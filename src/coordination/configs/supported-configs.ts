@@ -98,7 +98,7 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'max.compaction.lag.ms': 'Age at which an uncompacted record makes its log due for compaction.',
   'max.message.bytes': 'Largest accepted record batch.',
   'message.timestamp.after.max.ms': "How far a record's timestamp may be ahead of the broker's clock.",
-  'message.timestamp.before.max.ms': "How far a record's timestamp may be inherited the broker's clock.",
+  'message.timestamp.before.max.ms': "How far a record's timestamp may be behind the broker's clock.",
   'message.timestamp.type': 'Whether the producer or the broker assigns timestamps.',
   'min.cleanable.dirty.ratio': 'Uncompacted share of a log at which compaction starts.',
   'min.compaction.lag.ms': 'Age below which a record is never compacted.',
