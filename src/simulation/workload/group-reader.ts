@@ -20,7 +20,7 @@ const OPTIONS = {
   maxWaitMs: 400,
   sessionTimeoutMs: 2_000,
   rebalanceTimeoutMs: 3_000,
-  growthLookMs: 1_000,
+  metadataMaxAgeMs: 1_000,
 }
 const LOOK_MS = 200
 const APART_MS_MAX = 500

@@ -25,7 +25,7 @@ interface Committed {
 const INCONSISTENT = codes.INCONSISTENT_GROUP_PROTOCOL
 const FULL = codes.GROUP_MAX_SIZE_REACHED
 
-export class HistoryPromises {
+export class GroupModel {
   readonly #host: HistoryHost
   readonly #asked = new Map<number, { readonly asked: ClientCommand; readonly life: number }>()
   /** Counts group deletions. A request from before a deletion does not apply to the recreated group. */

@@ -10,7 +10,7 @@ import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { Random } from '../random.ts'
 import { type ClientCommand, HistoryHost } from './history-host.ts'
 import { HistoryMember, type MemberFacts, type Surroundings } from './history-member.ts'
-import { HistoryPromises } from './history-promises.ts'
+import { GroupModel } from './history-promises.ts'
 
 interface Message {
   readonly dueMs: number
@@ -33,7 +33,7 @@ const REMEMBERED = 30
 export class RandomHistory {
   /** The transcript, if enabled. */
   readonly lines: string[] = []
-  readonly promises: HistoryPromises
+  readonly promises: GroupModel
   readonly #isTold: boolean
   readonly #dice: Random
   readonly #host: HistoryHost
@@ -65,7 +65,7 @@ export class RandomHistory {
       },
       (reply) => this.#answered(reply),
     )
-    this.promises = new HistoryPromises(this.#host)
+    this.promises = new GroupModel(this.#host)
     this.#staticTopics = this.#someTopics()
     this.#groups = this.#dice.below(3) === 0 ? ['g', 'h'] : ['g']
     for (const topic of TOPICS) this.#createTopic(topic)
