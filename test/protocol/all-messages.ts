@@ -1,4 +1,7 @@
-/** Every schema that is no request or response: headers, group protocol, control records, everything stored. */
+/**
+ * Every schema other than requests and responses: headers, the consumer protocol, control records and stored
+ * records.
+ */
 import * as consumerProtocol from '../../src/protocol/consumer-protocol.ts'
 import * as headers from '../../src/protocol/header-schemas.ts'
 import * as control from '../../src/protocol/records/control-schemas.ts'

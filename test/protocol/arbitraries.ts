@@ -1,4 +1,4 @@
-/** Values of any message at any version, for property tests: made from the schema, null where it may be. */
+/** Generates values of any message at any version from its schema, including nulls, for property tests. */
 import fc from 'fast-check'
 import { isNullable, isPresent } from '../../src/protocol/codec/shape.ts'
 import type { Field, Fields } from '../../src/protocol/schema/field.ts'
@@ -47,7 +47,7 @@ function fieldValueOf(field: Field, version: number, flexible: boolean): fc.Arbi
   return fc.array(fieldValueOf(field.element, version, flexible), { maxLength: 3 })
 }
 
-/** A struct with every field that the version has, and sometimes tagged fields that nobody knows. */
+/** A struct with every field of the version, and sometimes unknown tagged fields. */
 export function structOf(
   fields: Fields,
   version: number,

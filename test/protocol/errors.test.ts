@@ -13,18 +13,18 @@ const table = readGoldenText('errors.tsv')
     return { code: Number(code), name, retriable: retriable === 'yes' }
   })
 
-test('every code has its name and says whether to try again', () => {
+test("every code has Kafka's name and retriability", () => {
   expect(table.length).toBe(138)
   const ours = Object.entries(errorCode).map(([name, code]) => ({ code, name, retriable: isRetriable(code) }))
   expect(ours.sort((a, b) => a.code - b.code)).toEqual(table.sort((a, b) => a.code - b.code))
 })
 
-test('names come from codes, and codes that do not exist are unknown errors', () => {
+test('maps codes to names, and unknown codes to UNKNOWN_SERVER_ERROR', () => {
   expect(table.map(({ code }) => errorName(code))).toEqual(table.map(({ name }) => name))
   expect(errorName(9999)).toBe('UNKNOWN_SERVER_ERROR')
   expect(isRetriable(9999)).toBe(false)
 })
 
-test('every error but none has a sentence', () => {
+test('every error except NONE has a message', () => {
   for (const { code } of table) expect(errorMessage(code).endsWith('.')).toBe(code !== errorCode.NONE)
 })

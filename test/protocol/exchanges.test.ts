@@ -1,4 +1,4 @@
-/** What clients asked and what a running Kafka 4.3.1 answered: every frame is read, and every answer written again. */
+/** Captured client traffic with Kafka 4.3.1: every frame is decoded, and every response is encoded again. */
 import { expect, test } from 'vitest'
 import { compile, encodeToBuffer } from '../../src/protocol/codec/compile.ts'
 import { messageToJson } from '../../src/protocol/codec/json.ts'
@@ -15,7 +15,7 @@ interface Exchange {
   readonly responseBodyHex?: string
 }
 
-test('requests and answers', () => {
+test('decodes captured requests and round-trips their responses', () => {
   const lines = readGoldenLines<Exchange>('exchanges')
   expect(lines.length).toBe(417)
   let read = 0

@@ -1,6 +1,6 @@
 /**
- * Holds every schema against Kafka's own definition of the message: fields and their order, types, versions,
- * nullability, tags, defaults, what may be dropped, and where messages are flexible.
+ * Compares every schema with Kafka's message definition: field order, types, versions, nullability, tags,
+ * defaults, ignorable fields and flexible versions.
  */
 import { describe, expect, test } from 'vitest'
 import { defaultOf } from '../../src/protocol/codec/defaults.ts'
@@ -14,7 +14,7 @@ import { type FieldFact, type MessageFact, readFacts } from './golden-files.ts'
 
 const facts = readFacts()
 
-/** What is compared of a field; both sides are brought into this form. */
+/** The normalized form in which fields are compared. */
 interface Described {
   readonly name: string
   readonly type: unknown
@@ -26,7 +26,7 @@ interface Described {
   readonly flexible: boolean
 }
 
-/** `"3+"`, `"0-14"`, `"none"` as the versions of the message that they name. */
+/** Expands a range such as `"3+"`, `"0-14"` or `"none"` to the message's versions. */
 function versionsIn(range: string | undefined, all: readonly number[]): number[] {
   if (range === undefined || range === 'none') return []
   const match = /^(\d+)(\+|-(\d+))?$/.exec(range)
@@ -79,7 +79,7 @@ class FactReader {
   }
 
   #default(field: FieldFact): unknown {
-    // A default of null is the word; a JSON null is no default at all (what Kafka writes shows it).
+    // The string "null" is a null default. A JSON null means no default, as Kafka's output shows.
     const text = (field.default ?? undefined) === undefined ? undefined : String(field.default)
     if (text === 'null') return null
     if (field.type.startsWith('[]')) return []
@@ -135,10 +135,10 @@ function versionsOf(message: Message): number[] {
   return rangeOf(`${message.versions.min}-${message.versions.max}`)
 }
 
-describe('every message is what Kafka 4.4 defines', () => {
+describe('every message matches its Kafka 4.4 definition', () => {
   const live = facts.filter((fact) => fact.validVersions !== 'none')
 
-  test('there are as many messages as definitions', () => {
+  test('has a schema for every definition', () => {
     expect(facts.length).toBe(286)
     expect([...messages.keys()].sort()).toEqual(live.map((fact) => fact.name).sort())
   })
@@ -156,11 +156,11 @@ describe('every message is what Kafka 4.4 defines', () => {
   })
 })
 
-describe('every API is what Kafka 4.4 defines', () => {
+describe('every API matches its Kafka 4.4 definition', () => {
   const requests = facts.filter((fact) => fact.type === 'request')
 
   test('keys, names, listeners and unreleased versions', () => {
-    const told = requests
+    const expected = requests
       .filter((fact) => fact.validVersions !== 'none')
       .map((fact) => ({
         key: fact.apiKey,
@@ -176,10 +176,10 @@ describe('every API is what Kafka 4.4 defines', () => {
     }))
     const byKey = (a: { key?: number | undefined }, b: { key?: number | undefined }) =>
       Number(a.key) - Number(b.key)
-    expect(ours.sort(byKey)).toEqual(told.sort(byKey))
+    expect(ours.sort(byKey)).toEqual(expected.sort(byKey))
   })
 
-  test('APIs that have no version any more', () => {
+  test('removed APIs', () => {
     const dead = requests
       .filter((fact) => fact.validVersions === 'none')
       .map((fact) => ({ key: fact.apiKey, name: fact.name.replace(/Request$/, '') }))

@@ -1,7 +1,6 @@
 /**
- * Reads the copies of the facts and of the bytes that Kafka itself wrote, which stand under test/golden.
- *
- * Facts are Kafka 4.4's message definitions; golden vectors were written by 4.3.1, so a few names differ.
+ * Reads Kafka's message definitions and golden vectors from test/golden. The definitions are from 4.4 and the
+ * vectors from 4.3.1, so a few names differ.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +33,7 @@ export interface MessageFact {
   readonly commonStructs?: readonly { readonly name: string; readonly fields: readonly FieldFact[] }[]
 }
 
-/** One line of a golden file; which properties are there depends on its kind. */
+/** One line of a golden file. Its properties depend on its kind. */
 export interface GoldenLine {
   readonly api: string
   readonly key?: number
@@ -48,12 +47,12 @@ export interface GoldenLine {
   readonly keyHex?: string
 }
 
-/** Every message definition of Kafka 4.4, travelling and stored. */
+/** Every message definition of Kafka 4.4, including stored records. */
 export function readFacts(): MessageFact[] {
   return JSON.parse(gunzipSync(readFileSync(join(directory, 'facts.json.gz'))).toString('utf8'))
 }
 
-/** The text of a file of test/golden, unpacked. */
+/** The decompressed text of a file in test/golden. */
 export function readGoldenText(name: string): string {
   const bytes = readFileSync(join(directory, name))
   return (name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString('utf8')

@@ -1,6 +1,4 @@
-/**
- * Every vector that Kafka 4.3.1 wrote: bytes to value to the same bytes, bytes to JSON, JSON to the same bytes.
- */
+/** Round-trips every vector that Kafka 4.3.1 wrote, through decoded values and through JSON. */
 import { describe, expect, test } from 'vitest'
 import { compile, encodeToBuffer } from '../../src/protocol/codec/compile.ts'
 import {
@@ -36,7 +34,7 @@ function linesOf(file: (typeof files)[number]): GoldenLine[] {
   return lines.get(file) ?? []
 }
 
-/** Fields that 4.4 names otherwise than 4.3.1, which wrote the vectors. */
+/** Renames the fields that changed between 4.3.1, which wrote the vectors, and 4.4. */
 function withNamesOf44(line: GoldenLine): unknown {
   const rename = (json: unknown, former: string, name: string): unknown => {
     if (typeof json !== 'object' || json === null || !(former in json)) return json
@@ -56,7 +54,7 @@ function ok<T>(decoded: Decoded<T>): T {
   return decoded.value
 }
 
-/** A test's name for a line, and the line. */
+/** Pairs each line with a test name. */
 function named(all: readonly GoldenLine[]): (readonly [string, readonly GoldenLine[]])[] {
   const groups = new Map<string, GoldenLine[]>()
   for (const line of all) {
@@ -66,7 +64,7 @@ function named(all: readonly GoldenLine[]): (readonly [string, readonly GoldenLi
   return [...groups]
 }
 
-test('all vectors are there', () => {
+test('has all vectors', () => {
   expect(Object.fromEntries([...lines].map(([file, all]) => [file, all.length]))).toEqual({
     wire: 3097,
     headers: 353,
@@ -82,7 +80,7 @@ describe('bodies: bytes to value to the same bytes', () => {
       const message = encodings.get(line.kind)?.get(line.api)?.message
       if (message === undefined) throw new Error(`no message for ${line.kind} ${line.api}`)
       const bytes = Buffer.from(line.hex, 'hex')
-      // In the middle of a larger buffer, as bodies lie behind their header.
+      // Decode at an offset in a larger buffer, because a body follows its header.
       const decoded = compile(message, line.version).decode(Buffer.concat([Buffer.alloc(7, 255), bytes]), 7)
       const value = ok(decoded)
       expect(decoded).toMatchObject({ position: 7 + bytes.length })
@@ -108,7 +106,7 @@ describe('lines: bytes to JSON, and JSON to the same bytes', () => {
   })
 })
 
-/** A header that we write has no tagged fields; vectors that have some are only read. */
+/** Sluice writes headers without tagged fields, so vectors that have some are only decoded. */
 function hasPlainHeader(line: GoldenLine): boolean {
   return typeof line.header === 'object' && line.header !== null && !('_unknownTaggedFields' in line.header)
 }
@@ -149,7 +147,7 @@ describe('frames', () => {
   })
 })
 
-describe('closed unions of stored records', () => {
+describe('stored records', () => {
   const stored = (kind: string) => linesOf('stored').filter((line) => line.kind === kind)
 
   test('metadata records', () => {
@@ -160,7 +158,7 @@ describe('closed unions of stored records', () => {
     }
   })
 
-  test('records of the remote log', () => {
+  test('remote log records', () => {
     for (const line of stored('remote-log-metadata-record')) {
       const record = ok(decodeRemoteLogRecord(Buffer.from(line.hex, 'hex')))
       expect(record.type).toBe(line.api)
@@ -182,7 +180,7 @@ describe('closed unions of stored records', () => {
           decode(Buffer.from(keyLine.hex, 'hex'), Buffer.from(valueLine.hex, 'hex')),
         )
         expect(record.type).toBe(name)
-        // The record is one of this family's, for its own decoder made it.
+        // The cast is safe, because this family's decoder produced the record.
         const written = encode(record as never, valueLine.version)
         expect(written.key.toString('hex')).toBe(keyLine.hex)
         expect(written.value?.toString('hex')).toBe(valueLine.hex)

@@ -1,6 +1,4 @@
-/**
- * What hostile bytes can cost: counts that amplify, tags without end, varints without end, lengths that lie.
- */
+/** Bounds the cost of malicious input: huge counts, endless tags and varints, and false lengths. */
 import { describe, expect, test } from 'vitest'
 import { compile } from '../../src/protocol/codec/compile.ts'
 import { decodeRequestHeader } from '../../src/protocol/header.ts'
@@ -17,7 +15,7 @@ function int32(value: number): Buffer {
   return bytes
 }
 
-/** The value of `run`, how long it took, and how much the heap grew. */
+/** Measures the duration and heap growth of `run`. */
 function cost<T>(run: () => T): {
   readonly value: T
   readonly elapsedMs: number
@@ -31,7 +29,7 @@ function cost<T>(run: () => T): {
 }
 
 describe('hostile input: array counts', () => {
-  test('a count that the bytes cannot hold is refused before anything is made of it', () => {
+  test('rejects a count that exceeds the remaining bytes before allocating', () => {
     for (const count of [2 ** 31 - 1, 1_000_001, 100]) {
       const { value, elapsedMs, grownBytes } = cost(() =>
         compile(metadata.request, 1).decode(Buffer.concat([int32(count), Buffer.alloc(100)])),
@@ -42,12 +40,12 @@ describe('hostile input: array counts', () => {
     }
   })
 
-  test('a compact count of 2^32-1 is refused', () => {
+  test('rejects a compact count of 2^32-1', () => {
     const decoded = compile(metadata.request, 12).decode(Buffer.from('ffffffff0f00000000', 'hex'))
     expect(decoded).toMatchObject({ ok: false, error: { reason: 'count' } })
   })
 
-  test('CVE-2026-111108: many small elements are bounded in all, even where the bytes could hold them', () => {
+  test('CVE-2026-111108: limits the total number of elements, even if the bytes hold them', () => {
     // Two arrays of 600,000 empty names each would do, one inside the other does too.
     const names = Buffer.alloc(2 * (protocolLimits.elementsPerMessageMax + 1))
     const frame = Buffer.concat([int32(protocolLimits.elementsPerMessageMax + 1), names])
@@ -56,7 +54,7 @@ describe('hostile input: array counts', () => {
     expect(elapsedMs).toBeLessThan(50)
   })
 
-  test('the bound is one for the message, not one for each array', () => {
+  test('applies the element limit per message, not per array', () => {
     const topic = (partitions: number) =>
       Buffer.concat([Buffer.alloc(2), int32(partitions), Buffer.alloc(partitions * 4)])
     const forgotten = Buffer.concat([int32(2), topic(600_000), topic(600_000)])
@@ -67,7 +65,7 @@ describe('hostile input: array counts', () => {
 })
 
 describe('hostile input: tagged fields', () => {
-  test('CVE-2026-111115: twenty million tagged fields in a request header are refused at once', () => {
+  test('CVE-2026-111115: rejects twenty million tagged fields in a request header immediately', () => {
     const head = Buffer.from([0, 18, 0, 4, 0, 0, 0, 1, 0xff, 0xff])
     const frame = Buffer.concat([head, Buffer.from([0x80, 0xda, 0xc4, 0x09]), Buffer.alloc(40_000_000)])
     const { value, elapsedMs, grownBytes } = cost(() => decodeRequestHeader(frame))
@@ -76,42 +74,42 @@ describe('hostile input: tagged fields', () => {
     expect(grownBytes).toBeLessThan(2 ** 20)
   })
 
-  test('a tagged field larger than what is left is refused', () => {
+  test('rejects a tagged field larger than the remaining bytes', () => {
     const decoded = compile(apiVersions.request, 3).decode(Buffer.from('01000109ff7f00', 'hex'))
     expect(decoded).toMatchObject({ ok: false })
   })
 })
 
 describe('hostile input: lengths and varints', () => {
-  test('a varint of more than five bytes is refused', () => {
+  test('rejects a varint of more than five bytes', () => {
     const decoded = compile(metadata.request, 12).decode(Buffer.from('ffffffffffffffffff7f', 'hex'))
     expect(decoded).toMatchObject({ ok: false, error: { reason: 'varint' } })
     const large = compile(metadata.request, 12).decode(Buffer.from('ffffffff1f', 'hex'))
     expect(large).toMatchObject({ ok: false, error: { reason: 'varint' } })
   })
 
-  test('negative lengths other than -1 are refused', () => {
+  test('rejects negative lengths other than -1', () => {
     const head = Buffer.from('fffe', 'hex')
     expect(compile(produce.request, 3).decode(head)).toMatchObject({ ok: false, error: { reason: 'length' } })
     const array = Buffer.concat([Buffer.from('ffff000100000001', 'hex'), int32(-2)])
     expect(compile(produce.request, 3).decode(array)).toMatchObject({ ok: false, error: { reason: 'count' } })
   })
 
-  test('text that is no UTF-8 is read as Node reads it', () => {
+  test('decodes invalid UTF-8 as Node.js does', () => {
     const decoded = compile(metadata.request, 1).decode(
       Buffer.concat([int32(1), Buffer.from('0003c328ff', 'hex')]),
     )
     expect(decoded).toMatchObject({ ok: true, value: { topics: [{ name: '\ufffd(\ufffd' }] } })
   })
 
-  test('a string that no message could hold again is refused, be it long or made longer by what is no UTF-8', () => {
+  test('rejects a string that is too long to encode again, including after UTF-8 replacement', () => {
     const named = (name: Buffer, length: Buffer) => Buffer.concat([length, name])
     const plain = (name: Buffer) => Buffer.concat([int32(1), named(name, int32(name.length).subarray(2))])
     const refused = { ok: false, error: { reason: 'length' } }
     expect(compile(metadata.request, 1).decode(plain(Buffer.alloc(10_923, 0xff)))).toMatchObject(refused)
     expect(compile(metadata.request, 1).decode(plain(Buffer.alloc(10_922, 0xff)))).toMatchObject({ ok: true })
     expect(compile(metadata.request, 1).decode(plain(Buffer.alloc(32_767, 'a')))).toMatchObject({ ok: true })
-    // A compact length may say more than the int16 of old: here 32,768.
+    // A compact length can exceed the int16 limit. Here it is 32,768.
     const compact = Buffer.concat([
       Buffer.from('02', 'hex'),
       named(Buffer.alloc(32_768, 'a'), Buffer.from('818002', 'hex')),
@@ -122,19 +120,19 @@ describe('hostile input: lengths and varints', () => {
     expect(decodeRequestHeader(header)).toMatchObject(refused)
   })
 
-  test('records that say to be longer than their batch, or to be more than they are, are refused', () => {
+  test('rejects records whose declared size or count exceeds their batch', () => {
     const record = Buffer.from('0c00000001010000', 'hex')
     expect(decodeRecords(Buffer.from([0x10, ...record.subarray(1, 6)]), 1)).toMatchObject({ ok: false })
     expect(decodeRecords(Buffer.from('0c000000010100', 'hex'), 1)).toMatchObject({ ok: true })
     expect(decodeRecords(Buffer.from('0c000000010100', 'hex'), 2)).toMatchObject({ ok: false })
     expect(decodeRecords(Buffer.from('0c000000010100', 'hex'), 0)).toMatchObject({ ok: false })
-    // A count of headers far beyond the bytes.
+    // A header count far beyond the available bytes.
     expect(decodeRecords(Buffer.from('1200000001feffffff0f', 'hex'), 1)).toMatchObject({ ok: false })
   })
 })
 
 describe('hostile input: request headers', () => {
-  test('unknown APIs and headers that are cut are errors', () => {
+  test('rejects unknown APIs and truncated headers', () => {
     expect(decodeRequestHeader(Buffer.from('03e700000000000000ff', 'hex'))).toMatchObject({
       ok: false,
       error: { reason: 'unknown-api' },
@@ -146,12 +144,12 @@ describe('hostile input: request headers', () => {
     }
   })
 
-  test('an ApiVersions request of a version that is not there yet is still told apart', () => {
+  test('recognizes an ApiVersions request of a future version', () => {
     const decoded = decodeRequestHeader(Buffer.from('0012006300000007ffff00', 'hex'))
     expect(decoded).toMatchObject({ ok: true, value: { apiKey: 18, apiVersion: 99, clientId: null } })
   })
 
-  test('a client id has the old length in the flexible header too', () => {
+  test('reads the client id with an int16 length in a flexible header', () => {
     const decoded = decodeRequestHeader(Buffer.from('0003000c00000001000161' + '00' + '01', 'hex'))
     expect(decoded).toMatchObject({ ok: true, value: { apiKey: 3, clientId: 'a' }, position: 12 })
   })

@@ -1,4 +1,6 @@
-/** Every record in the log directories of a stopped Kafka 4.3.1: read, and its stored records written again. */
+/**
+ * Decodes every record in the log directories of a stopped Kafka 4.3.1, and round-trips its stored records.
+ */
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,8 +45,8 @@ interface Stored {
 const versionOf = (value: Buffer | null): number | undefined => value?.readInt16BE(0)
 const NONE = Buffer.alloc(0)
 
-/** Reads a record of a topic and writes it again, in the version that it had. */
-const again: Readonly<Record<string, (record: Stored) => Stored>> = {
+/** Per topic, decodes a record and encodes it again at its original version. */
+const roundTrip: Readonly<Record<string, (record: Stored) => Stored>> = {
   __cluster_metadata: ({ value }) => {
     const bytes = value ?? NONE
     return { key: null, value: encodeMetadataRecord(ok(decodeMetadataRecord(bytes)), bytes[2]) }
@@ -70,13 +72,13 @@ describe.each(['whole-clean.tar.gz', 'whole-unclean.tar.gz'])('%s', (archive) =>
           if (kind === 'control') {
             const control = ok(decodeControlRecord(record.key ?? NONE, record.value ?? NONE))
             expect(encodeControlRecord(control)).toEqual({ key: record.key, value: record.value })
-          } else if (again[topic] !== undefined) {
-            expect(again[topic](record)).toEqual({ key: record.key, value: record.value })
+          } else if (roundTrip[topic] !== undefined) {
+            expect(roundTrip[topic](record)).toEqual({ key: record.key, value: record.value })
           }
         }
       }
     }
-    for (const kind of ['control', 'plain', 'compact', 'txn', ...Object.keys(again)]) {
+    for (const kind of ['control', 'plain', 'compact', 'txn', ...Object.keys(roundTrip)]) {
       expect(counts.get(kind) ?? 0, kind).toBeGreaterThan(0)
     }
   })

@@ -1,4 +1,4 @@
-/** Whatever a message may hold comes back as it went, at every version of every message. */
+/** Round-trips arbitrary values at every version of every message. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile, encodeToBuffer } from '../../src/protocol/codec/compile.ts'
@@ -40,7 +40,7 @@ describe('round trip', () => {
     }
   })
 
-  test('every prefix of a message is an error, and none of them throws', () => {
+  test('every truncated message decodes to an error without throwing', () => {
     for (const message of messages) {
       const version = message.versions.max
       const [value] = fc.sample(structOf(message.fields, version, isFlexible(message, version)), {

@@ -9,16 +9,16 @@ import { TestWorld } from './support/world.ts'
 const NOW = 1_700_000_000_000
 const HOUR = 3_600_000
 
-/** A batch whose bytes were changed and whose checksum fits again. */
-function doctored(change: (batch: Buffer) => void): Buffer {
+/** A modified batch with a recomputed checksum. */
+function modifiedBatch(change: (batch: Buffer) => void): Buffer {
   const batch = testBatch({ records: [{ value: 'a' }, { value: 'b' }] })
   change(batch)
   refreshCrc(batch, 0)
   return batch
 }
 
-describe('what a client may append', () => {
-  it('refuses what is no sequence of whole batches, and appends nothing', () => {
+describe('validation of client appends', () => {
+  it('rejects malformed batches and appends nothing', () => {
     const world = new TestWorld()
     const log = world.create()
     const good = testBatch()
@@ -27,12 +27,12 @@ describe('what a client may append', () => {
     const cases: ReadonlyArray<readonly [string, Buffer, number]> = [
       ['nothing', Buffer.alloc(0), 87],
       ['less than a header', good.subarray(0, 60), 2],
-      ['a cut batch', good.subarray(0, good.length - 1), 2],
-      ['a second batch that is cut', Buffer.concat([good, good.subarray(0, 30)]), 2],
-      ['a size below the header', doctored((batch) => batch.writeInt32BE(10, 8)), 2],
-      ['a negative size', doctored((batch) => batch.writeInt32BE(-50, 8)), 2],
+      ['a truncated batch', good.subarray(0, good.length - 1), 2],
+      ['a truncated second batch', Buffer.concat([good, good.subarray(0, 30)]), 2],
+      ['a size below the header', modifiedBatch((batch) => batch.writeInt32BE(10, 8)), 2],
+      ['a negative size', modifiedBatch((batch) => batch.writeInt32BE(-50, 8)), 2],
       ['a wrong checksum', flipped, 2],
-      ['an old magic', doctored((batch) => batch.writeInt8(1, 16)), 43],
+      ['an old magic', modifiedBatch((batch) => batch.writeInt8(1, 16)), 43],
       ['no records', testBatch({ recordCount: 0 }), 87],
       ['fewer records than offsets', testBatch({ lastOffsetDelta: 5 }), 87],
       ['more records than offsets', testBatch({ recordCount: 9 }), 87],
@@ -47,7 +47,7 @@ describe('what a client may append', () => {
       ['a delete horizon', testBatch({ attributes: 0x40 }), 87],
       ['an unknown codec', testBatch({ attributes: 5 }), 76],
       [
-        'more records than can be unpacked',
+        'more records than can be decompressed',
         testBatch({ attributes: 1, recordCount: 2 ** 30, lastOffsetDelta: 2 ** 30 - 1 }),
         87,
       ],
@@ -69,14 +69,14 @@ describe('what a client may append', () => {
     })
   })
 
-  it('bounds the size of a batch', () => {
+  it('limits the batch size', () => {
     const world = new TestWorld()
     const log = world.create({ maxMessageBytes: 500 })
     expect(world.append(log, sizedBatch(503))).toMatchObject({ ok: false, errorCode: 10 })
     expect(world.append(log, sizedBatch(450))).toMatchObject({ ok: true })
   })
 
-  it('bounds timestamps, by default an hour into the future', () => {
+  it('limits timestamps, by default to one hour in the future', () => {
     const world = new TestWorld()
     const log = world.create({ timestampAfterMaxMs: HOUR })
     const at = (baseTimestamp: number): unknown => world.append(log, testBatch({ baseTimestamp }))
@@ -90,11 +90,11 @@ describe('what a client may append', () => {
       errorCode: 32,
       recordErrors: [{ batchIndex: 1 }],
     })
-    // As Kafka was seen to do: a record without a time is never too old.
+    // As observed in Kafka, a record without a timestamp is never too old.
     expect(at(-1)).toMatchObject({ ok: true })
   })
 
-  it('observed 23: LogAppendTime replaces client times, whatever they were', () => {
+  it('LogAppendTime replaces any client timestamp', () => {
     const world = new TestWorld()
     const log = world.create({ timestampType: 'LogAppendTime', timestampAfterMaxMs: HOUR })
     const outcome = world.append(
@@ -109,7 +109,7 @@ describe('what a client may append', () => {
     expect(world.open({ recoveryPoint: 0 }).logEndOffset).toBe(2)
   })
 
-  it('observed 23: a record without a key on a compacted topic is refused by its index', () => {
+  it('rejects a record without a key on a compacted topic, reporting its index', () => {
     const world = new TestWorld()
     const log = world.create({ compacts: true })
     const keyless = { value: 'v' }
@@ -137,7 +137,7 @@ describe('what a client may append', () => {
     })
   })
 
-  it('looks into compressed batches of a compacted topic, within a bound', () => {
+  it('validates compressed batches on a compacted topic, within a limit', () => {
     const world = new TestWorld()
     const log = world.create({ compacts: true, maxMessageBytes: 10_000_000 })
     const plain = testBatch({ records: [{ key: 'k', value: 'v' }, { value: 'keyless' }] })
@@ -159,7 +159,7 @@ describe('what a client may append', () => {
     expect(world.append(log, gaps)).toMatchObject({ ok: false, errorCode: 87 })
   })
 
-  it('observed 23: another compression type than the producer’s recompresses', () => {
+  it('recompresses a batch if compression.type differs from its codec', () => {
     for (const compression of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
       const world = new TestWorld()
       const log = world.create({ compression })
@@ -183,8 +183,8 @@ describe('what a client may append', () => {
   })
 })
 
-describe('what a replica copies', () => {
-  it('makes it forget an epoch in which it was to lead, and that left nothing here', () => {
+describe('replica appends', () => {
+  it('remove an epoch in which this replica was leader but wrote nothing', () => {
     const world = new TestWorld()
     const log = world.create()
     log.assignLeaderEpoch(3)
@@ -197,14 +197,14 @@ describe('what a replica copies', () => {
     expect(log.latestLeaderEpoch).toBe(2)
   })
 
-  it('keeps offsets and epochs, gaps included, and leaves away a cut batch and later epochs', () => {
+  it('keep offsets, epochs and gaps, and drop a partial batch and later epochs', () => {
     const world = new TestWorld()
     const log = world.create()
     const one = testBatch({ baseOffset: 5, leaderEpoch: 2 })
     const two = testBatch({ baseOffset: 9, leaderEpoch: 3 })
     const three = testBatch({ baseOffset: 10, leaderEpoch: 7 })
-    const cut = Buffer.concat([one, two.subarray(0, 40)])
-    expect(world.append(log, cut, { origin: 'replica', leaderEpoch: 3 })).toMatchObject({
+    const partial = Buffer.concat([one, two.subarray(0, 40)])
+    expect(world.append(log, partial, { origin: 'replica', leaderEpoch: 3 })).toMatchObject({
       ok: true,
       baseOffset: 5,
       lastOffset: 5,

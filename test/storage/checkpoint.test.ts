@@ -13,7 +13,7 @@ import { decodePartitionMetadata, encodePartitionMetadata } from '../../src/stor
 import { TestWorld } from './support/world.ts'
 
 describe('checkpoint files', () => {
-  it('are read as Kafka writes them', () => {
+  it("are read in Kafka's format", () => {
     const text = '0\n2\n__share_group_state 0 2\nplain 3 123\n'
     const entries = [
       { topic: '__share_group_state', partition: 0, offset: 2 },
@@ -25,7 +25,7 @@ describe('checkpoint files', () => {
     expect(encodeEpochStarts([{ epoch: 2, startOffset: 120 }]).toString()).toBe('0\n1\n2 120\n')
   })
 
-  it('trap 5: are void when torn at any byte, empty, of another version, or with a count that differs', () => {
+  it('are invalid if torn at any byte, empty, of another version or with a wrong count', () => {
     const whole = Buffer.from('0\n2\na 0 12\nb 1 345\n')
     for (let size = 0; size < whole.length; size++) {
       expect(decodePartitionOffsets(whole.subarray(0, size)), `${size} bytes`).toBeNull()
@@ -46,7 +46,7 @@ describe('checkpoint files', () => {
     }
   })
 
-  it('trap 5: writers take turns, and the newest content wins', () => {
+  it('are written serially, and the newest content wins', () => {
     const world = new TestWorld()
     const file = new AtomicFile(world.disk, '/data/f')
     const answers: string[] = []
@@ -63,7 +63,7 @@ describe('checkpoint files', () => {
     expect(world.disk.list('/data').map((entry) => entry.name)).toEqual(['f'])
   })
 
-  it('trap 5: a failed or interrupted replacement leaves the old file', () => {
+  it('keep their old content after a failed or interrupted write', () => {
     const world = new TestWorld()
     world.disk.syncDirectorySync('/data')
     replaceFileSync(world.disk, '/data/f', Buffer.from('old'))
@@ -89,7 +89,7 @@ describe('checkpoint files', () => {
     expect(readSmallFile(world.disk, '/data/f')?.toString()).toBe('old')
   })
 
-  it('trap 4: a replacement that answered survives a power cut', () => {
+  it('survive a power loss once the write has completed', () => {
     const world = new TestWorld()
     world.disk.syncDirectorySync('/')
     const file = new AtomicFile(world.disk, '/data/f')
@@ -104,8 +104,8 @@ describe('checkpoint files', () => {
   })
 })
 
-describe('the small files of a log directory', () => {
-  it('tell identity, topic and clean stop, and nothing when torn', () => {
+describe('the metadata files of a log directory', () => {
+  it('hold the directory identity, topic id and broker epoch, and are invalid when torn', () => {
     const properties = {
       nodeId: 7,
       clusterId: 'Kq_BP5tmQY-nJyA90Dr32w',
@@ -125,7 +125,7 @@ describe('the small files of a log directory', () => {
     expect(decodeCleanShutdown(Buffer.alloc(0))).toBe(-1)
   })
 
-  it('folder names: live, on the way out, on the way in, nobody’s', () => {
+  it('parses live, delete, future and stray directory names', () => {
     const id = '0123456789abcdef0123456789abcdef'
     expect(parseFolderName('my-topic.x_1-12')).toEqual({ topic: 'my-topic.x_1', partition: 12, kind: 'live' })
     for (const kind of ['delete', 'future', 'stray'] as const) {

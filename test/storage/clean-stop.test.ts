@@ -1,4 +1,4 @@
-/** What the marker of a clean stop vouches for: that every checkpoint file tells of the logs as they are. */
+/** The clean shutdown marker guarantees that every checkpoint file and index matches the logs. */
 import { describe, expect, it } from 'vitest'
 import { firstSteps, type Survival } from '../../src/runtime/crash-survival.ts'
 import type { Log } from '../../src/storage/log.ts'
@@ -14,8 +14,8 @@ function append(world: ManagedWorld, log: Log, count: number): void {
   log.setHighWatermark(count)
 }
 
-/** A log of three records, the checkpoint files still telling of an earlier one of its name that began at 5. */
-async function namesakes(): Promise<ManagedWorld> {
+/** A log of three records, with checkpoint entries of an earlier log of the same name that started at 5. */
+async function withStaleCheckpoints(): Promise<ManagedWorld> {
   const world = new ManagedWorld()
   await world.start()
   const old = world.create()
@@ -27,7 +27,10 @@ async function namesakes(): Promise<ManagedWorld> {
   return world
 }
 
-/** The next life's log start outlives a crash: no mark is left by which the checkpoint files would not count. */
+/**
+ * Checks that the next incarnation's log start offset survives a crash, so no `.new` marker hides the
+ * checkpoints.
+ */
 async function expectStartIsKept(world: ManagedWorld): Promise<void> {
   await world.start()
   world.log().deleteRecordsBefore(2)
@@ -37,8 +40,8 @@ async function expectStartIsKept(world: ManagedWorld): Promise<void> {
   expect(world.log().logStartOffset).toBe(2)
 }
 
-it('a stop without room for the checkpoint files is none that the next start trusts', async () => {
-  const world = await namesakes()
+it('a shutdown is unclean if the disk is too full for the checkpoints', async () => {
+  const world = await withStaleCheckpoints()
   world.disk.fault = (_operation, path) => (/^\/data\/[a-z-]+-checkpoint\.tmp$/.test(path) ? 'ENOSPC' : null)
   await world.stop()
   world.disk.fault = () => null
@@ -46,22 +49,22 @@ it('a stop without room for the checkpoint files is none that the next start tru
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([0, 3])
 })
 
-it('the mark of a new log does not come back behind a clean stop', async () => {
-  const world = await namesakes()
+it('the marker of a new log does not reappear after a clean shutdown', async () => {
+  const world = await withStaleCheckpoints()
   await world.stop()
   world.disk.crash(() => 0)
   await expectStartIsKept(world)
 })
 
-it('the mark of a new log that could not be removed goes later', async () => {
-  const world = await namesakes()
+it('retries removing the marker of a new log', async () => {
+  const world = await withStaleCheckpoints()
   world.disk.fault = (operation, path) => (operation === 'remove' && path.endsWith('.new') ? 'ENOSPC' : null)
   await world.stop()
   world.disk.fault = () => null
   await expectStartIsKept(world)
 })
 
-it('a checkpoint for which there was no room is written when there is', async () => {
+it('retries a checkpoint once disk space is available', async () => {
   const world = new ManagedWorld()
   await world.start()
   append(world, world.create(), 3)
@@ -75,10 +78,10 @@ it('a checkpoint for which there was no room is written when there is', async ()
   expect(world.log().logStartOffset).toBe(2)
 })
 
-/** Of each file the first thing that no sync covered. */
+/** Keeps only the first unsynced change of each file. */
 const firstOnly: Survival = { keepsNames: () => true, content: () => firstSteps(1) }
 
-it('a torn batch that recovery cut does not come back behind a clean stop', async () => {
+it('a torn batch that recovery truncated does not reappear after a clean shutdown', async () => {
   const world = new ManagedWorld()
   await world.start()
   append(world, world.create(), 3)
@@ -94,32 +97,29 @@ it('a torn batch that recovery cut does not come back behind a clean stop', asyn
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
 })
 
-it.each([0, 3])(
-  'what a full disk left behind %i batches does not come back behind a clean stop',
-  async (count) => {
-    const world = new ManagedWorld()
-    await world.start()
-    append(world, world.create(), count)
-    const { log } = world.log().state.segments.active
-    world.disk.fault = (operation, path) => {
-      if (operation !== 'write' || path !== log.path) return null
-      world.disk.fault = () => null
-      log.use().writeSync([testBatch().subarray(0, 50)], count * testBatch().length)
-      return 'ENOSPC'
-    }
-    append(world, world.log(), 1)
-    expect(world.log().logEndOffset).toBe(count)
-    // There is no descriptor at first.
-    world.log().closeFiles()
-    const end = world.clock.nowMs + 150
-    world.disk.fault = (operation) => (operation === 'open' && world.clock.nowMs < end ? 'EMFILE' : null)
-    await world.stop()
+it.each([0, 3])('a short write after %i batches does not reappear after a clean shutdown', async (count) => {
+  const world = new ManagedWorld()
+  await world.start()
+  append(world, world.create(), count)
+  const { log } = world.log().state.segments.active
+  world.disk.fault = (operation, path) => {
+    if (operation !== 'write' || path !== log.path) return null
     world.disk.fault = () => null
-    world.disk.crashLeaving(firstOnly)
-    expect((await world.start()).wasClean).toBe(true)
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, count])
-  },
-)
+    log.use().writeSync([testBatch().subarray(0, 50)], count * testBatch().length)
+    return 'ENOSPC'
+  }
+  append(world, world.log(), 1)
+  expect(world.log().logEndOffset).toBe(count)
+  // No file descriptor is available at first.
+  world.log().closeFiles()
+  const end = world.clock.nowMs + 150
+  world.disk.fault = (operation) => (operation === 'open' && world.clock.nowMs < end ? 'EMFILE' : null)
+  await world.stop()
+  world.disk.fault = () => null
+  world.disk.crashLeaving(firstOnly)
+  expect((await world.start()).wasClean).toBe(true)
+  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, count])
+})
 
 function appendAt(world: ManagedWorld, baseTimestamp: number): void {
   const options = { origin: 'client', leaderEpoch: 0, nowMs: baseTimestamp } as const
@@ -137,12 +137,12 @@ function foundAt(world: ManagedWorld, timestampMs: number): TimestampedOffset | 
   return youngest
 }
 
-it('a segment behind which the next one found no room tells its youngest record after a clean stop', async () => {
+it('a segment keeps its max timestamp across a clean shutdown after a roll failed on a full disk', async () => {
   const world = new ManagedWorld({ segmentBytes: 1_000 })
   await world.start()
   world.create()
   appendAt(world, 1_000)
-  // Its time index has an entry from now on, which the next life believes.
+  // The time index now has an entry, which the next incarnation trusts.
   await world.stop()
   await world.start()
   appendAt(world, 2_000)
@@ -155,7 +155,7 @@ it('a segment behind which the next one found no room tells its youngest record 
   expect(foundAt(world, 2_000)).toMatchObject({ offset: 1, timestampMs: 2_000 })
 })
 
-describe('a segment whose time index cannot be opened for want of a descriptor', () => {
+describe('a segment whose time index cannot be opened for lack of descriptors', () => {
   async function worldWith(segmentBytes: number): Promise<ManagedWorld> {
     const world = new ManagedWorld({ segmentBytes })
     await world.start()
@@ -163,7 +163,7 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
     appendAt(world, 1_000)
     await world.stop()
     await world.start()
-    // Opened by the start, closed by whoever needed a descriptor more.
+    // Startup opened the file, and the pool then evicted it.
     closeTimeIndexes(world)
     return world
   }
@@ -178,7 +178,7 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
       operation === 'open' && path.endsWith('.timeindex') ? 'EMFILE' : null
   }
 
-  it('tells of all records after a stop that could not complete it', async () => {
+  it('finds all records after a shutdown that could not seal it', async () => {
     const world = await worldWith(10_000)
     appendAt(world, 2_000)
     withoutDescriptors(world)
@@ -188,7 +188,7 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
     expect(foundAt(world, 2_000)?.offset).toBe(1)
   })
 
-  it('tells of all records when it was rolled meanwhile', async () => {
+  it('finds all records after a roll', async () => {
     const world = await worldWith(1_000)
     appendAt(world, 2_000)
     withoutDescriptors(world)
@@ -200,12 +200,12 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
     expect(foundAt(world, 2_000)?.offset).toBe(1)
   })
 
-  it('stays above the recovery point when a checkpoint was under way', async () => {
+  it('stays above the recovery point when a checkpoint was in flight', async () => {
     const world = await worldWith(10_000)
     appendAt(world, 2_000)
     const { checkpointing } = world.log()
     const points: number[] = []
-    // The file of the epochs takes it a moment.
+    // Writing the epoch checkpoint delays the checkpoint.
     world.log().assignLeaderEpoch(1)
     checkpointing.advance(() => points.push(checkpointing.recoveryPoint))
     world.disk.fault = (operation, path) =>
@@ -216,11 +216,11 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
     expect(points).toEqual([0, 0])
   })
 
-  it('tells of records that came meanwhile', async () => {
+  it('finds the records appended in the meantime', async () => {
     const world = await worldWith(10_000)
     const options = { origin: 'client', leaderEpoch: 0, nowMs: 2_000 } as const
     world.log().append(sizedBatch(400, { baseTimestamp: 2_000 }), options)
-    // Others need them before it is written.
+    // The descriptors run out before the write.
     withoutDescriptors(world)
     world.settle()
     world.disk.fault = () => null
@@ -232,7 +232,7 @@ describe('a segment whose time index cannot be opened for want of a descriptor',
   })
 })
 
-it('the first abort in a segment is told of after a clean stop and a power cut', async () => {
+it('the first abort in a segment survives a clean shutdown and a power loss', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
@@ -247,7 +247,7 @@ it('the first abort in a segment is told of after a clean stop and a power cut',
   expect(world.log().abortedTransactions(0, 3)).toEqual([{ producerId: 7n, firstOffset: 1 }])
 })
 
-it('an abort that found no room in a copy is told of when that has taken the place of the original', async () => {
+it('an abort that a future log could not index on a full disk is reported after promotion', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false }, ['/a', '/b'])
   await world.start()
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
@@ -268,7 +268,7 @@ it('an abort that found no room in a copy is told of when that has taken the pla
   expect(world.log().abortedTransactions(0, 2)).toEqual([{ producerId: 7n, firstOffset: 0 }])
 })
 
-it('a copy that has nothing yet keeps no stop from being clean', async () => {
+it('an empty future log does not prevent a clean shutdown', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   append(world, world.create(), 3)
@@ -278,13 +278,13 @@ it('a copy that has nothing yet keeps no stop from being clean', async () => {
   expect((await world.start()).wasClean).toBe(true)
 })
 
-it('a checkpoint that is under way keeps no stop from being clean', async () => {
+it('a checkpoint in flight does not prevent a clean shutdown', async () => {
   for (let slowMs = 1; slowMs < 40; slowMs++) {
     const world = new ManagedWorld()
     await world.start()
     append(world, world.create(), 1)
     let syncs = 0
-    // The second one is that of the log's folder.
+    // The second sync is that of the partition directory.
     world.later = (callback, operation) =>
       world.clock.schedule(operation === 'syncDirectory' && ++syncs === 2 ? slowMs : 1, callback)
     void world.manager.checkpoint()

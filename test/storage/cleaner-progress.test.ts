@@ -1,4 +1,4 @@
-/** How far a log was cleaned is told of the records that were there: of those that took their place nothing is known. */
+/** The cleaner checkpoint must not apply to records that replace truncated or deleted ones. */
 import { expect, it } from 'vitest'
 import { replaceFileSync } from '../../src/storage/atomic-file.ts'
 import { DirectoryCheckpoints } from '../../src/storage/directories/directory-checkpoints.ts'
@@ -45,7 +45,7 @@ async function cleanedLog(): Promise<ManagedWorld> {
   return world
 }
 
-/** A key is deleted, and its tombstone grows old. */
+/** Deletes a key and lets its tombstone expire. */
 async function keysAfterDeletion(world: ManagedWorld, log: Log): Promise<Array<string | null>> {
   append(world, log, [{ key: 'k', value: 'old' }, { key: 'k', value: null }, { key: 'x' }, { key: 'y' }])
   await clean(world, log)
@@ -54,14 +54,14 @@ async function keysAfterDeletion(world: ManagedWorld, log: Log): Promise<Array<s
   return consume(world, log).map(({ key }) => key)
 }
 
-it('after a cut a deleted key does not come back', async () => {
+it('a deleted key does not reappear after a truncation', async () => {
   const world = await cleanedLog()
   world.log().truncateTo(0, () => {})
   world.settle()
   expect(await keysAfterDeletion(world, world.log())).not.toContain('k')
 })
 
-it('nor after a cut right before a crash', async () => {
+it('a deleted key does not reappear after a truncation and a crash', async () => {
   const world = await cleanedLog()
   world.log().truncateTo(0, () => {})
   world.clock.advance(10)
@@ -70,7 +70,7 @@ it('nor after a cut right before a crash', async () => {
   expect(await keysAfterDeletion(world, world.log())).not.toContain('k')
 })
 
-it('nor in a log whose namesake was deleted right before a crash', async () => {
+it('a deleted key does not reappear in a log that was recreated just before a crash', async () => {
   const world = await cleanedLog()
   world.manager.delete('t', 0)
   world.kill()
@@ -78,7 +78,7 @@ it('nor in a log whose namesake was deleted right before a crash', async () => {
   expect(await keysAfterDeletion(world, world.create())).not.toContain('k')
 })
 
-it('a crash right after a cleaning costs nothing, though no topic has its settings yet when logs are opened', async () => {
+it('a crash after compaction loses nothing, although recovery does not know the topic config', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false, segmentBytes: 100 })
   await world.start()
   const log = world.create()
@@ -93,7 +93,7 @@ it('a crash right after a cleaning costs nothing, though no topic has its settin
   expect(consume(world, world.log()).map(({ offset }) => offset)).toEqual([2, 3])
 })
 
-it('nor does a crash of Kafka, whose cleaner leaves holes between segments', async () => {
+it("recovery accepts the gaps that Kafka's cleaner leaves between segments", async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   append(world, world.create(), [{ key: 'a' }, { key: 'k' }, { key: 'k' }, { key: 'x' }])
@@ -105,7 +105,7 @@ it('nor does a crash of Kafka, whose cleaner leaves holes between segments', asy
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 4])
 })
 
-it('nor does a crash after a cut, in which the last segment is one that was cleaned', async () => {
+it('recovery accepts gaps in a cleaned segment that a truncation made active', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   const log = world.create()
@@ -115,14 +115,14 @@ it('nor does a crash after a cut, in which the last segment is one that was clea
   world.clock.advance(10)
   expect(log.state.segments.count).toBe(1)
   world.kill()
-  // One that was saved before the cleaning, which took the record there.
+  // A recovery point from before the compaction that removed the record at that offset.
   replaceFileSync(world.disk, '/data/recovery-point-offset-checkpoint', Buffer.from('0\n1\nt 0 2\n'))
   world.config = { ...world.config, compacts: false, deletes: true }
   await world.start()
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
 })
 
-it('what a crash takes of records that followed a cut is no hole of the cleaner', async () => {
+it('records lost after a truncation are not mistaken for a compaction gap', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   const log = world.create()
@@ -143,7 +143,7 @@ it('what a crash takes of records that followed a cut is no hole of the cleaner'
   expect(world.log().logEndOffset).toBe(2)
 })
 
-it('nor is it one where a broker compacts every topic that says nothing else', async () => {
+it('lost records are not mistaken for a compaction gap when the default policy is compact', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   const log = world.create()
@@ -153,13 +153,13 @@ it('nor is it one where a broker compacts every topic that says nothing else', a
   }
   world.clock.turn()
   world.kill()
-  // No sync had covered any of them.
+  // None of these records was synced.
   world.disk.remove('/data/t-0/00000000000000000001.log')
   await world.start()
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
 })
 
-it('a cut above the recovery point is told to the checkpoint of the cleaner too', async () => {
+it('a truncation above the recovery point lowers the cleaner checkpoint', async () => {
   const world = new ManagedWorld({ compacts: true })
   await world.start()
   const log = world.create()
@@ -167,7 +167,7 @@ it('a cut above the recovery point is told to the checkpoint of the cleaner too'
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   log.whenDurable(() => {})
   world.clock.advance(10)
-  // The recovery point stays where it is while the epochs cannot be saved.
+  // The recovery point cannot advance while the epoch checkpoint fails.
   world.disk.fault = (operation, path) =>
     operation === 'open' && path.includes('leader-epoch') ? 'EMFILE' : null
   world.manager.directoryOf(log)?.cleanerMoved('t-0', 4)

@@ -22,16 +22,16 @@ const vectors: Vector[] = gunzipSync(
   .split('\n')
   .map((line) => JSON.parse(line))
 
-/** Kafka's uncompressed batch of that name. */
-function kafkas(name: string): Buffer {
+/** The uncompressed golden batch with this name. */
+function goldenBatch(name: string): Buffer {
   const found = vectors.find((vector) => vector.api === name && vector.batches[0]?.codec === 'none')
   if (found === undefined) throw new Error(`no vector ${name}`)
   return Buffer.from(found.hex, 'hex')
 }
 
-/** The batch that Kafka's cleaner was given for the `compacted-…` vectors, made from the one of many records. */
+/** The input of Kafka's cleaner for the `compacted-…` vectors, derived from the vector with many records. */
 function original(): Buffer {
-  const bytes = kafkas('many-records')
+  const bytes = goldenBatch('many-records')
   bytes.writeBigInt64BE(500n, 0)
   bytes.writeInt32BE(4, 12)
   bytes.writeInt16BE(16, 21)
@@ -45,7 +45,7 @@ function original(): Buffer {
 const streams = new PayloadStreams(createNodeClock(), undefined)
 const filter = (batch: Buffer, batchFate: BatchRetention) => filterBatch(batch, batchFate, streams)
 
-function fate(change: Partial<BatchRetention>): BatchRetention {
+function retention(change: Partial<BatchRetention>): BatchRetention {
   return {
     discardsRecords: false,
     keepsEmpty: false,
@@ -57,10 +57,14 @@ function fate(change: Partial<BatchRetention>): BatchRetention {
   }
 }
 
-describe('what compaction leaves of a batch', () => {
-  it('is byte for byte what Kafka leaves: gaps, a lost last record, nothing but the header', async () => {
+describe('filtering a batch', () => {
+  it('matches Kafka byte for byte for gaps, a removed last record and an empty batch', async () => {
     const keeping = (...offsets: number[]): BatchRetention =>
-      fate({ keepsEmpty: true, keepsRecord: ({ offset }) => offsets.includes(offset), deleteHorizonMs: 0 })
+      retention({
+        keepsEmpty: true,
+        keepsRecord: ({ offset }) => offsets.includes(offset),
+        deleteHorizonMs: 0,
+      })
     const results: ReadonlyArray<readonly [string, BatchRetention]> = [
       ['compacted-gaps', keeping(501, 503)],
       ['compacted-last-removed', keeping(500, 501)],
@@ -70,12 +74,12 @@ describe('what compaction leaves of a batch', () => {
       const filtered = await filter(original(), wish)
       expect(filtered.kind, name).toBe('replace')
       if (filtered.kind === 'replace')
-        expect(filtered.bytes.toString('hex'), name).toBe(kafkas(name).toString('hex'))
+        expect(filtered.bytes.toString('hex'), name).toBe(goldenBatch(name).toString('hex'))
     }
   })
 
-  it('gives a batch with a tombstone its delete horizon, as Kafka does, and leaves the next pass nothing to do', async () => {
-    const theirs = kafkas('compacted-tombstone-horizon')
+  it('sets the delete horizon for a tombstone as Kafka does, and is idempotent', async () => {
+    const theirs = goldenBatch('compacted-tombstone-horizon')
     const before = testBatch({
       baseOffset: 600,
       baseTimestamp: 1_700_000_000_123,
@@ -85,12 +89,12 @@ describe('what compaction leaves of a batch', () => {
         { key: 'c', value: 'gone', timestampDelta: 10 },
       ],
     })
-    const first = await filter(before, fate({ keepsRecord: ({ offset }) => offset < 602 }))
+    const first = await filter(before, retention({ keepsRecord: ({ offset }) => offset < 602 }))
     if (first.kind !== 'replace') throw new Error(first.kind)
     expect(first.bytes.toString('hex')).toBe(theirs.toString('hex'))
-    const again = await filter(theirs, fate({}))
+    const again = await filter(theirs, retention({}))
     expect(again.kind).toBe('keep')
-    const dropped = await filter(theirs, fate({ keepsRecord: ({ hasValue }) => hasValue }))
+    const dropped = await filter(theirs, retention({ keepsRecord: ({ hasValue }) => hasValue }))
     expect(dropped.kind).toBe('replace')
     if (dropped.kind !== 'replace') return
     // The horizon stays as the base timestamp although no tombstone is left.
@@ -98,26 +102,29 @@ describe('what compaction leaves of a batch', () => {
     expect(dropped.bytes.readInt32BE(57)).toBe(1)
   })
 
-  it('drops what has no record left and no reason to stay', async () => {
-    expect((await filter(original(), fate({ keepsRecord: () => false }))).kind).toBe('drop')
-    expect((await filter(original(), fate({ discardsRecords: true }))).kind).toBe('drop')
-    const empty = kafkas('compacted-all-removed-but-retained')
-    expect((await filter(empty, fate({}))).kind).toBe('drop')
-    expect((await filter(empty, fate({ keepsEmpty: true }))).kind).toBe('keep')
+  it('drops an empty batch that need not be retained', async () => {
+    expect((await filter(original(), retention({ keepsRecord: () => false }))).kind).toBe('drop')
+    expect((await filter(original(), retention({ discardsRecords: true }))).kind).toBe('drop')
+    const empty = goldenBatch('compacted-all-removed-but-retained')
+    expect((await filter(empty, retention({}))).kind).toBe('drop')
+    expect((await filter(empty, retention({ keepsEmpty: true }))).kind).toBe('keep')
   })
 
-  it('keeps the codec, whichever it is', async () => {
+  it('keeps every codec', async () => {
     for (const codec of ['gzip', 'lz4']) {
       const packed = vectors.find(
         (vector) => vector.api === 'compacted-gaps' && vector.batches[0]?.codec === codec,
       )
       if (packed === undefined) throw new Error(`no ${codec} vector`)
       const batch = Buffer.from(packed.hex, 'hex')
-      const filtered = await filter(batch, fate({ keepsRecord: ({ offset }) => offset === 503 }))
+      const filtered = await filter(batch, retention({ keepsRecord: ({ offset }) => offset === 503 }))
       if (filtered.kind !== 'replace') throw new Error(`${codec}: ${filtered.kind}`)
       expect(filtered.bytes.readInt16BE(21)).toBe(batch.readInt16BE(21))
       const seen: number[] = []
-      const again = await filter(filtered.bytes, fate({ keepsRecord: ({ offset }) => seen.push(offset) > 0 }))
+      const again = await filter(
+        filtered.bytes,
+        retention({ keepsRecord: ({ offset }) => seen.push(offset) > 0 }),
+      )
       expect(again.kind).toBe('keep')
       expect(seen).toEqual([503])
     }

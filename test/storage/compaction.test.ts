@@ -26,19 +26,19 @@ function checkAgainstModel(
   const seen = consume(world, log)
   const stable = log.lastStableOffset
   const committed = new Map(model.committedBelow(stable).map((record) => [record.offset, record]))
-  // Offset → record is a function, and nothing comes from nowhere.
+  // Every record read was appended at that offset.
   for (const record of seen) {
     const appended = committed.get(record.offset)
     expect(appended, `${note}: offset ${record.offset}`).toBeDefined()
     expect([record.key, record.value], note).toEqual([appended?.key, appended?.value])
   }
-  // The last value of each key is there; a tombstone may be gone, but then nothing older is.
+  // Each key has its latest value. If its tombstone is gone, so are all older records.
   const last = new Map(seen.map((record) => [record.key, record]))
   for (const [key, record] of model.latestBelow(stable)) {
     if (record.value !== null) expect(last.get(key)?.offset, `${note}: ${key}`).toBe(record.offset)
     else expect(last.get(key)?.value ?? null, `${note}: ${key}`).toBeNull()
   }
-  // Nothing that is not clean yet is touched.
+  // The dirty range is unchanged.
   const unclean = [...committed.values()].filter((record) => record.offset >= cleanedTo)
   const seenOffsets = new Set(seen.map((record) => record.offset))
   for (const record of unclean)
@@ -85,7 +85,7 @@ async function history(seed: number): Promise<void> {
   world.kill()
 }
 
-/** A log of several segments, one key in each batch, all of it durable. */
+/** A durable log of several segments, with one key per batch. */
 async function withSixtyKeys(): Promise<{ readonly world: ManagedWorld; readonly log: Log }> {
   const world = new ManagedWorld(CONFIG)
   await world.start()
@@ -99,11 +99,11 @@ async function withSixtyKeys(): Promise<{ readonly world: ManagedWorld; readonly
 }
 
 describe('compaction', () => {
-  it('keeps of each key the last committed value, over restarts and power cuts', async () => {
+  it('keeps the last committed value of each key across restarts and power losses', async () => {
     for (let seed = 1; seed <= 60; seed++) await history(seed)
   })
 
-  it('survives a crash at every single operation on the disk', async () => {
+  it('survives a crash at every disk operation', async () => {
     for (let failAt = 1; failAt < 400; failAt++) {
       const world = new ManagedWorld(CONFIG, ['/data'], 9)
       await world.start()
@@ -131,7 +131,7 @@ describe('compaction', () => {
       await cleaning.catch(() => {})
       world.disk.fault = () => null
       world.kill(failAt % 2 === 0 ? roll : undefined)
-      // The next start may die as well, at any operation.
+      // The next startup may also crash at any operation.
       let steps = roll(120)
       world.disk.fault = () => {
         if (steps-- <= 0) throw new Crash('the process died again')
@@ -152,14 +152,14 @@ describe('compaction', () => {
       world.kill()
       if (operations < failAt) return
     }
-    throw new Error('the cleaning never came to its end')
+    throw new Error('the compaction never finished')
   })
 
-  it('finds damage where a segment is whole no more: a bad batch does not know its own offset', async () => {
+  it('reports corruption from the last valid offset, ignoring the offset in a corrupt batch', async () => {
     const { world, log } = await withSixtyKeys()
     const second = log.state.segments.at(1)
     if (second === undefined) throw new Error('there is one segment only')
-    // The beginning of another partition's segment, written here by mistake: a piece of a batch.
+    // A misdirected write: part of a batch from another partition's segment.
     const stray = testBatch({
       baseOffset: second.baseOffset + 5,
       records: [{ key: 'x'.repeat(600), value: 'v' }],
@@ -170,11 +170,11 @@ describe('compaction', () => {
     world.kill()
   })
 
-  it('trap 2: finds damage where an offset rotted that no checksum covers, and copies no such batch', async () => {
+  it('detects a corrupt base offset, which has no checksum, and does not copy the batch', async () => {
     const { world, log } = await withSixtyKeys()
     const [first, second] = log.state.segments.all
     if (first === undefined || second === undefined) throw new Error('there is one segment only')
-    // Of the last batch of a segment, where none follows that would show it.
+    // Corrupt the last batch of a segment, where no following batch reveals it.
     const last = first.writtenBytes - testBatch({ records: [{ key: 'k10', value: 'v' }] }).length
     const offset = Buffer.alloc(8)
     offset.writeBigInt64BE(BigInt(second.baseOffset - 1 + 2 ** 20))
@@ -251,7 +251,7 @@ describe('compaction', () => {
     }
     model.append(world, log, producerTwo(), 3)
     model.end(world, log, 2n, false)
-    // A later batch of the producer keeps its sequence, so nothing keeps the aborted one.
+    // A later batch preserves the producer's sequence, so the aborted batch can be removed.
     model.append(world, log, producerTwo(), 3)
     model.end(world, log, 2n, true)
     log.roll(world.clock.nowMs)
@@ -275,12 +275,12 @@ describe('compaction', () => {
       settle(world, log)
       await clean(world, log)
     }
-    // The abort's marker is gone, the commit's stays with its data.
+    // The abort marker is removed. The commit marker stays with its data.
     expect(batches()).toEqual([1])
     expect(log.abortedTransactions(0, 100)).toEqual([])
   })
 
-  it('still tells of transactions that were aborted while an older one was open', async () => {
+  it('still reports transactions that were aborted while an older one was open', async () => {
     const world = new ManagedWorld({ ...CONFIG, segmentBytes: 100_000, verifiesTransactions: false })
     await world.start()
     const log = world.create()
@@ -307,7 +307,7 @@ describe('compaction', () => {
     expect(log.abortedTransactions(0, 6)).toEqual([{ producerId: 2n, firstOffset: 3 }])
   })
 
-  it('an empty batch never stalls a consumer, and a replica gets it', async () => {
+  it('skips an empty batch for consumers and returns it to replicas', async () => {
     const world = new ManagedWorld(CONFIG)
     await world.start()
     const log = world.create()
@@ -345,12 +345,12 @@ describe('compaction', () => {
     }
     expect(read(false, 100)).toEqual([0, 1])
     expect(read(true, 100)).toEqual([1])
-    // With nothing behind it, the empty batch itself tells how far the log goes.
+    // With no later batch, the empty batch is returned so that the consumer can advance.
     expect(read(true, 1)).toEqual([0])
     expect(log.activeProducers()).toMatchObject([{ producerId: 5n, lastSequence: 0 }])
   })
 
-  it('gives up on a full disk and leaves the log as it was', async () => {
+  it('aborts on a full disk and leaves the log unchanged', async () => {
     const world = new ManagedWorld(CONFIG)
     await world.start()
     const log = world.create()
@@ -368,7 +368,7 @@ describe('compaction', () => {
     expect((await clean(world, log))?.recordsDropped).toBeGreaterThan(0)
   })
 
-  it('waits for what is still on its way into a segment that is full', async () => {
+  it('waits for appends that are queued for a rolled segment', async () => {
     const world = new ManagedWorld({ ...CONFIG, segmentBytes: 200_000 })
     await world.start()
     const log = world.create()
@@ -397,7 +397,7 @@ describe('compaction', () => {
     expect(consume(world, log).map(({ key }) => key)).toEqual(['a', 'b', 'c'])
   })
 
-  it('tells of an abort that was on its way into a full segment when the cleaning began', async () => {
+  it('indexes an abort that was queued for a rolled segment when compaction started', async () => {
     const world = new ManagedWorld({ ...CONFIG, segmentBytes: 200_000, verifiesTransactions: false })
     await world.start()
     const log = world.create()
@@ -409,7 +409,7 @@ describe('compaction', () => {
     settle(world, log)
     const { later } = world
     world.later = (finishWrite) => {
-      // Until the cleaning has written something of its own.
+      // Hold the write until the compaction has written its own output.
       world.later = (callback, operation) => {
         later(callback, operation)
         if (operation !== 'write') return
@@ -428,7 +428,7 @@ describe('compaction', () => {
     expect(log.abortedTransactions(0, 6)).toEqual([{ producerId: 1n, firstOffset: 3 }])
   })
 
-  it('is given up when the log is cut under it', async () => {
+  it('aborts when the log is truncated concurrently', async () => {
     const world = new ManagedWorld(CONFIG)
     await world.start()
     const log = world.create()
@@ -445,7 +445,7 @@ describe('compaction', () => {
     expect(log.damage).toBeNull()
   })
 
-  it('forgets no epoch whose batches it takes, though the process dies before the next checkpoint', async () => {
+  it('keeps the epochs of removed batches after a crash before the next checkpoint', async () => {
     const world = new TestWorld()
     const log = world.create({ ...CONFIG, segmentBytes: 1_000 })
     const append = (leaderEpoch: number): void => {

@@ -1,4 +1,4 @@
-/** Whoever deletes a topic because the disk is full must not lose the others for it. */
+/** Deleting a topic on a full disk must not take other partitions offline. */
 import { describe, expect, it } from 'vitest'
 import { nothing } from '../../src/runtime/crash-survival.ts'
 import type { DiskErrorCode } from '../../src/runtime/disk.ts'
@@ -25,7 +25,7 @@ function folders(world: ManagedWorld): string[] {
   return world.disk.list('/data').flatMap(({ name, kind }) => (kind === 'directory' ? [name] : []))
 }
 
-it('is renamed when there is room, and the others go on meanwhile', async () => {
+it('renames a deleted directory once there is space, while other logs keep working', async () => {
   const world = await withTwoLogs()
   world.disk.fault = (operation, path) =>
     operation === 'rename' && FOLDER_NAMES.test(path) ? 'ENOSPC' : null
@@ -37,7 +37,7 @@ it('is renamed when there is room, and the others go on meanwhile', async () => 
   expect(folders(world)).toEqual(['t-1'])
 })
 
-it('gives back the room that its new name needs where nobody else does', async () => {
+it('frees the space for the rename itself', async () => {
   const world = await withTwoLogs()
   const usedBytes = world.disk.usedBytes()
   world.disk.fault = (operation, path) =>
@@ -47,7 +47,7 @@ it('gives back the room that its new name needs where nobody else does', async (
   expect(folders(world)).toEqual(['t-1'])
 })
 
-it('does not come back by halves, for the partition may come back too', async () => {
+it('never restores part of a deleted log, since the partition may be assigned again', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const world = new ManagedWorld({ segmentBytes: 200 })
     await world.start()
@@ -68,7 +68,7 @@ it('does not come back by halves, for the partition may come back too', async ()
   }
 })
 
-it('leaves a new log alone that has its name by then', async () => {
+it('does not touch a new log that has taken the name', async () => {
   const world = await withTwoLogs()
   let isFull = true
   world.disk.fault = (operation, path) =>
@@ -81,7 +81,7 @@ it('leaves a new log alone that has its name by then', async () => {
   expect(world.log(0).append(testBatch(), OWN)).toMatchObject({ ok: true, baseOffset: 1 })
 })
 
-it('stays on the disk when it cannot be removed for now', async () => {
+it('keeps the directory while it cannot be removed', async () => {
   for (const code of ['EMFILE', 'EOTHER'] satisfies DiskErrorCode[]) {
     const world = await withTwoLogs()
     world.manager.delete('t', 0)
@@ -91,7 +91,7 @@ it('stays on the disk when it cannot be removed for now', async () => {
   }
 })
 
-it('costs the others nothing where a partition moves away because the disk is full', async () => {
+it('keeps other logs online when a replica moves away from a full disk', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   for (const partition of [0, 1, 2]) world.create(partition).append(testBatch(), OWN)
@@ -108,7 +108,7 @@ it('costs the others nothing where a partition moves away because the disk is fu
 })
 
 it.each(['rename', 'syncDirectory'])(
-  'nor where the copy cannot take its place at once for want of room or descriptors: %s',
+  'keeps other logs online when promoting a future log fails with %s',
   async (failing) => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
@@ -133,33 +133,36 @@ it.each(['rename', 'syncDirectory'])(
 it.each([
   ['rename', 'ENOSPC'],
   ['syncDirectory', 'EMFILE'],
-] as const)('nor where the original keeps its name for now: %s, %s', async (failing, code) => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
-  for (const partition of [0, 1, 2]) world.create(partition).append(testBatch(), OWN)
-  world.settle()
-  world.manager.createFuture('t', 0, '/b')
-  world.disk.fault = (operation, path) => {
-    const isStruck = path === (failing === 'rename' ? '/a/t-0' : '/a')
-    return operation === failing && isStruck && world.disk.status('/b/t-0') !== null ? code : null
-  }
-  new ReplicaMove(world.manager, world.clock, 't', 0, () => {}).start()
-  world.clock.advance(5_000)
-  expect([world.log(0).directoryPath, world.log(0).logEndOffset]).toEqual(['/b', 1])
-  expect([world.log(2).directoryPath, world.log(2).isOffline]).toEqual(['/a', false])
-  world.disk.fault = () => null
-  world.clock.advance(100_000)
-  expect(world.disk.list('/a').filter(({ name }) => name.startsWith('t-0'))).toEqual([])
-})
+] as const)(
+  'keeps other logs online when the source directory cannot be renamed yet: %s, %s',
+  async (failing, code) => {
+    const world = new ManagedWorld({}, ['/a', '/b'])
+    await world.start()
+    for (const partition of [0, 1, 2]) world.create(partition).append(testBatch(), OWN)
+    world.settle()
+    world.manager.createFuture('t', 0, '/b')
+    world.disk.fault = (operation, path) => {
+      const isStruck = path === (failing === 'rename' ? '/a/t-0' : '/a')
+      return operation === failing && isStruck && world.disk.status('/b/t-0') !== null ? code : null
+    }
+    new ReplicaMove(world.manager, world.clock, 't', 0, () => {}).start()
+    world.clock.advance(5_000)
+    expect([world.log(0).directoryPath, world.log(0).logEndOffset]).toEqual(['/b', 1])
+    expect([world.log(2).directoryPath, world.log(2).isOffline]).toEqual(['/a', false])
+    world.disk.fault = () => null
+    world.clock.advance(100_000)
+    expect(world.disk.list('/a').filter(({ name }) => name.startsWith('t-0'))).toEqual([])
+  },
+)
 
-it('gets what is still written as it is deleted, and not a new log of its name', async () => {
+it('sends pending writes to the deleted directory, not to a new log with its name', async () => {
   const world = new ManagedWorld({ segmentBytes: 150_000 })
   await world.start()
   const producer = { producerId: 7n, producerEpoch: 0 }
   const old = world.create()
   old.append(sizedBatch(100_000, { ...producer, baseSequence: 0 }), OWN)
   world.clock.turn()
-  // The log goes on in another segment, for which the producers are to be saved when the first is complete.
+  // Roll, so that a producer snapshot is due once the first segment is written.
   old.append(sizedBatch(100_000, { ...producer, baseSequence: 1 }), OWN)
   world.manager.delete('t', 0)
   world.create()
@@ -168,14 +171,14 @@ it('gets what is still written as it is deleted, and not a new log of its name',
     world.log().append(testBatch({ producerId, producerEpoch: 0, baseSequence: 0 }), OWN)
   for (const producerId of [8n, 9n]) append(producerId)
   world.log().whenDurable(() => {})
-  // Until the checkpoint files know the new log.
+  // Wait until the checkpoint files include the new log.
   world.clock.advance(1_000)
   world.kill()
   await world.start()
   expect(append(8n)).toMatchObject({ ok: true, duplicate: true, baseOffset: 0 })
 })
 
-it('takes no file away from a new log of its name, whose epochs are being saved', async () => {
+it('does not remove the epoch file that a new log with the same name is writing', async () => {
   const world = new ManagedWorld()
   await world.start()
   const old = world.create()
@@ -195,7 +198,7 @@ it('takes no file away from a new log of its name, whose epochs are being saved'
   expect([world.log().isOffline, world.log().logStartOffset]).toEqual([false, 7])
 })
 
-it('does not come back by halves where the process died before the mark of its deletion was synced', async () => {
+it('never restores part of a deleted log after a crash before its marker was synced', async () => {
   const world = new ManagedWorld({ segmentBytes: 100 })
   await world.start()
   const log = world.create()
@@ -205,7 +208,8 @@ it('does not come back by halves where the process died before the mark of its d
   world.kill()
   const mark = world.disk.open('/data/t-0/partition.metadata', 'read-write')
   mark.writeSync([encodePartitionMetadata(DELETED_TOPIC_ID)], 0)
-  // The next start removes what is left; the power is cut at each of its calls, and brings back no content that was not synced.
+  // Cut the power at each disk call of the next startup, which removes the remains. No unsynced content
+  // survives.
   const left: MemoryDisk[] = []
   world.disk.fault = () => {
     const disk = frozenCopy(world.disk)
@@ -224,7 +228,7 @@ it('does not come back by halves where the process died before the mark of its d
   }
 })
 
-it('hides no new log of its name of which a power cut has left the folder alone', async () => {
+it('does not hide a new log of which a power loss left only the directory', async () => {
   const world = new ManagedWorld()
   await world.start()
   for (let batch = 0; batch < 5; batch++)
@@ -237,10 +241,14 @@ it('hides no new log of its name of which a power cut has left the folder alone'
   world.disk.syncDirectorySync('/data')
   world.kill(() => 0)
   expect(world.disk.list('/data/t-0')).toEqual([])
-  // Also not when the next process dies before the checkpoint files are written again.
-  for (let life = 0; life < 2; life++) {
+  // The same holds if the next process dies before rewriting the checkpoints.
+  for (let incarnation = 0; incarnation < 2; incarnation++) {
     await world.start()
-    expect([life, world.log().damage, world.log().logEndOffset]).toEqual([life, null, life])
+    expect([incarnation, world.log().damage, world.log().logEndOffset]).toEqual([
+      incarnation,
+      null,
+      incarnation,
+    ])
     world.log().append(testBatch(), OWN)
     world.log().whenDurable(() => {})
     world.clock.advance(10)
@@ -248,15 +256,15 @@ it('hides no new log of its name of which a power cut has left the folder alone'
   }
 })
 
-describe('a deleted log whose folder could not be renamed', () => {
-  function replaceWithoutRoom(world: ManagedWorld): void {
+describe('a deleted log whose directory could not be renamed', () => {
+  function replaceOnFullDisk(world: ManagedWorld): void {
     world.disk.fault = (operation) => (operation === 'rename' ? 'ENOSPC' : null)
     world.manager.delete('t', 0)
     world.disk.fault = () => null
     world.create()
   }
 
-  it('tells the next one of its name no epochs', async () => {
+  it('passes no epochs to the next log with its name', async () => {
     const world = new ManagedWorld()
     await world.start()
     const { state } = world.create()
@@ -264,12 +272,12 @@ describe('a deleted log whose folder could not be renamed', () => {
       world.log().assignLeaderEpoch(epoch)
       saveEpochs(state, () => {})
     }
-    replaceWithoutRoom(world)
+    replaceOnFullDisk(world)
     world.clock.advance(20)
     expect(world.disk.status('/data/t-0/leader-epoch-checkpoint')).toBeNull()
   })
 
-  it('takes no mark from the next one of its name', async () => {
+  it('does not remove the marker of the next log with its name', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create()
@@ -277,13 +285,13 @@ describe('a deleted log whose folder could not be renamed', () => {
     world.manager.delete('t', 0)
     world.create()
     const checkpoint = world.checkpoint()
-    replaceWithoutRoom(world)
+    replaceOnFullDisk(world)
     await checkpoint
     expect(world.disk.status('/data/t-0/.new')).not.toBeNull()
   })
 })
 
-it('does no harm to the next one of its name, though a process died as it gave that up for want of room', async () => {
+it('does not harm the next log with its name after a crash while its creation was failing', async () => {
   const world = await withTwoLogs()
   world.log().whenDurable(() => {})
   world.clock.advance(250)

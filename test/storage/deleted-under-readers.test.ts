@@ -1,11 +1,11 @@
-/** Files that are removed while somebody still reads them, as a short `file.delete.delay.ms` has it. */
+/** Segment files that are removed during a read, as happens with a short `file.delete.delay.ms`. */
 import { expect, it } from 'vitest'
 import { testBatch } from './support/batches.ts'
 import { ManagedWorld } from './support/managed-world.ts'
 
 const LARGE = { segmentBytes: 1_500_000, fileDeleteDelayMs: 0, retentionBytes: 0 }
 
-/** Twenty records of 100 kB, which another process wrote: they are read piece by piece. */
+/** Twenty 100 kB records from an earlier process, which are read asynchronously in chunks. */
 async function largeLog(compacts: boolean): Promise<ManagedWorld> {
   const world = new ManagedWorld({ ...LARGE, compacts, minCleanableDirtyRatio: 0 })
   await world.start()
@@ -20,7 +20,7 @@ async function largeLog(compacts: boolean): Promise<ManagedWorld> {
   return world
 }
 
-it('a consumer hears that its offset is gone, and the directory goes on', async () => {
+it('a consumer gets OFFSET_OUT_OF_RANGE, and the directory stays online', async () => {
   const world = await largeLog(false)
   const log = world.log()
   const answers: number[] = []
@@ -36,7 +36,7 @@ it('a consumer hears that its offset is gone, and the directory goes on', async 
   expect([answers, log.isOffline, log.logStartOffset]).toEqual([[1], false, 20])
 })
 
-it('a cleaning is given up, and the directory goes on', async () => {
+it('a compaction aborts, and the directory stays online', async () => {
   const world = await largeLog(true)
   const log = world.log()
   const plan = log.upkeep.planCleaning(null)
@@ -54,7 +54,7 @@ it('a cleaning is given up, and the directory goes on', async () => {
   expect((await cleaning)?.cleanedOffset).toBeNull()
 })
 
-it('a consumer at the end of a segment that is cleaned together with the next misses nothing', async () => {
+it('a consumer at the end of a segment misses nothing when compaction merges it with the next', async () => {
   const world = new ManagedWorld({
     compacts: true,
     deletes: false,
@@ -110,7 +110,7 @@ it('a consumer at the end of a segment that is cleaned together with the next mi
   expect(found).toEqual([2])
 })
 
-it('a cleaning ends with its broker, for another one may have the directory', async () => {
+it('compaction stops at shutdown, because another broker may take the directory', async () => {
   const world = await largeLog(true)
   const plan = world.log().upkeep.planCleaning(null)
   if (plan === null) return expect.unreachable()

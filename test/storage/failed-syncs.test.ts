@@ -6,7 +6,7 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const OWN = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
-it('a sync that fails is not tried again because another call beside it found no descriptor', async () => {
+it('a failed sync is not retried when a concurrent call ran out of descriptors', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -26,7 +26,7 @@ it('a sync that fails is not tried again because another call beside it found no
   expect([answers, log.isOffline, log.durableOffset]).toEqual([[false], true, 0])
 })
 
-it('a cut whose sync fails for want of room is the end of the directory, as its batches may come back', async () => {
+it('ENOSPC from the sync of a truncation fails the directory, because the batches could reappear', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -39,7 +39,7 @@ it('a cut whose sync fails for want of room is the end of the directory, as its 
   expect(log.isOffline).toBe(true)
 })
 
-it('a topic id that a failed sync has kept from the disk is there after the next power cut', async () => {
+it('a topic id whose sync failed survives the next power loss', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -49,7 +49,7 @@ it('a topic id that a failed sync has kept from the disk is there after the next
   log.whenDurable(() => {})
   world.settle()
   expect(log.isOffline).toBe(true)
-  // The next process finds it in the cache of the machine, as if all were well.
+  // The next process reads it from the page cache and sees no error.
   world.disk.fault = () => null
   world.kill()
   await world.start()
@@ -64,7 +64,7 @@ it('a topic id that a failed sync has kept from the disk is there after the next
 })
 
 it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
-  'producers that a sync has kept from the disk, failed by %s, are known after the next power cut',
+  'a producer snapshot whose sync failed with %s survives the next power loss',
   async (code) => {
     const world = new ManagedWorld({ retentionBytes: 10 })
     await world.start()
@@ -81,7 +81,8 @@ it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
     world.log().append(testBatch(), OWN)
     persist()
     await world.checkpoint()
-    // Retention waits for them, as they are told by nothing else when the first segment is gone.
+    // Retention syncs the snapshot, which is the only record of the producers once the first segment is
+    // deleted.
     world.disk.fault = (operation, path) => (operation === 'sync' && path.endsWith('.snapshot') ? code : null)
     world.log().upkeep.applyRetention(0)
     expect([world.log().isOffline, world.log().logStartOffset]).toEqual([true, 0])
@@ -99,7 +100,7 @@ it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
   },
 )
 
-it('a failed sync is known to the next process though no descriptor was left to note it', async () => {
+it('a failed sync is recorded for the next process even without a free descriptor', async () => {
   const world = new ManagedWorld()
   await world.start()
   const persist = (): void => {
@@ -126,7 +127,7 @@ it('a failed sync is known to the next process though no descriptor was left to 
   expect(world.log().logEndOffset).toBe(2)
 })
 
-it('a failed sync leaves its mark while others that belong to it are under way', async () => {
+it('a failed sync writes its marker while related syncs are in flight', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -139,7 +140,7 @@ it('a failed sync leaves its mark while others that belong to it are under way',
   expect(world.disk.status(`/data/${SYNC_FAILED_FILE}`)).not.toBeNull()
 })
 
-it('a failed sync of a cut leaves its mark while the epochs are being saved', async () => {
+it('a failed sync of a truncation writes its marker while the epochs are being saved', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -155,7 +156,7 @@ it('a failed sync of a cut leaves its mark while the epochs are being saved', as
   expect(world.disk.status(`/data/${SYNC_FAILED_FILE}`)).not.toBeNull()
 })
 
-it('an abort is known after a power cut though its index was synced again after a want of room', async () => {
+it('an abort survives a power loss when its index sync was retried after ENOSPC', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const log = world.create()
@@ -174,7 +175,7 @@ it('an abort is known after a power cut though its index was synced again after 
   expect(world.log().abortedTransactions(0, 2)).toEqual([{ producerId: 7n, firstOffset: 0 }])
 })
 
-it('a failed sync leaves its mark before the log is closed that waits for it', async () => {
+it('a failed sync writes its marker before a waiting log closes', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()

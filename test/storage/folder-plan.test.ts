@@ -11,8 +11,8 @@ function at(offset: number, role: 'log' | 'index' | 'timeindex' | 'snapshot', st
   return segmentFileName(offset, role) + stage
 }
 
-describe('what a restart does with the files of a folder', () => {
-  it('names of segment files', () => {
+describe('leftover files at startup', () => {
+  it('parses segment file names', () => {
     expect(at(42, 'log')).toBe('00000000000000000042.log')
     expect(parseSegmentFileName('00000000000000000042.txnindex.swap')).toEqual({
       offset: 42,
@@ -29,7 +29,7 @@ describe('what a restart does with the files of a folder', () => {
     }
   })
 
-  it('removes what was being deleted or cleaned, and drafts', () => {
+  it('removes .deleted, .cleaned and .tmp files', () => {
     const listing = files(
       at(0, 'log'),
       at(0, 'index'),
@@ -56,7 +56,7 @@ describe('what a restart does with the files of a folder', () => {
     ])
   })
 
-  it('completes a swap: the segments it covers go first, snapshots stay', () => {
+  it('completes a swap, removing the replaced segments first and keeping snapshots', () => {
     const listing = files(
       at(0, 'log'),
       at(0, 'index'),
@@ -76,7 +76,7 @@ describe('what a restart does with the files of a folder', () => {
     ])
   })
 
-  it('keeps the new indexes of a swap that a crash stopped before its log file was renamed', () => {
+  it('keeps the new indexes of a swap that crashed before renaming its log file', () => {
     const listing = files(at(0, 'index'), at(0, 'log', '.swap'), at(20, 'log'))
     expect(planLeftoverFiles(listing, [{ baseOffset: 0, nextOffset: 20 }]).steps).toEqual([
       { kind: 'rename', from: at(0, 'log', '.swap'), to: at(0, 'log') },
@@ -90,8 +90,8 @@ describe('what a restart does with the files of a folder', () => {
   })
 })
 
-describe('what a bad batch means', () => {
-  it('trap 2: only what no sync covered may be cut', () => {
+describe('classifying an invalid batch', () => {
+  it('truncates only unsynced data', () => {
     const unclean = { wasClean: false, recoveryPoint: 100 }
     const fault = (offset: number, isLastSegment = true) => ({ offset, reason: '', isLastSegment })
     expect(classifyFault(unclean, fault(100)).kind).toBe('torn-tail')
@@ -102,7 +102,7 @@ describe('what a bad batch means', () => {
     expect(recoveryStartOffset({ wasClean: true, recoveryPoint: null }, 0)).toBeNull()
   })
 
-  it('trap 5: without a recovery point all is checked, and only the last segment may be cut', () => {
+  it('without a recovery point, checks everything and truncates only the last segment', () => {
     const unknown = { wasClean: false, recoveryPoint: null }
     expect(recoveryStartOffset(unknown, 40)).toBe(40)
     expect(classifyFault(unknown, { offset: 50, reason: '', isLastSegment: true }).kind).toBe('torn-tail')

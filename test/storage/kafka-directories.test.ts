@@ -52,7 +52,7 @@ describe('a log directory that Kafka wrote', () => {
     return { manager, path: directory.path }
   }
 
-  it('opens with its identity, its offsets and every record', async () => {
+  it('loads with its identity, offsets and all records', async () => {
     const { manager } = await open('whole-clean')
     expect(manager.directories[0]?.properties).toEqual({
       nodeId: 1,
@@ -74,7 +74,7 @@ describe('a log directory that Kafka wrote', () => {
     expect(plain.endOffsetForLeaderEpoch(0)).toEqual({ leaderEpoch: 0, endOffset: 120 })
   })
 
-  it('knows producers, open transactions and aborted ones', async () => {
+  it('recovers producers and open and aborted transactions', async () => {
     const { manager } = await open('whole-clean')
     const txn = logOf(manager, 'txn')
     expect(
@@ -99,7 +99,7 @@ describe('a log directory that Kafka wrote', () => {
     expect(txn.abortedTransactions(0, 8).map((entry) => entry.firstOffset)).toEqual([0])
   })
 
-  it('is byte for byte the same after our clean stop, and opens again', async () => {
+  it('is byte-identical after a clean shutdown, and loads again', async () => {
     const { manager, path } = await open('whole-clean')
     const before = new Map(TOPICS.map((topic) => [topic, filesOf(join(path, folderName(topic, 0)))]))
     await manager.stop(7)
@@ -113,7 +113,7 @@ describe('a log directory that Kafka wrote', () => {
     again.abandon()
   })
 
-  it('opens after a kill -9: the same records, indexes rebuilt as Kafka rebuilds them', async () => {
+  it("recovers after kill -9 with the same records and Kafka's indexes", async () => {
     const { manager, path } = await open('whole-unclean')
     for (const topic of TOPICS) {
       const log = logOf(manager, topic)
@@ -129,7 +129,7 @@ describe('a log directory that Kafka wrote', () => {
     await manager.stop(1)
     const clean = unpack('whole-clean')
     cleanUp.push(clean.remove)
-    // Sealed segments, whose files the later clean run left alone, must be the same to the last byte.
+    // Sealed segments, which the later clean run did not change, must be byte-identical.
     for (const topic of ['plain', 'txn', 'compact']) {
       const ours = filesOf(join(path, `${topic}-0`))
       const theirs = filesOf(join(clean.path, `${topic}-0`))

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { OffsetMap } from '../../src/storage/key-offsets.ts'
 import { dice } from './support/managed-world.ts'
 
-describe('the latest offset of each key', () => {
-  it('agrees with a plain map, keys of every length included', () => {
+describe('the offset map', () => {
+  it('agrees with a Map for keys of any length', () => {
     const roll = dice(3)
     const keys = new OffsetMap(5_000)
     const model = new Map<string, number>()
@@ -17,7 +17,7 @@ describe('the latest offset of each key', () => {
     expect(keys.get(Buffer.from('never'))).toBe(-1)
   })
 
-  it('says when it is full, and still updates what it has', () => {
+  it('reports when it is full, and still updates existing keys', () => {
     const keys = new OffsetMap(1_000_000, 24 * 64)
     let stored = 0
     while (keys.put(Buffer.from(`key ${stored}`), stored)) stored++
@@ -26,7 +26,7 @@ describe('the latest offset of each key', () => {
     expect(keys.get(Buffer.from('key 0'))).toBe(99)
   })
 
-  it('hashes as MurmurHash3 x86 128 does: no two of many similar keys meet', () => {
+  it('has no collisions among many similar keys', () => {
     const keys = new OffsetMap(200_000)
     for (let i = 0; i < 200_000; i++) keys.put(Buffer.from(String(i)), i)
     expect(keys.count).toBe(200_000)

@@ -9,8 +9,8 @@ function pairs(list: LeaderEpochCache): number[][] {
   return list.entries.map((entry) => [entry.epoch, entry.startOffset])
 }
 
-describe('the epochs of a log', () => {
-  it('tell where an epoch ends: at the next one, or at the log end for the latest', () => {
+describe('the leader epoch cache', () => {
+  it('ends an epoch at the next one, and the latest at the log end offset', () => {
     const list = epochs([2, 10], [4, 20], [7, 35])
     expect(list.endOffsetFor(7, 50)).toEqual({ leaderEpoch: 7, endOffset: 50 })
     expect(list.endOffsetFor(4, 50)).toEqual({ leaderEpoch: 4, endOffset: 35 })
@@ -21,12 +21,12 @@ describe('the epochs of a log', () => {
     expect(epochs().endOffsetFor(0, 50)).toEqual({ leaderEpoch: -1, endOffset: -1 })
   })
 
-  it('know which epoch wrote an offset', () => {
+  it('finds the epoch of an offset', () => {
     const list = epochs([2, 10], [4, 20])
     expect([9, 10, 19, 20, 99].map((offset) => list.epochOf(offset))).toEqual([-1, 2, 2, 4, 4])
   })
 
-  it('drop what contradicts a new entry', () => {
+  it('removes entries that conflict with a new one', () => {
     const list = epochs([2, 10], [4, 20], [7, 35])
     expect(list.assign(7, 40)).toBe(false)
     expect(list.assign(8, 35)).toBe(true)
@@ -44,7 +44,7 @@ describe('the epochs of a log', () => {
     expect(list.isDirty).toBe(true)
   })
 
-  it('trap 8: are cut with the log, also where no record goes (KAFKA-10706)', () => {
+  it('is truncated with the log, even if no record is removed (KAFKA-10706)', () => {
     const list = epochs([2, 10], [4, 20], [7, 35])
     list.truncateFromEnd(35)
     expect(pairs(list)).toEqual([
@@ -57,7 +57,7 @@ describe('the epochs of a log', () => {
     expect(pairs(list)).toEqual([])
   })
 
-  it('say whether one began of which the file may not know', () => {
+  it('tracks whether an epoch is unsaved', () => {
     const list = epochs([2, 10], [4, 20])
     list.truncateFromStart(12)
     expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([true, false])
@@ -71,7 +71,7 @@ describe('the epochs of a log', () => {
     expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([false, false])
   })
 
-  it('begin where the log begins', () => {
+  it('follows the log start offset', () => {
     const list = epochs([2, 10], [4, 20], [7, 35])
     list.truncateFromStart(15)
     expect(pairs(list)).toEqual([

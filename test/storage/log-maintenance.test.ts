@@ -1,4 +1,4 @@
-/** Retention, cleaning and the forgetting of producers over all logs of a broker, on the clock. */
+/** Scheduled retention, compaction and producer expiration across all logs of a broker. */
 import { describe, expect, it, vi } from 'vitest'
 import { silentLog } from '../../src/runtime/log.ts'
 import { LogMaintenance } from '../../src/storage/log-maintenance.ts'
@@ -7,8 +7,8 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
-describe('the maintenance of all logs', () => {
-  it('deletes, cleans and forgets on the clock', async () => {
+describe('the cleanup scheduler', () => {
+  it('runs retention, compaction and producer expiration periodically', async () => {
     const world = new ManagedWorld({
       segmentBytes: 1_000,
       retentionMs: 5_000,
@@ -52,7 +52,7 @@ describe('the maintenance of all logs', () => {
     maintenance.stop()
   })
 
-  it('cleans as often as the cluster says now', async () => {
+  it('follows changes of log.cleaner.backoff.ms', async () => {
     const world = new ManagedWorld()
     await world.start()
     let cleanerBackoffMs = 100

@@ -5,8 +5,8 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
-describe('the logs of a broker', () => {
-  it('are formatted once, kept over a clean stop, and found again', async () => {
+describe('the log manager', () => {
+  it('formats directories once and reloads logs after a clean shutdown', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     expect(world.manager.openDirectories()).toEqual([
       { path: '/a', properties: null, failure: null, isLocked: false },
@@ -35,7 +35,7 @@ describe('the logs of a broker', () => {
     expect((await world.start()).wasClean).toBe(false)
   })
 
-  it('trap 20: two brokers on one directory: the second is told', async () => {
+  it('rejects a second broker on the same directory', async () => {
     const world = new ManagedWorld()
     await world.start()
     expect(world.another().openDirectories()).toMatchObject([
@@ -45,7 +45,7 @@ describe('the logs of a broker', () => {
     expect(world.another().openDirectories()).toMatchObject([{ isLocked: false, failure: null }])
   })
 
-  it('trap 6: the marker goes before anything is opened, and comes only after everything is closed', async () => {
+  it('removes the clean shutdown marker before loading, and writes it after closing everything', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -61,7 +61,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.status('/data/.kafka_cleanshutdown')).toBeNull()
   })
 
-  it('a directory that a process made which died at once survives a power cut all the same', async () => {
+  it('syncs a directory whose creator crashed immediately', async () => {
     const world = new ManagedWorld({}, ['/var/lib/data'])
     world.disk.makeDirectory('/var/lib/data')
     await world.start()
@@ -69,12 +69,12 @@ describe('the logs of a broker', () => {
     expect(world.disk.status('/var/lib/data/meta.properties')).not.toBeNull()
   })
 
-  it('what a killed process wrote behind a new log start is synced by the next one before it counts', async () => {
+  it('syncs what a killed process wrote above a new log start offset before it counts as durable', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create().truncateFullyAndStartAt(100, () => {})
     world.settle()
-    // The recovery point lies before the first segment; nobody wants these synced.
+    // The recovery point is below the first segment, and no sync is requested for these appends.
     for (let i = 0; i < 3; i++) world.log().append(testBatch(), OPTIONS)
     world.clock.advance(10)
     world.kill()
@@ -90,7 +90,7 @@ describe('the logs of a broker', () => {
     expect(world.log().logEndOffset).toBe(103)
   })
 
-  it('damage is found again by the next start, after a clean stop too', async () => {
+  it('detects corruption again at the next startup, even after a graceful shutdown', async () => {
     const world = new ManagedWorld({ segmentBytes: 1_000 })
     await world.start()
     const log = world.create()
@@ -109,12 +109,12 @@ describe('the logs of a broker', () => {
     expect(found).toMatchObject({ offset: 0, hidesEnd: false })
     await world.checkpoint()
     await world.stop()
-    // What lies behind it was never looked at: its indexes are as the first life left them.
+    // The data after the corruption was never scanned, so its indexes are those of the first incarnation.
     expect((await world.start()).wasClean).toBe(false)
     expect(world.log().damage).toEqual(found)
   })
 
-  it('damage at the end of what was durable is no torn tail for the start after the next one', async () => {
+  it('never mistakes corruption at the end of durable data for a torn tail on later startups', async () => {
     const world = new ManagedWorld()
     await world.start()
     for (let i = 0; i < 3; i++) world.create(i)
@@ -128,7 +128,7 @@ describe('the logs of a broker', () => {
     await world.start()
     const found = world.log().damage
     expect(found?.offset).toBe(2)
-    // Another log brings a checkpoint about.
+    // An append to another log triggers a checkpoint.
     world.log(1).append(testBatch(), OPTIONS)
     world.log(1).whenDurable(() => {})
     world.settle()
@@ -138,7 +138,7 @@ describe('the logs of a broker', () => {
     expect(world.log().damage?.offset).toBe(2)
   })
 
-  it('leader epochs for which there was no room are saved when there is', async () => {
+  it('retries the leader epoch checkpoint once disk space is available', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -152,7 +152,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.status('/data/t-0/leader-epoch-checkpoint')).not.toBeNull()
   })
 
-  it('a full disk is not filled with warnings of the appends that it took back', async () => {
+  it('rate-limits rollback warnings on a full disk', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create()
@@ -165,9 +165,9 @@ describe('the logs of a broker', () => {
     expect(world.warnings).toEqual(Array(limits.floodWarningsPerSecondMax).fill('append taken back'))
   })
 
-  describe('a segment whose indexes find no room', () => {
-    /** The first segment is sealed, its index lacks what the last of its batches brought; then another follows. */
-    async function rolledWithoutRoom(): Promise<ManagedWorld> {
+  describe('a segment whose indexes do not fit on the disk', () => {
+    /** Rolls while the disk is too full for the first segment's last index entries. */
+    async function rolledOnFullDisk(): Promise<ManagedWorld> {
       const world = new ManagedWorld({ segmentBytes: 1_000, indexIntervalBytes: 100 })
       await world.start()
       const log = world.create()
@@ -187,8 +187,8 @@ describe('the logs of a broker', () => {
     }
     const youngestFile = '/data/t-0/00000000000000000000.timeindex'
 
-    it('is not passed by the recovery point, and has them when there is', async () => {
-      const world = await rolledWithoutRoom()
+    it('holds back the recovery point until the indexes are written', async () => {
+      const world = await rolledOnFullDisk()
       const { active } = world.log().state.segments
       expect(world.log().checkpointing.recoveryPoint).toBeLessThan(active.baseOffset)
       world.disk.fault = () => null
@@ -197,8 +197,8 @@ describe('the logs of a broker', () => {
       expect(world.disk.status(youngestFile)?.sizeBytes).toBeGreaterThan(0)
     })
 
-    it('is looked at again by the next start, though the stop was in order', async () => {
-      const world = await rolledWithoutRoom()
+    it('is recovered at the next startup, even after a graceful shutdown', async () => {
+      const world = await rolledOnFullDisk()
       const youngest = world.log().state.segments.first.maxTimestampMs
       await world.stop()
       world.disk.fault = () => null
@@ -210,7 +210,7 @@ describe('the logs of a broker', () => {
     })
   })
 
-  it('trap 7: what a failed sync left in the cache is not taken for synced by the next life', async () => {
+  it('does not trust the page cache after a failed sync in an earlier incarnation', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -238,7 +238,7 @@ describe('the logs of a broker', () => {
   it.each([
     ['in the same segment', false],
     ['in the next one', true],
-  ])('trap 7: what a cut took stays away though its sync failed, the log going on %s', async (_, rolls) => {
+  ])('keeps a truncation whose sync failed, when the log continues %s', async (_, rolls) => {
     const world = new ManagedWorld()
     await world.start()
     world.create()
@@ -267,7 +267,7 @@ describe('the logs of a broker', () => {
     expect(world.read(world.log(), 0)).toEqual(Buffer.concat([kept, next]))
   })
 
-  it('one failing directory takes its own partitions offline and no others', async () => {
+  it('takes only the partitions of a failed directory offline', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const logs = [0, 1, 2, 3].map((partition) => world.create(partition))
@@ -304,7 +304,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.status('/b/.kafka_cleanshutdown')).toBeNull()
   })
 
-  it('a directory that cannot be opened does not keep the others from starting', async () => {
+  it('starts the other directories if one cannot be opened', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     for (let partition = 0; partition < 4; partition++) world.create(partition)
@@ -315,7 +315,7 @@ describe('the logs of a broker', () => {
     expect(world.manager.directories.map((directory) => directory.isOffline)).toEqual([false, true])
   })
 
-  it('deletes a partition at once, its files later, and lets a new one of its name begin', async () => {
+  it('deletes a partition at once and its files later, and allows a new log with its name', async () => {
     const world = new ManagedWorld({ fileDeleteDelayMs: 1_000 })
     await world.start()
     const old = world.create()
@@ -344,47 +344,44 @@ describe('the logs of a broker', () => {
   })
 
   it.each([
-    ['that comes in the same life', false],
-    ['that comes in the next life', true],
-  ])(
-    'does not take what the checkpoints say of a deleted log for a new one of its name %s',
-    async (_when, dies) => {
-      const world = new ManagedWorld({ segmentBytes: 1_000 })
+    ['created in the same incarnation', false],
+    ['created in the next incarnation', true],
+  ])("does not apply a deleted log's checkpoints to a new log %s", async (_when, dies) => {
+    const world = new ManagedWorld({ segmentBytes: 1_000 })
+    await world.start()
+    const old = world.create()
+    for (let i = 0; i < 9; i++) old.append(sizedBatch(400), OPTIONS)
+    old.whenDurable(() => {})
+    world.settle()
+    old.setHighWatermark(9)
+    old.deleteRecordsBefore(5)
+    await world.checkpoint()
+    world.manager.delete('t', 0)
+    if (dies) {
+      world.kill()
       await world.start()
-      const old = world.create()
-      for (let i = 0; i < 9; i++) old.append(sizedBatch(400), OPTIONS)
-      old.whenDurable(() => {})
-      world.settle()
-      old.setHighWatermark(9)
-      old.deleteRecordsBefore(5)
-      await world.checkpoint()
-      world.manager.delete('t', 0)
-      if (dies) {
-        world.kill()
-        await world.start()
-      }
-      const fresh = world.create()
-      for (let i = 0; i < 3; i++) fresh.append(testBatch(), OPTIONS)
-      let isDurable = false
-      fresh.whenDurable(() => {
-        isDurable = true
-      })
-      while (!isDurable) world.clock.advance(1)
-      world.kill(() => 0)
-      await world.start()
-      const { logStartOffset, logEndOffset, highWatermark, damage } = world.log()
-      expect([logStartOffset, logEndOffset, highWatermark, damage]).toEqual([0, 3, 0, null])
-      world.log().setHighWatermark(2)
-      await world.checkpoint()
-      world.clock.advance(1)
-      expect(world.disk.status('/data/t-0/.new')).toBeNull()
-      world.kill(() => 0)
-      await world.start()
-      expect(world.log().highWatermark).toBe(2)
-    },
-  )
+    }
+    const fresh = world.create()
+    for (let i = 0; i < 3; i++) fresh.append(testBatch(), OPTIONS)
+    let isDurable = false
+    fresh.whenDurable(() => {
+      isDurable = true
+    })
+    while (!isDurable) world.clock.advance(1)
+    world.kill(() => 0)
+    await world.start()
+    const { logStartOffset, logEndOffset, highWatermark, damage } = world.log()
+    expect([logStartOffset, logEndOffset, highWatermark, damage]).toEqual([0, 3, 0, null])
+    world.log().setHighWatermark(2)
+    await world.checkpoint()
+    world.clock.advance(1)
+    expect(world.disk.status('/data/t-0/.new')).toBeNull()
+    world.kill(() => 0)
+    await world.start()
+    expect(world.log().highWatermark).toBe(2)
+  })
 
-  it('a log that is deleted while its mark is taken away is no failure of the directory', async () => {
+  it('keeps the directory online when a log is deleted while its marker is being removed', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -405,7 +402,7 @@ describe('the logs of a broker', () => {
     expect(world.manager.directories[0]?.isOffline).toBe(false)
   })
 
-  it('leaves alone what is no partition, and a partition that stands in two directories', async () => {
+  it('ignores unrelated entries and a partition that exists in two directories', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create()
@@ -419,7 +416,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.list('/a').some((entry) => entry.name.endsWith('-stray'))).toBe(true)
   })
 
-  it('never writes into a folder that it does not know', async () => {
+  it('never writes into an unknown directory', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.disk.makeDirectory('/data/t-0')
@@ -432,7 +429,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.list('/data').some((entry) => entry.name.endsWith('-stray'))).toBe(true)
   })
 
-  it('nor removes it where there is no room to set it aside', async () => {
+  it('keeps an unknown directory if the disk is too full to rename it', async () => {
     const world = new ManagedWorld()
     await world.start()
     world.disk.makeDirectory('/data/t-0')
@@ -441,7 +438,7 @@ describe('the logs of a broker', () => {
     expect(world.disk.status('/data/t-0')).not.toBeNull()
   })
 
-  it('high watermarks and recovery points are saved when they move, and only then', async () => {
+  it('checkpoints high watermarks and recovery points only when they change', async () => {
     const world = new ManagedWorld()
     await world.start()
     const log = world.create()

@@ -28,7 +28,7 @@ function killed(count: number, config = {}): TestWorld {
   return world
 }
 
-/** One batch at each of these offsets, as a leader has them; all on the disk. */
+/** Appends and syncs one replicated batch at each offset. */
 function copyDurably(world: TestWorld, log: Log, offsets: readonly number[], leaderEpoch = 1): void {
   for (const offset of offsets) {
     const batch = sizedBatch(300, { leaderEpoch })
@@ -40,8 +40,11 @@ function copyDurably(world: TestWorld, log: Log, offsets: readonly number[], lea
   world.settle()
 }
 
-/** Epochs begin at 0, 2 and 9, the file knows the first two, and in the first of four segments offset 1 is no batch any more. */
-function withRotInOldSegment(): { readonly world: TestWorld; readonly config: Partial<LogConfig> } {
+/**
+ * Four segments with epochs starting at 0, 2 and 9. The checkpoint has the first two, and the batch at offset
+ * 1 is corrupt.
+ */
+function withCorruptOldSegment(): { readonly world: TestWorld; readonly config: Partial<LogConfig> } {
   const config = { segmentBytes: 1_000 }
   const world = new TestWorld()
   const log = world.create(config)
@@ -54,7 +57,7 @@ function withRotInOldSegment(): { readonly world: TestWorld; readonly config: Pa
   return { world, config }
 }
 
-/** A log as its leader's compaction has left it: four batches, and offsets missing before each, durable, killed. */
+/** A killed log of four durable batches, each after a gap left by compaction on the leader. */
 function withGaps(config = {}): TestWorld {
   const world = new TestWorld()
   const log = world.create(config)
@@ -63,7 +66,7 @@ function withGaps(config = {}): TestWorld {
   return world
 }
 
-/** The beginning of another segment, written here by mistake: a whole batch at `offset`, and a piece of the next. */
+/** Simulates a misdirected write from another segment: a complete batch at `offset` and part of the next. */
 function misdirect(world: TestWorld, offset: number): void {
   const stray = sizedBatch(250)
   setBaseOffset(stray, 0, offset)
@@ -72,8 +75,8 @@ function misdirect(world: TestWorld, offset: number): void {
   world.disk.corrupt(`${FOLDER}/${FIRST}.log`, 0, Buffer.concat([stray, next]).subarray(0, 512))
 }
 
-describe('a bad batch in a segment with gaps', () => {
-  it('is damage from the first gap on: what lies before it may have strayed there too', () => {
+describe('an invalid batch in a segment with gaps', () => {
+  it('is corruption from the first gap on, since earlier batches may be misdirected too', () => {
     const world = withGaps()
     misdirect(world, 65)
     for (const facts of [{ recoveryPoint: 81 }, { wasClean: true, recoveryPoint: 81 }]) {
@@ -88,7 +91,7 @@ describe('a bad batch in a segment with gaps', () => {
     expect([log.damage, log.logEndOffset, world.content(`${FIRST}.log`).length]).toEqual([null, 0, 0])
   })
 
-  it('is damage, not a torn tail, where what strayed leaves out the recovery point', () => {
+  it('is corruption, not a torn tail, if a misdirected batch skips the recovery point', () => {
     const world = withGaps()
     misdirect(world, 75)
     const before = world.content(`${FIRST}.log`)
@@ -100,14 +103,14 @@ describe('a bad batch in a segment with gaps', () => {
     }
   })
 
-  it('is a torn tail where whole batches reach the recovery point', () => {
+  it('is a torn tail if valid batches reach the recovery point', () => {
     const world = withGaps()
     world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 3 * 300 + 100, 3)
     const log = world.open({ recoveryPoint: 71 }, { compacts: true })
     expect([log.damage, log.logEndOffset]).toEqual([null, 71])
   })
 
-  it('is damage from there on when a read finds it', () => {
+  it('is corruption from the first gap on when a read finds it', () => {
     const world = withGaps({ segmentBytes: 1_200 })
     const log = world.open({ wasClean: true, recoveryPoint: 81 }, { segmentBytes: 1_200 })
     misdirect(world, 65)
@@ -116,8 +119,8 @@ describe('a bad batch in a segment with gaps', () => {
   })
 })
 
-describe('recovery after an unclean stop', () => {
-  it('trap 2: cuts a torn tail at every byte of the last batch, and appends go on there', () => {
+describe('recovery after an unclean shutdown', () => {
+  it('truncates a tail torn at any byte of the last batch, and appends from there', () => {
     const world = killed(4)
     const whole = world.content(`${FIRST}.log`)
     const third = whole.length - sizedBatch(303).length
@@ -133,11 +136,11 @@ describe('recovery after an unclean stop', () => {
     }
   })
 
-  it('trap 2: a flipped bit in the unflushed tail cuts there', () => {
+  it('truncates at a flipped bit in the unsynced tail', () => {
     const world = killed(4)
     const whole = world.content(`${FIRST}.log`)
     const third = whole.length - sizedBatch(303).length
-    // The base offset's and the leader epoch's own bytes lie outside the checksum, but not outside the chain.
+    // The checksum does not cover base offset and leader epoch, but the neighbouring batches reveal them.
     for (const at of [third + 8, third + 16, third + 17, third + 22, third + 60, whole.length - 1]) {
       const bad = Buffer.from(whole)
       bad[at] = (bad[at] ?? 0) ^ 1
@@ -148,11 +151,11 @@ describe('recovery after an unclean stop', () => {
     }
   })
 
-  it('trap 2: an offset that no checksum covers is damage where it rotted, not the end of the log', () => {
+  it('reports a corrupt base offset as corruption at that batch, not as the log end', () => {
     const world = killed(6)
     const whole = world.content(`${FIRST}.log`)
     const second = whole.readInt32BE(8) + 12
-    // Far beyond what a segment holds, and a little.
+    // One offset far beyond the segment's range, and one slightly too high.
     for (const at of [2, 7]) {
       const bad = Buffer.from(whole)
       bad[second + at] = (bad[second + at] ?? 0) ^ 0x40
@@ -163,7 +166,7 @@ describe('recovery after an unclean stop', () => {
     }
   })
 
-  it('trap 2: a leader epoch that rotted is damage where it rotted, not behind it', () => {
+  it('reports a corrupt leader epoch at its own batch', () => {
     const world = killed(6)
     const whole = world.content(`${FIRST}.log`)
     const second = whole.readInt32BE(8) + 12
@@ -174,21 +177,21 @@ describe('recovery after an unclean stop', () => {
     expect(log.damage).toMatchObject({ offset: 1 })
   })
 
-  it('trap 2: a leader epoch that rotted in the last batch of a segment is damage, and no epoch of the file goes', () => {
+  it('reports a corrupt leader epoch in the last batch of a segment, and keeps the checkpointed epochs', () => {
     const config = { segmentBytes: 400 }
     const world = killed(6, config)
     overwrite(world, EPOCH_FILE, Buffer.from('0\n2\n1 0\n2 3\n'))
     const path = '00000000000000000004.log'
-    const rotten = world.content(path)
+    const corrupted = world.content(path)
     // From 2 to 10.
-    rotten[15] = (rotten[15] ?? 0) ^ 8
-    overwrite(world, path, rotten)
+    corrupted[15] = (corrupted[15] ?? 0) ^ 8
+    overwrite(world, path, corrupted)
     const log = world.open({ recoveryPoint: 5 }, config)
     expect(log.damage).toMatchObject({ offset: 4 })
     expect([0, 2, 3, 5].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 1, 2, 2])
   })
 
-  it('trap 2: a batch from elsewhere is damage where offsets are missing that were durable', () => {
+  it('reports a misdirected batch as corruption if durable offsets are missing', () => {
     const world = killed(6)
     const whole = world.content(`${FIRST}.log`)
     const stranger = sizedBatch(250)
@@ -199,7 +202,7 @@ describe('recovery after an unclean stop', () => {
     expect(world.content(`${FIRST}.log`).length).toBe(whole.length)
   })
 
-  it('trap 2: a bad batch below the recovery point is damage: not cut, not served, healed only by the owner', () => {
+  it('neither truncates nor serves a corrupt batch below the recovery point until the broker truncates it', () => {
     const world = killed(6)
     const whole = world.content(`${FIRST}.log`)
     const bad = Buffer.from(whole)
@@ -219,15 +222,15 @@ describe('recovery after an unclean stop', () => {
     expect(world.append(log, testBatch())).toMatchObject({ ok: true, baseOffset: 1 })
   })
 
-  it('trap 2: a log that ends before its recovery point is damaged', () => {
+  it('reports a log that ends below its recovery point as corrupt', () => {
     const world = killed(4)
     overwrite(world, `${FIRST}.log`, world.content(`${FIRST}.log`).subarray(0, 600))
     expect(world.open({ recoveryPoint: 4 }).damage).toMatchObject({ offset: 2 })
   })
 
-  it('trap 2: an offset that no checksum covers is found by a read where it rotted, and nothing behind it is passed over', () => {
+  it('detects a corrupt base offset on read and skips no records', () => {
     const config = { segmentBytes: 1_000 }
-    // In the middle of a segment and at its end: a little too far, beyond all that there is, and too low.
+    // In the middle and at the end of a segment: slightly too high, far too high, and too low.
     for (const [batch, offset] of [
       [1, 3],
       [1, 2 ** 20],
@@ -237,10 +240,10 @@ describe('recovery after an unclean stop', () => {
     ] as const) {
       const world = killed(6, config)
       const log = world.open({ wasClean: true, recoveryPoint: 6 }, config)
-      const rotten = Buffer.alloc(8)
-      rotten.writeBigInt64BE(BigInt(offset))
+      const corrupted = Buffer.alloc(8)
+      corrupted.writeBigInt64BE(BigInt(offset))
       const position = sizedBatch(300).length + (batch - 1) * sizedBatch(301).length
-      world.disk.corrupt(`${FOLDER}/${FIRST}.log`, position, rotten)
+      world.disk.corrupt(`${FOLDER}/${FIRST}.log`, position, corrupted)
       const note = `batch ${batch} says ${offset}`
       expect(world.offsets(log, 0), note).toEqual(Array.from({ length: batch }, (_, index) => index))
       expect(world.read(log, batch), note).toMatchObject({ ok: false, errorCode: 56 })
@@ -249,7 +252,7 @@ describe('recovery after an unclean stop', () => {
     }
   })
 
-  it('a bad batch found by a cold read is never served', () => {
+  it('never serves a corrupt batch found by a cold read', () => {
     const world = killed(4, { segmentBytes: 700 })
     const log = world.open({ wasClean: true, recoveryPoint: 4 }, { segmentBytes: 700 })
     world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 400, 3)
@@ -259,7 +262,7 @@ describe('recovery after an unclean stop', () => {
     expect(world.read(log, 2)).toMatchObject({ ok: false })
   })
 
-  it('trap 3: indexes that are missing, odd, unordered or beyond the log are rebuilt', () => {
+  it('rebuilds indexes that are missing, misaligned, unordered or past the log end', () => {
     const config = { indexIntervalBytes: 400 }
     const world = killed(30, config)
     let log = world.open({ recoveryPoint: 10 }, config)
@@ -290,7 +293,7 @@ describe('recovery after an unclean stop', () => {
     expect(world.content(`${FIRST}.index`).equals(index)).toBe(true)
   })
 
-  it('trap 3: an index that misleads a read is rebuilt under it', () => {
+  it('rebuilds an index that misleads a read', () => {
     const config = { indexIntervalBytes: 400 }
     const world = killed(30, config)
     let log = world.open({ recoveryPoint: 0 }, config)
@@ -306,7 +309,7 @@ describe('recovery after an unclean stop', () => {
     expect(log.damage).toBeNull()
   })
 
-  it('trap 5: a lost or torn recovery checkpoint is no zero: the last segment is checked, older ones must be whole', () => {
+  it('without a valid recovery checkpoint, truncates only the last segment', () => {
     const config = { segmentBytes: 1_000 }
     const world = killed(9, config)
     let log = world.open({ recoveryPoint: null }, config)
@@ -318,7 +321,7 @@ describe('recovery after an unclean stop', () => {
     expect(log.damage).toMatchObject({ offset: 2 })
   })
 
-  it('trap 8: epochs come back from the batches when their file is lost, torn or old', () => {
+  it('rebuilds epochs from the batches if their checkpoint is lost, torn or stale', () => {
     const world = killed(8)
     let log = world.open({ recoveryPoint: 0 })
     log.close(() => {})
@@ -340,10 +343,10 @@ describe('recovery after an unclean stop', () => {
   })
 
   it.each(['5 3', '2 6', '2 4\n7 6', '0 2\n2 4', '2 1\n3 2\n4 3\n5 5'])(
-    'trap 8: no batch above the recovery point is taken for one of another epoch, though the file says "%s"',
-    (told) => {
+    'takes epochs above the recovery point from the batches when the checkpoint is "%s"',
+    (events) => {
       const world = killed(8)
-      const lines = ['1 0', ...told.split('\n')]
+      const lines = ['1 0', ...events.split('\n')]
       overwrite(world, EPOCH_FILE, Buffer.from(`0\n${lines.length}\n${lines.join('\n')}\n`))
       const log = world.open({ recoveryPoint: 1 })
       expect([3, 4, 7].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 2, 2])
@@ -352,8 +355,8 @@ describe('recovery after an unclean stop', () => {
     },
   )
 
-  it('trap 8: a bad batch hides no epoch of which the file tells, though the last batch is of a later one', () => {
-    const { world, config } = withRotInOldSegment()
+  it('keeps checkpointed epochs after a corrupt batch, even if the last batch has a later epoch', () => {
+    const { world, config } = withCorruptOldSegment()
     world.disk.flipBit(`${FOLDER}/00000000000000000006.log`, 100, 3)
     const log = world.open({ recoveryPoint: 8 }, config)
     expect(log.endOffsetForLeaderEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 })
@@ -363,46 +366,47 @@ describe('recovery after an unclean stop', () => {
 
   it.each([
     ['is lost', ''],
-    ['was saved for a log start that was not', '0\n1\n2 4\n'],
-    ['tells of a later epoch than the last batch', '0\n2\n1 0\n7 5\n'],
+    ['was written for a log start offset that was not saved', '0\n1\n2 4\n'],
+    ['has a later epoch than the last batch', '0\n2\n1 0\n7 5\n'],
   ])(
-    'trap 8: a log is damaged where an epoch may begin in what cannot be read, and its file %s',
-    (_, told) => {
-      const { world, config } = withRotInOldSegment()
-      overwrite(world, EPOCH_FILE, Buffer.from(told))
+    'reports corruption if an epoch may start in unreadable data and the epoch checkpoint %s',
+    (_, events) => {
+      const { world, config } = withCorruptOldSegment()
+      overwrite(world, EPOCH_FILE, Buffer.from(events))
       const log = world.open({ wasClean: true, recoveryPoint: 10 }, config)
       expect(log.damage).toMatchObject({ offset: 1 })
     },
   )
 
-  it('trap 8: where the file is lost, no batch is asked that lies in a segment below the log start', () => {
-    const { world, config } = withRotInOldSegment()
+  it('does not scan segments below the log start offset to rebuild epochs', () => {
+    const { world, config } = withCorruptOldSegment()
     world.disk.remove(`${FOLDER}/${EPOCH_FILE}`)
     const log = world.open({ wasClean: true, recoveryPoint: 10, logStartOffset: 4 }, config)
     expect(log.damage).toBeNull()
     expect([3, 4, 9].map((offset) => log.leaderEpochOf(offset))).toEqual([-1, 2, 3])
   })
 
-  it('trap 8: an epoch that the file puts into a gap goes where later batches are of an earlier one', () => {
+  it('removes a checkpointed epoch in a gap if later batches have an earlier epoch', () => {
     const world = withGaps()
     overwrite(world, EPOCH_FILE, Buffer.from('0\n2\n1 50\n7 65\n'))
     const log = world.open({ recoveryPoint: 51 }, { compacts: true })
     expect([log.latestLeaderEpoch, log.leaderEpochOf(80)]).toEqual([1, 1])
   })
 
-  it('trap 8: an epoch that the file puts into a gap goes where the next batch is of an earlier one', () => {
+  it('removes a checkpointed epoch in a gap if the next batch has an earlier epoch', () => {
     const world = new TestWorld()
     const log = world.create()
     copyDurably(world, log, [50, 60])
     copyDurably(world, log, [70], 8)
     world.die()
-    // An empty log was to be led in epoch 7, then copied from another leader, and the file was not written again.
+    // The empty log became leader in epoch 7, then followed another leader, and the checkpoint was not
+    // rewritten.
     overwrite(world, EPOCH_FILE, Buffer.from('0\n1\n7 0\n'))
     const recovered = world.open({ recoveryPoint: 0 }, { compacts: true })
     expect([0, 49, 50, 69, 70].map((offset) => recovered.leaderEpochOf(offset))).toEqual([-1, -1, 1, 1, 8])
   })
 
-  it('an interrupted roll: the new segment exists and is empty, or was never there', () => {
+  it('recovers from an interrupted roll, with the new segment empty or missing', () => {
     const config = { segmentBytes: 1_000 }
     const world = killed(6, config)
     world.disk.open(`${FOLDER}/00000000000000000006.log`, 'create').close()
@@ -415,7 +419,7 @@ describe('recovery after an unclean stop', () => {
     expect(world.offsets(log, 6)).toEqual([6])
   })
 
-  it('what the leader has compacted away is no gap between segments, whatever is known of the topic when the log opens', () => {
+  it('leaves no gap between segments for offsets that the leader compacted, under any topic config', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 400 })
     copyDurably(world, log, [0, 1, 50, 51, 90])
@@ -427,7 +431,7 @@ describe('recovery after an unclean stop', () => {
     expect(world.offsets(recovered, 52)).toContain(90)
   })
 
-  it('a segment that does not follow the one before goes with the torn tail', () => {
+  it('deletes a non-contiguous segment with the torn tail', () => {
     const config = { segmentBytes: 1_000 }
     const world = killed(9, config)
     world.disk.remove(`${FOLDER}/00000000000000000003.log`)
@@ -439,9 +443,9 @@ describe('recovery after an unclean stop', () => {
 })
 
 it.each([
-  ['does not reach so far', [0, 2 ** 31 - 10, 2 ** 31 + 5]],
-  ['could not have reached so far', [0, 2 ** 33]],
-])('a follower keeps what its leader’s compaction left, where a segment %s', (_, offsets) => {
+  ['can index the gap but not the next batch', [0, 2 ** 31 - 10, 2 ** 31 + 5]],
+  ['cannot index the gap', [0, 2 ** 33]],
+])('a follower keeps the batches after a compaction gap when a segment %s', (_, offsets) => {
   const world = new TestWorld()
   const log = world.create()
   for (const baseOffset of offsets)

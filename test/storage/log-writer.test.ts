@@ -18,7 +18,7 @@ function listen(log: Log): string[] {
 }
 
 describe('writing to a log', () => {
-  it('trap 1: a full disk fails the append, leaves the log as it was, and heals by itself', () => {
+  it('rolls back an append on a full disk, and recovers by itself', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
@@ -35,7 +35,7 @@ describe('writing to a log', () => {
     expect(events).toEqual(['written 1', 'failed 1 56'])
     expect(world.content('00000000000000000000.log').length).toBe(998)
     expect(world.offsets(log, 0)).toEqual([0])
-    // The producer's state went back too: the same sequence is neither a duplicate nor out of order.
+    // The producer state was rolled back too, so the same sequence is accepted.
     world.append(log, sizedBatch(1_000, { producerId: 9n, producerEpoch: 0, baseSequence: 1 }))
     world.settle()
     expect([log.logEndOffset, log.writtenOffset]).toEqual([2, 2])
@@ -51,7 +51,7 @@ describe('writing to a log', () => {
     expect(world.open({ recoveryPoint: 0 }).logEndOffset).toBe(3)
   })
 
-  it('a full disk takes back also the gap that the leader’s compaction had left', () => {
+  it('rolls back a compaction gap on a full disk', () => {
     const world = new TestWorld()
     const log = world.create()
     world.append(log, testBatch())
@@ -68,7 +68,7 @@ describe('writing to a log', () => {
     expect(isClosed).toBe(true)
   })
 
-  it('a full disk in the middle of a roll takes the roll back', () => {
+  it('rolls back a roll on a full disk', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 2_500 })
     world.append(log, sizedBatch(1_000))
@@ -91,7 +91,7 @@ describe('writing to a log', () => {
     expect(world.open({ recoveryPoint: 0 }, { segmentBytes: 2_500 }).logEndOffset).toBe(8)
   })
 
-  it('what a short write had left does not come back behind a segment that is complete', () => {
+  it('a short write does not reappear at the end of a sealed segment', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 2_500 })
     world.append(log, sizedBatch(1_000))
@@ -107,12 +107,12 @@ describe('writing to a log', () => {
     log.requestDurable()
     world.settle()
     expect(log.durableOffset).toBe(2)
-    // Of every file as much as the disk may have had in between: the first change that no sync covered.
+    // Keep the first unsynced change of each file, an intermediate state that the disk may have had.
     world.disk.crashLeaving({ keepsNames: () => true, content: () => firstSteps(1) })
     expect(world.content('00000000000000000000.log').length).toBe(998)
   })
 
-  it('a large write is asynchronous, one at a time, and what arrives meanwhile goes together', () => {
+  it('writes large appends asynchronously, one at a time, and batches those that arrive meanwhile', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
@@ -128,7 +128,7 @@ describe('writing to a log', () => {
     expect(world.offsets(log, 0)).toEqual([0, 1, 2])
   })
 
-  it('an asynchronous write that fails takes back what was queued behind it', () => {
+  it('rolls back queued appends when an asynchronous write fails', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
@@ -144,7 +144,7 @@ describe('writing to a log', () => {
     expect(log.writtenOffset).toBe(1)
   })
 
-  it('an I/O error takes the directory offline: nothing is accepted or read any more', () => {
+  it('takes the directory offline after an I/O error', () => {
     const world = new TestWorld()
     const log = world.create()
     world.append(log, testBatch())
@@ -160,7 +160,7 @@ describe('writing to a log', () => {
     expect(world.read(log, 0)).toMatchObject({ ok: false, errorCode: 56 })
   })
 
-  it('an append for which no file can be opened is refused, and no duplicate when it comes again', async () => {
+  it('rejects an append if no file can be opened, and does not treat the retry as a duplicate', async () => {
     const world = new ManagedWorld()
     await world.start()
     const append = (baseSequence: number) =>
@@ -175,14 +175,14 @@ describe('writing to a log', () => {
     expect(append(1)).toMatchObject({ ok: true, duplicate: false, baseOffset: 1 })
   })
 
-  it('an append whose file was closed, and cannot be opened now, costs no other log of the directory', async () => {
+  it('keeps the directory online if an evicted file cannot be reopened', async () => {
     const world = new ManagedWorld()
     await world.start()
     const log = world.create()
     const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
     log.append(testBatch(), own)
     world.settle()
-    // As others needed the descriptor more.
+    // As if the pool had evicted the file.
     log.closeFiles()
     world.disk.fault = (operation) => (operation === 'open' ? 'EMFILE' : null)
     log.append(testBatch(), own)
@@ -195,7 +195,7 @@ describe('writing to a log', () => {
   it.each([
     ['ENOSPC', false],
     ['EMFILE', true],
-  ] as const)('tells of an abort though its index cannot be written: %s', async (code, hasIndex) => {
+  ] as const)('reports an abort although its index cannot be written: %s', async (code, hasIndex) => {
     const world = new ManagedWorld({ verifiesTransactions: false })
     await world.start()
     world.create()
@@ -222,7 +222,7 @@ describe('writing to a log', () => {
     expect(world.log().abortedTransactions(firstOffset, 100)).toEqual([])
   })
 
-  it('refuses appends while it is closed, and never takes one between the parts of a cut', () => {
+  it('rejects appends while closed or truncating', () => {
     const world = new TestWorld()
     const log = world.create()
     world.append(log, testBatch())
@@ -239,7 +239,7 @@ describe('writing to a log', () => {
     expect(world.open({ wasClean: true, recoveryPoint: 2 }).logEndOffset).toBe(2)
   })
 
-  it('trap 20: the buffer stays the log’s own until it is written', () => {
+  it('holds the buffer until it is written', () => {
     const world = new TestWorld()
     const log = world.create()
     let released = 0
@@ -252,8 +252,8 @@ describe('writing to a log', () => {
   })
 })
 
-describe('making a log durable', () => {
-  it('trap 6: a sync covers what was written before it began, and one sync serves all that wait', () => {
+describe('syncing a log', () => {
+  it('a sync covers only earlier writes, and all waiters share one sync', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
@@ -270,7 +270,7 @@ describe('making a log durable', () => {
     expect(world.disk.counts.get('sync')).toBe(2)
   })
 
-  it('trap 4: a durable append in a new segment survives a power cut, names included', () => {
+  it('a durable append in a new segment survives a power loss', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 1_000 })
     for (let i = 0; i < 10; i++) world.append(log, sizedBatch(400))
@@ -281,7 +281,7 @@ describe('making a log durable', () => {
     expect(world.open({ recoveryPoint: 0 }, { segmentBytes: 1_000 }).logEndOffset).toBe(10)
   })
 
-  it('trap 7: a failed sync is never tried again, and the directory goes offline', () => {
+  it('never retries a failed sync, and takes the directory offline', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
@@ -297,7 +297,7 @@ describe('making a log durable', () => {
     expect(world.disk.counts.get('sync')).toBeUndefined()
   })
 
-  it('waits for a file descriptor where none is left, and syncs then', () => {
+  it('waits for a file descriptor and then syncs', () => {
     const world = new TestWorld()
     const log = world.create()
     world.append(log, testBatch())
@@ -312,7 +312,7 @@ describe('making a log durable', () => {
     expect(log.durableOffset).toBe(1)
   })
 
-  it('goes on to sync names, too, for which no descriptor was left at first', () => {
+  it('retries a directory sync that had no file descriptor', () => {
     const world = new TestWorld()
     const log = world.create()
     world.disk.fault = (operation) => (operation === 'syncDirectory' ? 'EMFILE' : null)
@@ -324,7 +324,7 @@ describe('making a log durable', () => {
     expect(answers).toEqual([true])
   })
 
-  it('tells a waiter that its append can never be durable', () => {
+  it('notifies a waiter whose append can never be durable', () => {
     const world = new TestWorld()
     const log = world.create()
     const answers: boolean[] = []
@@ -339,7 +339,7 @@ describe('making a log durable', () => {
     expect(answers).toEqual([false, true])
   })
 
-  it('counts written offsets where flush.messages leaves durability to the system, and syncs when enough are written', () => {
+  it('with flush.messages, counts written offsets as persisted and syncs at the threshold', () => {
     const world = new TestWorld()
     const log = world.create({ durability: { kind: 'operating-system', flushMessages: 3, flushMs: 1_000 } })
     world.append(log, testBatch())
@@ -356,7 +356,7 @@ describe('making a log durable', () => {
     expect(log.durableOffset).toBe(4)
   })
 
-  it('a rolled segment becomes durable without being asked', () => {
+  it('syncs a rolled segment without a request', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 1_000 })
     for (let i = 0; i < 3; i++) world.append(log, sizedBatch(400))

@@ -3,7 +3,7 @@ import { sizedBatch, testBatch } from './support/batches.ts'
 import { TestWorld } from './support/world.ts'
 
 describe('a partition log', () => {
-  it('assigns offsets at once, writes at the end of the turn, and is durable when asked', () => {
+  it('assigns offsets at once, writes at the end of the turn and syncs on request', () => {
     const world = new TestWorld()
     const log = world.create()
     const events: string[] = []
@@ -42,7 +42,7 @@ describe('a partition log', () => {
     expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
-  it('reads whole batches up to the bound and the size, the first always whole', () => {
+  it('reads whole batches within the bound and size limit, and always the first batch', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 10_000 })
     for (let i = 0; i < 20; i++) world.append(log, sizedBatch(1_000))
@@ -67,7 +67,7 @@ describe('a partition log', () => {
     expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
-  it('is the same after a clean stop, after a kill, and after a power cut', () => {
+  it('is unchanged after a clean shutdown, a kill and a power loss', () => {
     const world = new TestWorld()
     let log = world.create({ segmentBytes: 5_000 })
     for (let i = 0; i < 20; i++) world.append(log, sizedBatch(1_000))
@@ -94,7 +94,7 @@ describe('a partition log', () => {
   it.each([
     [true, 2],
     [false, 1],
-  ])('begins a segment before a record has waited too long to be compacted: %j', (compacts, segmentCount) => {
+  ])('rolls within the maximum compaction lag: %j', (compacts, segmentCount) => {
     const world = new TestWorld()
     const log = world.create({ compacts, maxCompactionLagMs: 60_000 })
     for (const baseTimestamp of [1_000, 61_000, 61_001]) {
@@ -104,7 +104,7 @@ describe('a partition log', () => {
     expect(log.segmentCount).toBe(segmentCount)
   })
 
-  it('begins no segment with each record where the jitter is longer than one may wait to be compacted', () => {
+  it('does not roll on every record if the jitter exceeds the maximum compaction lag', () => {
     const world = new TestWorld()
     const log = world.create({ compacts: true, maxCompactionLagMs: 60_000, segmentJitterMs: 3_600_000 })
     for (let i = 0; i < 5; i++) {
@@ -114,7 +114,7 @@ describe('a partition log', () => {
     expect(log.segmentCount).toBe(1)
   })
 
-  it('cuts at an offset and goes on from there', () => {
+  it('truncates to an offset and continues from there', () => {
     const world = new TestWorld()
     const log = world.create({ segmentBytes: 5_000 })
     for (let i = 0; i < 20; i++) world.append(log, sizedBatch(1_000), { leaderEpoch: i < 8 ? 1 : 2 })

@@ -1,4 +1,4 @@
-/** Where a log begins may fall with a cut, and must not otherwise: what a checkpoint file says of it, and for how long. */
+/** The checkpointed log start offset may decrease with a truncation, and never otherwise. */
 import { expect, it } from 'vitest'
 import { limits } from '../../src/runtime/limits.ts'
 import { saveEpochs } from '../../src/storage/log-files.ts'
@@ -8,9 +8,9 @@ import { ManagedWorld } from './support/managed-world.ts'
 const FROM_LEADER = { origin: 'replica', leaderEpoch: 1, nowMs: 0 } as const
 
 it.each([
-  ['begins anew', 'truncateFullyAndStartAt'],
-  ['is cut below its start', 'truncateTo'],
-] as const)('a follower that %s keeps what it is sent then over a crash', async (_, cut) => {
+  ['restarts at a lower offset', 'truncateFullyAndStartAt'],
+  ['truncates below its start', 'truncateTo'],
+] as const)('a follower that %s keeps later appends across a crash', async (_, method) => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -21,7 +21,7 @@ it.each([
   log.setHighWatermark(4)
   log.deleteRecordsBefore(3)
   await world.checkpoint()
-  log[cut](0, () => {})
+  log[method](0, () => {})
   world.clock.advance(10)
   for (let baseOffset = 0; baseOffset < 5; baseOffset++)
     log.append(testBatch({ baseOffset, leaderEpoch: 1 }), FROM_LEADER)
@@ -33,7 +33,7 @@ it.each([
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([0, 5])
 })
 
-it('a log start that was taken back with what found no room hides nothing after a crash', async () => {
+it('a log start offset that was rolled back on a full disk hides nothing after a crash', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -67,7 +67,7 @@ it('a log start that was taken back with what found no room hides nothing after 
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([1, 2])
 })
 
-it('a log start is not forgotten with segments that a power cut brings back', async () => {
+it('the log start offset survives a power loss that restores deleted segments', async () => {
   const world = new ManagedWorld({ segmentBytes: 100 })
   await world.start()
   const log = world.create()
@@ -79,7 +79,8 @@ it('a log start is not forgotten with segments that a power cut brings back', as
   log.deleteRecordsBefore(3)
   await world.checkpoint()
   log.upkeep.applyRetention(0)
-  // The name of the first segment tells it now, but only to who sees that the others are gone.
+  // The first segment's name now implies the log start offset, but only while the earlier segments stay
+  // deleted.
   expect(log.state.segments.first.baseOffset).toBe(3)
   await world.checkpoint()
   world.kill(() => 0)
@@ -87,8 +88,8 @@ it('a log start is not forgotten with segments that a power cut brings back', as
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([3, 5])
 })
 
-it('a log start beyond what a power cut has left hides nothing that comes in its place', async () => {
-  // Written is enough here: records that were deleted may never have been on the disk.
+it('a log start offset above the log end after a power loss does not hide new appends', async () => {
+  // With relaxed durability, deleted records may never have been synced.
   const durability = { kind: 'operating-system', flushMessages: 1_000, flushMs: 60_000 } as const
   const world = new ManagedWorld({ durability })
   await world.start()
@@ -115,7 +116,7 @@ it('a log start beyond what a power cut has left hides nothing that comes in its
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([2, 5])
 })
 
-it('the epoch of records is known that came back because only the epochs had been saved', async () => {
+it('recovers the epoch of records that reappear because only the epochs were checkpointed', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()

@@ -21,7 +21,7 @@ async function settled<T>(world: TestWorld, promise: Promise<T>): Promise<T> {
 }
 
 describe('snapshots of the metadata log', () => {
-  it('come back as they were written, the newest first', async () => {
+  it('round-trip, and are listed newest first', async () => {
     const world = new TestWorld()
     const snapshots = store(world)
     expect(snapshots.latest()).toBeNull()
@@ -37,7 +37,7 @@ describe('snapshots of the metadata log', () => {
     expect(snapshots.list()).toEqual([{ endOffset: 3_100, epoch: 4 }])
   })
 
-  it('trap 14: one that is torn at any byte is none, and the older one counts', async () => {
+  it('are ignored if torn at any byte, in favour of the older one', async () => {
     const world = new TestWorld()
     const snapshots = store(world)
     await settled(world, snapshots.write(10, 1, [Buffer.from('old')], NOW))
@@ -51,7 +51,7 @@ describe('snapshots of the metadata log', () => {
     expect(snapshots.latest()).toMatchObject({ endOffset: 10, values: [Buffer.from('old')] })
   })
 
-  it('a power cut leaves the new one whole or not at all', async () => {
+  it('are complete or absent after a power loss', async () => {
     const world = new TestWorld()
     const snapshots = store(world)
     world.disk.syncDirectorySync('/data')
@@ -61,7 +61,7 @@ describe('snapshots of the metadata log', () => {
     expect(snapshots.latest()).toMatchObject({ endOffset: 20 })
   })
 
-  it('one for which there is no room takes none', async () => {
+  it('leave no partial file on a full disk', async () => {
     const world = new TestWorld()
     const snapshots = store(world)
     const usedBytes = world.disk.usedBytes()
@@ -73,14 +73,14 @@ describe('snapshots of the metadata log', () => {
     expect(world.disk.usedBytes()).toBe(usedBytes)
   })
 
-  it('writes the frame that Kafka writes, byte for byte, and reads all of Kafka’s own', () => {
+  it("match Kafka's header and footer byte for byte, and Kafka's own can be read", () => {
     const clean = unpack('whole-clean')
     const folder = join(clean.path, '__cluster_metadata-0')
-    const kafkas = readFileSync(join(folder, '00000000000000000097-0000000001.checkpoint'))
-    expect(decodeSnapshot(kafkas)?.values.length).toBe(50)
+    const goldenBatch = readFileSync(join(folder, '00000000000000000097-0000000001.checkpoint'))
+    expect(decodeSnapshot(goldenBatch)?.values.length).toBe(50)
     const bootstrap = readFileSync(join(clean.path, 'bootstrap.checkpoint'))
     expect(decodeSnapshot(bootstrap)?.values.length).toBe(6)
-    // Header and footer of the bootstrap snapshot, whose times stand in their batch headers.
+    // The header and footer of the bootstrap snapshot take their timestamps from their batch headers.
     const timeOf = (at: number): number => Number(bootstrap.readBigInt64BE(at + 27))
     const [header] = [...snapshotBatches(0, [], 0, timeOf(0))]
     expect(header?.equals(bootstrap.subarray(0, 83))).toBe(true)
@@ -89,7 +89,7 @@ describe('snapshots of the metadata log', () => {
     clean.remove()
   })
 
-  it('takes a snapshot from another node piece by piece, and only when it is whole', async () => {
+  it('are fetched in chunks and installed only if complete', async () => {
     const world = new TestWorld()
     const snapshots = store(world)
     const id = { endOffset: 7, epoch: 2 }
@@ -97,7 +97,7 @@ describe('snapshots of the metadata log', () => {
     const pieces: Buffer[] = []
     for (let position = 0, isLast = false; !isLast; ) {
       const piece = await settled(world, snapshots.readPiece(id, position, 100))
-      if (piece === null) return expect.unreachable('a piece cannot be read')
+      if (piece === null) return expect.unreachable('a chunk cannot be read')
       pieces.push(piece.bytes)
       position += piece.bytes.length
       isLast = piece.isLast

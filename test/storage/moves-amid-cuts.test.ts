@@ -1,4 +1,4 @@
-/** Partitions that are cut while they move to another directory: what is cut must not come back with the copy. */
+/** Truncation during a move between log directories. The future log must not restore truncated records. */
 import { expect, it } from 'vitest'
 import { ReplicaMove } from '../../src/storage/replica-move.ts'
 import { testBatch } from './support/batches.ts'
@@ -8,7 +8,7 @@ import { TestClock } from './support/world.ts'
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 const SENT = { producerId: 7n, producerEpoch: 0 }
 
-/** Three records that are on the disk, and a copy that has them too. */
+/** Three durable records, and a future log that has them too. */
 async function copied(): Promise<ManagedWorld> {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
@@ -26,7 +26,7 @@ async function copied(): Promise<ManagedWorld> {
   return world
 }
 
-it('a copy does not take the place of a log that is being cut', async () => {
+it('a future log is not promoted during a truncation', async () => {
   const world = await copied()
   world.log().truncateTo(1, () => {})
   new ReplicaMove(world.manager, world.clock, 't', 0, () => {}).start()
@@ -34,7 +34,7 @@ it('a copy does not take the place of a log that is being cut', async () => {
   expect([world.log().directoryPath, world.log().logEndOffset]).toEqual(['/b', 1])
 })
 
-it('a copy keeps no producers of a log that was cut wholly', async () => {
+it('a future log drops its producer state when the source is fully truncated', async () => {
   const world = await copied()
   world.log().truncateFullyAndStartAt(2, () => {})
   world.settle()
@@ -48,7 +48,7 @@ it('a copy keeps no producers of a log that was cut wholly', async () => {
   expect(world.log().activeProducers()).toEqual([])
 })
 
-it('what was deleted while a partition moved stays deleted, though the process died before the end and after it', async () => {
+it('records deleted during a move stay deleted across crashes before and after the promotion', async () => {
   const world = await copied()
   world.log().setHighWatermark(3)
   world.log().deleteRecordsBefore(2)
@@ -68,7 +68,7 @@ it('what was deleted while a partition moved stays deleted, though the process d
   expect([world.log().directoryPath, world.log().logStartOffset]).toEqual(['/b', 2])
 })
 
-it('the copy of a topic with a very long name is found again after a restart', async () => {
+it('the future log of a topic with a very long name is found after a restart', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   const topic = 't'.repeat(249)
@@ -79,7 +79,7 @@ it('the copy of a topic with a very long name is found again after a restart', a
   expect(world.manager.futureLog(topic, 0)?.directoryPath).toBe('/b')
 })
 
-it('a move brings back nothing that was deleted where a power cut had left no more of the copy than its folder', async () => {
+it('a move restores no deleted records after a power loss left only the future directory', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   for (let i = 0; i < 5; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
@@ -100,7 +100,7 @@ it('a move brings back nothing that was deleted where a power cut had left no mo
   expect([world.log().directoryPath, world.log().logStartOffset]).toEqual(['/b', 3])
 })
 
-it('a move rests while its original is cut only in part', async () => {
+it('a move backs off while its source is partly truncated', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   for (let i = 0; i < 3; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
@@ -127,7 +127,7 @@ it('a move rests while its original is cut only in part', async () => {
   expect([world.log().directoryPath, world.log().logStartOffset]).toEqual(['/b', 9])
 })
 
-it('a partition that is deleted while a move reads it costs no directory', async () => {
+it('deleting a partition while a move reads it fails no directory', async () => {
   const world = new ManagedWorld({ fileDeleteDelayMs: 5 }, ['/a', '/b'])
   await world.start()
   world.create().append(testBatch({ ...SENT, baseSequence: 0 }), OPTIONS)
@@ -143,7 +143,7 @@ it('a partition that is deleted while a move reads it costs no directory', async
   expect(world.manager.directories.map(({ isOffline }) => isOffline)).toEqual([false, false])
 })
 
-it('a move away from a disk that fails leaves the other one alone', async () => {
+it('a move away from a failing disk keeps the target directory online', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   world.create().append(testBatch({ ...SENT, baseSequence: 0 }), OPTIONS)

@@ -19,7 +19,7 @@ function pool(filesMax: number): { world: TestWorld; files: OpenFiles; file: (na
 }
 
 describe('open files', () => {
-  it('are bounded: what was not used lately is closed, and opens again by itself', () => {
+  it('are limited by evicting idle files, which reopen on demand', () => {
     const { files, file } = pool(3)
     const all = ['a', 'b', 'c', 'd', 'e'].map(file)
     for (const one of all) one.useOrCreate().writeSync([Buffer.from('x')], 0)
@@ -28,7 +28,7 @@ describe('open files', () => {
     expect(files.openCount).toBe(3)
   })
 
-  it('stay open while an asynchronous call is under way, and close when it is back', () => {
+  it('stay open until an asynchronous call completes', () => {
     const { world, files, file } = pool(2)
     const held = file('held')
     const handle = held.pin()
@@ -43,7 +43,7 @@ describe('open files', () => {
     expect(world.disk.status('/data/held')?.sizeBytes).toBe(1)
   })
 
-  it('make room and try again when the system has no descriptor left', () => {
+  it('are evicted for a retry when the process is out of descriptors', () => {
     const { world, files, file } = pool(100)
     for (let i = 0; i < 8; i++) file(`f${i}`).use()
     const late = file('late')
@@ -53,7 +53,7 @@ describe('open files', () => {
     expect(files.openCount).toBe(5)
   })
 
-  it('follow a file that is renamed', () => {
+  it('follow a rename', () => {
     const { world, file } = pool(10)
     const one = file('old')
     one.use().writeSync([Buffer.from('x')], 0)
@@ -64,7 +64,7 @@ describe('open files', () => {
     expect(one.use().sizeBytes()).toBe(1)
   })
 
-  it('serve many more logs than may be open', async () => {
+  it('serve many more logs than the limit', async () => {
     const world = new ManagedWorld({ segmentBytes: 2_000, indexIntervalBytes: 300 })
     await world.start()
     const logs = Array.from({ length: 60 }, (_, partition) => world.create(partition))
@@ -80,11 +80,11 @@ describe('open files', () => {
   })
 })
 
-it('a log that no descriptor is left for costs no other log of the directory', async () => {
+it('keep other logs online when one log gets no descriptor', async () => {
   const world = new ManagedWorld()
   await world.start()
   world.create(0)
-  // To remove a folder one is needed too.
+  // Removing a directory needs a descriptor too.
   world.disk.fault = (operation) => (operation === 'open' || operation === 'remove' ? 'EMFILE' : null)
   expect(world.manager.create('t', 1, null)).toMatchObject({ ok: false, reason: 'disk-failed' })
   world.disk.fault = () => null
@@ -92,7 +92,7 @@ it('a log that no descriptor is left for costs no other log of the directory', a
 })
 
 describe('read buffers', () => {
-  it('trap 20: are lent once at a time', () => {
+  it('have one user at a time', () => {
     const buffers = new BufferPool()
     const one = buffers.acquire(5_000)
     expect(one.length).toBe(16_384)

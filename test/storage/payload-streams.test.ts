@@ -15,7 +15,7 @@ const records = Array.from({ length: 2_000 }, (_, n) => ({
   headers: [{ key: 'h', value: Buffer.from(String(n)) }],
 }))
 
-const fate: BatchRetention = {
+const retention: BatchRetention = {
   discardsRecords: false,
   keepsEmpty: false,
   isEmptyMarker: false,
@@ -36,10 +36,10 @@ describe.each(['thread pool', 'thread pool of Node.js 20', 'calling thread'])('o
 
   it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)('%s', async (compression) => {
     const batch = buildBatch(records, { compression })
-    const filtered = await filterBatch(batch, fate, streams)
+    const filtered = await filterBatch(batch, retention, streams)
     if (filtered.kind !== 'replace') throw new Error(filtered.kind)
     expect(contents(filtered.bytes)).toEqual(contents(batch).filter((_, n) => n % 3 !== 0))
-    expect((await filterBatch(batch.subarray(0, -9), fate, streams)).kind).toBe('fault')
+    expect((await filterBatch(batch.subarray(0, -9), retention, streams)).kind).toBe('fault')
     const rewrite = { codec: compression, level: null, sizeBytes: null, batchBytesMax: 100 }
     expect(await streams.rewrite(batch, rewrite)).toBe('too-large')
   })

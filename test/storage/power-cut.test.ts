@@ -1,6 +1,6 @@
 /**
- * The promise itself, as a property: whatever is done to a log and whenever the power fails, what was announced
- * durable comes back, nothing comes back that was never appended, and what is derived agrees with the batches.
+ * The durability guarantee as a property. After any operations and a power loss at any moment, all durable
+ * data is present, nothing appears that was never appended, and derived data matches the batches.
  */
 import { describe, expect, it } from 'vitest'
 import type { Log } from '../../src/storage/log.ts'
@@ -14,11 +14,11 @@ interface Appended {
   readonly crc: number
 }
 
-/** What a test knows of a log from the outside. */
-class Witness {
-  /** Every batch that was ever accepted, by its identity. */
+/** An external model of the log. */
+class LogModel {
+  /** The identity of every batch that was ever accepted. */
   readonly everAppended = new Set<string>()
-  /** What the log holds now if nothing goes wrong. */
+  /** The expected content of the log if no fault occurs. */
   live: Appended[] = []
   durableOffset = 0
   sequence = 0
@@ -39,23 +39,23 @@ class Witness {
     this.live.push(appended)
   }
 
-  cut(offset: number): void {
+  truncate(offset: number): void {
     this.live = this.live.filter((appended) => appended.offset < offset)
     this.durableOffset = Math.min(this.durableOffset, offset)
-    // A producer whose batches were cut starts over with a new epoch, as the broker would make it.
+    // After a truncation, the producer restarts with a new epoch, as the broker would require.
     this.epoch++
     this.sequence = 0
   }
 }
 
-function step(world: ManagedWorld, log: Log, witness: Witness, roll: (limit: number) => number): void {
+function step(world: ManagedWorld, log: Log, model: LogModel, roll: (limit: number) => number): void {
   switch (roll(12)) {
     case 0:
     case 1:
     case 2:
     case 3:
     case 4:
-      for (let i = 0; i <= roll(4); i++) witness.append(log, roll)
+      for (let i = 0; i <= roll(4); i++) model.append(log, roll)
       break
     case 5:
       log.requestDurable()
@@ -81,7 +81,7 @@ function step(world: ManagedWorld, log: Log, witness: Witness, roll: (limit: num
       })
       world.clock.advance(200)
       expect(isDone).toBe(true)
-      witness.cut(log.logEndOffset)
+      model.truncate(log.logEndOffset)
       break
     }
     default:
@@ -113,14 +113,14 @@ async function runSeed(seed: number): Promise<void> {
   )
   await world.start()
   world.create()
-  const witness = new Witness()
-  for (let life = 0; life < 3; life++) {
+  const model = new LogModel()
+  for (let incarnation = 0; incarnation < 3; incarnation++) {
     const log = world.log()
     expect(log.damage).toBeNull()
     log.setListener({
       written() {},
       durable: (end) => {
-        witness.durableOffset = Math.max(witness.durableOffset, end)
+        model.durableOffset = Math.max(model.durableOffset, end)
       },
       failed: () => {
         throw new Error('nothing may fail here')
@@ -130,46 +130,46 @@ async function runSeed(seed: number): Promise<void> {
         throw new Error(reason)
       },
     })
-    for (let i = 0; i <= roll(40); i++) step(world, log, witness, roll)
+    for (let i = 0; i <= roll(40); i++) step(world, log, model, roll)
     if (roll(4) === 0) await world.stop()
     else world.kill(roll(3) === 0 ? undefined : roll)
     await world.start()
     const after = world.manager.log('t', 0)
     if (after === null) {
-      // A folder whose creation was never synced may be gone; then nothing was promised.
-      expect(witness.durableOffset).toBe(0)
+      // A directory that was never synced may be lost, but then nothing was reported durable.
+      expect(model.durableOffset).toBe(0)
       world.create()
-      witness.cut(0)
+      model.truncate(0)
       continue
     }
-    expect(after.damage, `seed ${seed} life ${life}`).toBeNull()
+    expect(after.damage, `seed ${seed} incarnation ${incarnation}`).toBeNull()
     const found = batchesIn(world.read(after, after.logStartOffset))
     for (const batch of found) {
-      expect(witness.everAppended.has(`${batch.baseOffset} ${batch.leaderEpoch} ${batch.crc}`)).toBe(true)
+      expect(model.everAppended.has(`${batch.baseOffset} ${batch.leaderEpoch} ${batch.crc}`)).toBe(true)
     }
     const kept = new Set(found.map((batch) => `${batch.baseOffset} ${batch.crc}`))
-    for (const promised of witness.live) {
-      if (promised.offset >= witness.durableOffset || promised.offset < after.logStartOffset) continue
+    for (const promised of model.live) {
+      if (promised.offset >= model.durableOffset || promised.offset < after.logStartOffset) continue
       expect(
         kept.has(`${promised.offset} ${promised.crc}`),
-        `seed ${seed} life ${life} offset ${promised.offset}`,
+        `seed ${seed} incarnation ${incarnation} offset ${promised.offset}`,
       ).toBe(true)
     }
-    expect(after.logEndOffset).toBeGreaterThanOrEqual(witness.durableOffset)
+    expect(after.logEndOffset).toBeGreaterThanOrEqual(model.durableOffset)
     checkDerived(after, found)
-    witness.live = found.map((batch) => ({
+    model.live = found.map((batch) => ({
       offset: batch.baseOffset,
       epoch: batch.leaderEpoch,
       crc: batch.crc,
     }))
-    witness.epoch = Math.max(witness.epoch, after.latestLeaderEpoch) + 1
-    witness.sequence = 0
+    model.epoch = Math.max(model.epoch, after.latestLeaderEpoch) + 1
+    model.sequence = 0
   }
   world.kill()
 }
 
-describe('a power cut at any moment', () => {
-  it('loses nothing that was announced durable, and brings back nothing that was not appended', async () => {
+describe('a power loss at any moment', () => {
+  it('loses nothing that was reported durable, and adds nothing that was not appended', async () => {
     for (let seed = 1; seed <= 400; seed++) {
       try {
         await runSeed(seed)
@@ -182,9 +182,9 @@ describe('a power cut at any moment', () => {
 
 it.each([
   ['by this process', () => {}],
-  ['by one that died', (world: ManagedWorld) => world.kill()],
-  ['by one that stopped in order', (world: ManagedWorld) => world.stop()],
-])('a log that was made %s knows its topic once something in it is durable', async (_, end) => {
+  ['by a process that crashed', (world: ManagedWorld) => world.kill()],
+  ['by a process that shut down gracefully', (world: ManagedWorld) => world.stop()],
+])('a log created %s keeps its topic id once a record is durable', async (_, end) => {
   const world = new ManagedWorld()
   await world.start()
   const { topicId } = world.create()
@@ -199,7 +199,7 @@ it.each([
   expect([world.log().logEndOffset, world.log().topicId]).toEqual([1, topicId])
 })
 
-it('an empty log still knows its topic and where it begins once that counts as durable', async () => {
+it('an empty log keeps its topic id and start offset once that offset is durable', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -207,7 +207,7 @@ it('an empty log still knows its topic and where it begins once that counts as d
   log.truncateFullyAndStartAt(7, () => {
     isOver = true
   })
-  // Nobody asks for it: no record may come for long.
+  // No sync is requested, because no record may follow for a long time.
   while (!isOver || log.durableOffset < 7) world.clock.advance(1)
   world.kill(() => 0)
   await world.start()
@@ -218,7 +218,7 @@ it('an empty log still knows its topic and where it begins once that counts as d
   ])
 })
 
-it('times are found after a power cut that follows a clean stop', async () => {
+it('timestamp lookups work after a clean shutdown and a power loss', async () => {
   for (let seed = 0; seed < 20; seed++) {
     const world = new ManagedWorld({ indexIntervalBytes: 100 })
     await world.start()
@@ -237,7 +237,7 @@ it('times are found after a power cut that follows a clean stop', async () => {
   }
 })
 
-it('a time is found after a power cut though its segment was completed while the indexes were synced', async () => {
+it('a timestamp lookup works after a power loss if the segment was sealed during an index sync', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false, indexIntervalBytes: 50 })
   await world.start()
   const log = world.create()
@@ -265,7 +265,7 @@ it('a time is found after a power cut though its segment was completed while the
   expect(found).toEqual([2])
 })
 
-it('a partition survives whose folder was made by a process that was killed before it had synced anything', async () => {
+it('a partition survives if its creator was killed before syncing anything', async () => {
   const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
   const world = new ManagedWorld({}, ['/data', '/other'])
   await world.start()
@@ -284,7 +284,7 @@ it('a partition survives whose folder was made by a process that was killed befo
   expect([0, 1].map((partition) => world.manager.log('t', partition)?.logEndOffset)).toEqual([2, 2])
 })
 
-it('a gap that the leader had compacted is no damage where a power cut leaves zeros behind it', async () => {
+it('a compaction gap followed by zeros from a power loss is not corruption', async () => {
   const world = new ManagedWorld({ compacts: true })
   await world.start()
   const fetched = { origin: 'replica', leaderEpoch: 0, nowMs: 0 } as const

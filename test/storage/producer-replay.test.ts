@@ -1,4 +1,6 @@
-/** Transactions of which a crash has left the log, the index of aborts, or a snapshot, and not the others. */
+/**
+ * Transaction recovery when a crash preserves only some of the log, the transaction index and the snapshot.
+ */
 import { expect, it } from 'vitest'
 import { type ContentStep, firstSteps } from '../../src/runtime/crash-survival.ts'
 import type { MemoryDisk } from '../../src/runtime/memory-disk.ts'
@@ -9,10 +11,10 @@ import { ManagedWorld } from './support/managed-world.ts'
 const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
 const marker = (commits: boolean) => markerBatch({ producerId: 9n, producerEpoch: 0, commits })
 
-/** An entry of an index of aborts. */
+/** Matches the write of a transaction index entry. */
 const isAbort = (step: ContentStep): boolean => step.kind === 'write' && step.bytes.length === 34
 
-/** A transaction with a record in each of two segments; nothing tells that it is open where the second begins. */
+/** A transaction with a record in each of two segments, and no snapshot at the start of the second. */
 async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld> {
   const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
   await world.start()
@@ -27,7 +29,7 @@ async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld
   return world
 }
 
-it('an abort hides also what a power cut brings back of its transaction', async () => {
+it('an abort also covers the records that a power loss restores', async () => {
   const world = await withTransaction(marker(false))
   expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.kill(() => 0)
@@ -36,7 +38,7 @@ it('an abort hides also what a power cut brings back of its transaction', async 
   expect(world.log().abortedTransactions(0, 3)).toEqual([{ producerId: 9n, firstOffset: 0 }])
 })
 
-it('a transaction is open again when a power cut takes its end', async () => {
+it('a transaction reopens when a power loss removes its marker', async () => {
   const world = await withTransaction()
   world.log().append(marker(true), OWN)
   world.clock.turn()
@@ -47,7 +49,7 @@ it('a transaction is open again when a power cut takes its end', async () => {
   expect([world.log().logStartOffset, world.log().lastStableOffset]).toEqual([0, 0])
 })
 
-it('an abort that was on the disk does not leave it while a start reads the producers again', async () => {
+it('a synced abort stays on disk while startup replays the producers', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const producer = { producerId: 9n, producerEpoch: 0, attributes: 0x10 }
@@ -63,7 +65,7 @@ it('an abort that was on the disk does not leave it while a start reads the prod
   world.log().whenDurable(() => {})
   world.clock.advance(10)
   world.kill()
-  // Of all files what was written last came to the disk, but for the index of aborts.
+  // The last write of every file reached the disk, except for the transaction index.
   world.disk.crashLeaving({
     keepsNames: () => true,
     content: (_file, steps) => firstSteps(steps.some(isAbort) ? steps.findIndex(isAbort) : steps.length),
@@ -72,7 +74,7 @@ it('an abort that was on the disk does not leave it while a start reads the prod
   expect(world.log().abortedTransactions(0, 2)).toEqual([{ producerId: 9n, firstOffset: 0 }])
 })
 
-it('an abort of which a power cut has left the index alone hides nothing that is appended in its place', async () => {
+it('an index entry for a lost abort does not hide later appends', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const sent = { producerId: 9n, producerEpoch: 0, attributes: 0x10, baseSequence: 0 }
@@ -91,7 +93,7 @@ it('an abort of which a power cut has left the index alone hides nothing that is
   expect(world.log().abortedTransactions(0, 2)).toEqual([])
 })
 
-it('an index of aborts of which a power cut has left zeros tells of those alone that there were', async () => {
+it('ignores zeros that a power loss left in a transaction index', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const log = world.create()
@@ -114,7 +116,7 @@ it('an index of aborts of which a power cut has left zeros tells of those alone 
   expect(world.log().abortedTransactions(0, 3)).toEqual([{ producerId: 9n, firstOffset: 1 }])
 })
 
-it('an abort is told of as long as its batches are there, wherever the process died that removed them', async () => {
+it('an abort is reported while its batches exist, wherever their deletion crashed', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
   await world.start()
   const log = world.create()

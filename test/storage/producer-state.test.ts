@@ -35,7 +35,7 @@ const two = { records: [{ value: 'a' }, { value: 'b' }] }
 const transactional = { attributes: 0x10 }
 
 describe('idempotent producers', () => {
-  it('trap 15: a repeated batch answers its original offsets, within a window of five', () => {
+  it('get the original offsets for a duplicate of any of the last five batches', () => {
     const producer = new Producer()
     for (let i = 0; i < 7; i++)
       expect(producer.send(i * 2, two)).toMatchObject({ baseOffset: i * 2, duplicate: false })
@@ -53,7 +53,7 @@ describe('idempotent producers', () => {
     expect(producer.log.logEndOffset).toBe(14)
   })
 
-  it('observed 10: a gap is out of order, a batch that only overlaps too, an unknown producer may begin anywhere', () => {
+  it('get an out-of-order error for a gap or an overlap, but may start at any sequence', () => {
     const producer = new Producer()
     expect(producer.send(5)).toMatchObject({ ok: true })
     expect(producer.send(7)).toMatchObject({ ok: false, errorCode: 45 })
@@ -61,7 +61,7 @@ describe('idempotent producers', () => {
     expect(producer.send(6)).toMatchObject({ ok: true, baseOffset: 1 })
   })
 
-  it('begin again with their first batch when that was taken back, not with what was under way behind it', () => {
+  it('must resend a rolled-back first batch before later ones', () => {
     const producer = new Producer()
     producer.world.disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null)
     producer.send(0, two)
@@ -73,7 +73,7 @@ describe('idempotent producers', () => {
     expect(producer.send(2)).toMatchObject({ ok: true, baseOffset: 2 })
   })
 
-  it('fences older epochs, and lets a newer one begin at sequence 0 only', () => {
+  it('are fenced by a newer epoch, which must start at sequence 0', () => {
     const producer = new Producer()
     producer.send(0, { producerEpoch: 3 })
     expect(producer.send(1, { producerEpoch: 2 })).toMatchObject({ ok: false, errorCode: 47 })
@@ -82,7 +82,7 @@ describe('idempotent producers', () => {
     expect(producer.send(1, { producerEpoch: 3 })).toMatchObject({ ok: false, errorCode: 47 })
   })
 
-  it('trap 15: sequences wrap at 2^31 - 1, inside a batch too', () => {
+  it('wrap their sequence at 2^31 - 1, also inside a batch', () => {
     expect(sequenceAfter(SEQUENCE_MAX - 1, 3)).toBe(1)
     expect(sequenceBefore(1, 3)).toBe(SEQUENCE_MAX - 1)
     expect(sequenceAfter(5, 0)).toBe(5)
@@ -96,7 +96,7 @@ describe('idempotent producers', () => {
     expect(other.send(SEQUENCE_MAX - 1, three)).toMatchObject({ duplicate: true, baseOffset: 0 })
   })
 
-  it('several batches of one call count one after another, or none of them', () => {
+  it('append several batches in order, or none of them', () => {
     const producer = new Producer()
     const batch = (sequence: number): Buffer =>
       testBatch({ producerId: 7n, producerEpoch: 0, baseSequence: sequence })
@@ -109,7 +109,7 @@ describe('idempotent producers', () => {
     expect(producer.send(2)).toMatchObject({ ok: true, baseOffset: 2 })
   })
 
-  it('trap 15: the whole window survives a clean stop, a kill and a cut', () => {
+  it('keep their five recent batches across a clean shutdown, a kill and a truncation', () => {
     const producer = new Producer()
     const { world } = producer
     for (let i = 0; i < 8; i++) producer.send(i)
@@ -142,7 +142,7 @@ describe('idempotent producers', () => {
     )
   })
 
-  it('are forgotten after their expiration, but not with an open transaction', () => {
+  it('expire unless they have an open transaction', () => {
     const producer = new Producer({ producerIdExpirationMs: 1_000, verifiesTransactions: false })
     const { nowMs } = producer.world.clock
     producer.send(0)
@@ -152,7 +152,7 @@ describe('idempotent producers', () => {
     expect(producer.log.expireProducers(nowMs + 99_000)).toBe(0)
   })
 
-  it('are not silent because their records are old: a repeated one is still known', () => {
+  it('do not expire because of old record timestamps', () => {
     const producer = new Producer()
     const old = { baseTimestamp: producer.world.clock.nowMs - 30 * 86_400_000 }
     producer.send(0, old)
@@ -160,7 +160,7 @@ describe('idempotent producers', () => {
     expect(producer.send(0, old)).toMatchObject({ ok: true, duplicate: true })
   })
 
-  it('snapshots are void when torn, and a Kafka would read our last row of each producer', () => {
+  it('have snapshots that are invalid when torn, and readable by Kafka', () => {
     const entry = {
       producerId: 7n,
       producerEpoch: 2,
@@ -204,7 +204,7 @@ describe('transactions', () => {
     expect(log.abortedTransactions(0, 10)).toEqual([])
   })
 
-  it('that were aborted are told to readers of their range, over a restart and not over a cut', () => {
+  it('are reported as aborted for their range, after a restart but not after a truncation', () => {
     const producer = new Producer({ verifiesTransactions: false })
     const { log, world } = producer
     producer.send(0, transactional)
@@ -231,7 +231,7 @@ describe('transactions', () => {
     expect(again.lastStableOffset).toBe(0)
   })
 
-  it('trap 17: markers are fenced by coordinator and producer epoch', () => {
+  it('have their markers fenced by coordinator and producer epoch', () => {
     const producer = new Producer({ verifiesTransactions: false })
     producer.send(0, transactional)
     expect(producer.end(true, 0, {}, 5)).toMatchObject({ ok: true })
@@ -242,7 +242,7 @@ describe('transactions', () => {
     expect(producer.end(true, 1, { transactionVersion: 2 }, 5)).toMatchObject({ ok: true })
   })
 
-  it('observed 15: after a marker with a higher epoch the next transaction starts at sequence 0, and nothing old matches', () => {
+  it('restart at sequence 0 after a marker with a higher epoch', () => {
     const producer = new Producer({ verifiesTransactions: false })
     producer.send(0, transactional)
     producer.end(false, 1, { transactionVersion: 2 })
@@ -257,13 +257,13 @@ describe('transactions', () => {
     })
   })
 
-  it('refuse plain batches of their producer while they are open', () => {
+  it('reject non-transactional batches from their producer while open', () => {
     const producer = new Producer({ verifiesTransactions: false })
     producer.send(0, transactional)
     expect(producer.send(1)).toMatchObject({ ok: false, errorCode: 48 })
   })
 
-  it('trap 17: begin only with the coordinator’s word, and an abort in between voids it', () => {
+  it('need verification to start, which an abort invalidates', () => {
     const producer = new Producer()
     const { log } = producer
     expect(producer.send(0, transactional)).toMatchObject({ ok: false, errorCode: 48 })
@@ -286,7 +286,7 @@ describe('transactions', () => {
     expect(producer.world.append(log, coordinators, { origin: 'coordinator' })).toMatchObject({ ok: true })
   })
 
-  it('go back with a write that failed: start, end and abort', () => {
+  it('roll back their start, commit and abort after a failed write', () => {
     const producer = new Producer({ verifiesTransactions: false })
     const { log, world } = producer
     producer.send(0, transactional)

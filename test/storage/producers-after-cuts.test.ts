@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { markerBatch, testBatch } from './support/batches.ts'
 import { ManagedWorld } from './support/managed-world.ts'
 
-it('an abort that a cut took hides nothing after a clean stop and a power cut', async () => {
+it('a truncated abort hides nothing after a clean shutdown and a power loss', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const transact = (producerEpoch: number, commits: boolean): void => {
@@ -13,7 +13,7 @@ it('an abort that a cut took hides nothing after a clean stop and a power cut', 
     world.log().whenDurable(() => {})
     world.settle()
   }
-  // The youngest record comes first: the other indexes do not change any more, and need no sync.
+  // The max timestamp comes first, so the other indexes do not change again and need no sync.
   world.create().append(testBatch({ baseTimestamp: 5_000 }), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   await world.stop()
   await world.start()
@@ -28,7 +28,7 @@ it('an abort that a cut took hides nothing after a clean stop and a power cut', 
   expect([world.log().logEndOffset, world.log().abortedTransactions(0, 3)]).toEqual([3, []])
 })
 
-it('a cut that cannot tell what producers did before it leaves the log damaged from there on', async () => {
+it('a truncation that cannot replay the producer state marks the log as corrupt', async () => {
   const world = new ManagedWorld({ segmentBytes: 3 * 90 })
   await world.start()
   const log = world.create()
@@ -40,7 +40,7 @@ it('a cut that cannot tell what producers did before it leaves the log damaged f
   world.disk.corrupt('/data/t-0/00000000000000000000.log', batch(0).length + 8, Buffer.alloc(4))
   for (const { name } of world.disk.list('/data/t-0'))
     if (name.endsWith('.snapshot')) world.disk.remove(`/data/t-0/${name}`)
-  // What is committed is not kept in mind.
+  // Committed batches have no undo records.
   log.setHighWatermark(5)
   log.truncateTo(4, () => {})
   world.settle()
@@ -52,7 +52,7 @@ it('a cut that cannot tell what producers did before it leaves the log damaged f
   expect(next).toMatchObject({ ok: true, baseOffset: 1, duplicate: false })
 })
 
-it('an abort that a cut took is not told of by what a full disk had kept of its index', async () => {
+it('a truncated abort is not reported from a partial index write on a full disk', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false })
   await world.start()
   const log = world.create()
@@ -64,7 +64,7 @@ it('an abort that a cut took is not told of by what a full disk had kept of its 
     log.whenDurable(() => {})
     world.settle()
   }
-  // There is no room at first, and then for one of two entries.
+  // First there is no space, then space for one of the two entries.
   for (const writtenBytes of [0, 40]) {
     world.disk.fault = (operation, path) =>
       operation === 'write' && path.endsWith('.txnindex')
@@ -81,7 +81,7 @@ it('an abort that a cut took is not told of by what a full disk had kept of its 
   expect(world.log().abortedTransactions(0, 2)).toEqual([])
 })
 
-it('a cut takes also what was to be saved of producers when there is room again', async () => {
+it('a truncation discards a snapshot that was waiting for disk space', async () => {
   const world = new ManagedWorld()
   await world.start()
   const append = (batch: Buffer): void => {
@@ -103,7 +103,7 @@ it('a cut takes also what was to be saved of producers when there is room again'
   expect(world.log().activeProducers()).toMatchObject([{ producerId: 9n, lastSequence: 0 }])
 })
 
-it('producers of records that a cut took are not saved where the broker stops amid it', async () => {
+it('a shutdown during a truncation does not snapshot the truncated producers', async () => {
   const world = new ManagedWorld()
   await world.start()
   const append = (baseSequence: number) =>
@@ -114,7 +114,7 @@ it('producers of records that a cut took are not saved where the broker stops am
   for (let i = 1; i < 5; i++) append(i)
   world.log().whenDurable(() => {})
   world.settle()
-  // The records are gone, but what their producer did before cannot be read now.
+  // The records are removed, but the producer's earlier batches cannot be read yet.
   world.disk.fault = (operation, path) =>
     operation === 'open' && path.endsWith('1.snapshot') ? 'EMFILE' : null
   world.log().truncateTo(2, () => {})
@@ -126,7 +126,7 @@ it('producers of records that a cut took are not saved where the broker stops am
 })
 
 it.each([5, 300])(
-  'what is not committed is cut from a log of %d batches without reading the rest',
+  'truncates uncommitted batches from a log of %d batches without reading the rest',
   async (batches) => {
     const world = new ManagedWorld()
     await world.start()
@@ -149,7 +149,7 @@ it.each([5, 300])(
     }
     log.truncateTo(batches - 1, () => {})
     world.settle()
-    // Where the last batch begins, and how the one before it ends.
+    // One read finds the start of the last batch, and one the end of the batch before it.
     expect(reads).toBeLessThanOrEqual(2)
     expect(append(batches - 1)).toMatchObject({ ok: true, duplicate: false, baseOffset: batches - 1 })
     expect(append(batches - 2)).toMatchObject({ ok: true, duplicate: true, baseOffset: batches - 2 })

@@ -1,6 +1,4 @@
-/**
- * What readers get from the memory of the newest appends, and that this memory is let go.
- */
+/** Reads from the cache of recent appends, and the release of its memory. */
 import { expect, it } from 'vitest'
 import { limits } from '../../src/runtime/limits.ts'
 import type { RecordsMemory } from '../../src/storage/append-outcome.ts'
@@ -9,12 +7,12 @@ import { testBatch } from './support/batches.ts'
 import { dice } from './support/managed-world.ts'
 import { TestWorld } from './support/world.ts'
 
-/** Memory of a connection: what is read next goes over it when nobody holds it. */
+/** A connection's receive buffer, which is overwritten once it is released. */
 class ReceivedMemory implements RecordsMemory {
   readonly bytes: Buffer
   #holders = 1
 
-  /** `besideBytes` of it came with the records. */
+  /** `besideBytes` is the size of the other data in the buffer. */
   constructor(records: Buffer, besideBytes: number) {
     const memory = Buffer.allocUnsafeSlow(records.length + besideBytes)
     this.bytes = memory.subarray(0, records.copy(memory))
@@ -25,7 +23,7 @@ class ReceivedMemory implements RecordsMemory {
   }
 
   retain(): void {
-    if (this.isFree) throw new Error('memory that is used again is retained')
+    if (this.isFree) throw new Error('retained memory that was already reused')
     this.#holders++
   }
 
@@ -46,7 +44,7 @@ function produce(world: TestWorld, log: Log, records: Buffer, besideBytes = 0): 
 const batchOf = (sizeBytes: number) => testBatch({ records: [{ value: '.'.repeat(sizeBytes) }] })
 
 /** A log whose end was just read. */
-function readAlong(world: TestWorld): Log {
+function withTailReader(world: TestWorld): Log {
   const log = world.create()
   produce(world, log, batchOf(10))
   world.settle()
@@ -54,9 +52,9 @@ function readAlong(world: TestWorld): Log {
   return log
 }
 
-it('serves who reads along from the memory that the records were received in', () => {
+it('serves tail readers from the receive buffer', () => {
   const world = new TestWorld()
-  const log = readAlong(world)
+  const log = withTailReader(world)
   const received = [produce(world, log, batchOf(100)), produce(world, log, batchOf(200))]
   world.settle()
   const outcome = world.read(log, 1)
@@ -67,7 +65,7 @@ it('serves who reads along from the memory that the records were received in', (
   expect(() => outcome.release()).toThrow(/released twice/)
 })
 
-it('keeps nothing of a log that nobody reads, nor when its readers have gone', () => {
+it('caches nothing for a log without tail readers', () => {
   const world = new TestWorld()
   const log = world.create()
   const unread = produce(world, log, batchOf(10))
@@ -82,9 +80,9 @@ it('keeps nothing of a log that nobody reads, nor when its readers have gone', (
   expect(later.isFree).toBe(true)
 })
 
-it('keeps no more memory than its bound, however little of it the records fill', () => {
+it('stays within its memory limit, however small the records are', () => {
   const world = new TestWorld()
-  const log = readAlong(world)
+  const log = withTailReader(world)
   const mebibyte = 2 ** 20
   const received = Array.from({ length: 20 }, () => produce(world, log, batchOf(mebibyte - 200)))
   world.settle()
@@ -93,16 +91,16 @@ it('keeps no more memory than its bound, however little of it the records fill',
   expect(keptBytes).toBeGreaterThan(limits.recentAppendsBytesMax - 2 * mebibyte)
 })
 
-it('keeps a copy of what is a small part of its memory, which a slow reader would hold otherwise', () => {
+it('copies a small append, so that a slow reader does not retain the whole buffer', () => {
   const world = new TestWorld()
-  const log = readAlong(world)
+  const log = withTailReader(world)
   const received = produce(world, log, batchOf(100), 64 * 1024)
   world.settle()
   expect(received.isFree).toBe(true)
   expect(world.offsets(log, 1)).toEqual([1])
 })
 
-it('a reader is never given what a cut took, nor memory that is used again', () => {
+it('never returns truncated records or reused memory', () => {
   const roll = dice(1)
   const world = new TestWorld()
   const log = world.create({ segmentBytes: 20_000 })

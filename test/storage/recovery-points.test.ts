@@ -1,8 +1,7 @@
 /**
- * Every short history of a log around its recovery point, with a power cut at its end that loses all that it may: what was
- * acknowledged is there, and what surrounds the batches tells the truth.
- *
- * Calls of the disk come back when the history says so. Raise `STEPS` to look further.
+ * Enumerates every short history around the recovery point, each ending in a worst-case power loss.
+ * Acknowledged records must survive, and derived data must match them. The history decides when disk calls
+ * complete. Raise `STEPS` to search further.
  */
 import { expect, it } from 'vitest'
 import { markerBatch, testBatch } from './support/batches.ts'
@@ -12,16 +11,16 @@ const STEPS = 3
 const OPTIONS = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
 const PRODUCER = { producerId: 7n, producerEpoch: 0 }
 
-/** A log of which all is done by hand. */
+/** A log that is driven step by step. */
 class History {
   readonly #world = new ManagedWorld({ verifiesTransactions: false, indexIntervalBytes: 1 })
   #pending: Array<() => void> = []
-  /** Everything below was acknowledged, and is not being cut. */
+  /** Everything below this offset is acknowledged and not being truncated. */
   #durableOffset = 0
   #appended = 0
   #refusesOpen = false
 
-  /** Of four transactions two are proven, the others only durable. */
+  /** Starts with four durable transactions, two of them below the recovery point. */
   async begin(): Promise<void> {
     const world = this.#world
     await world.start()
@@ -30,7 +29,7 @@ class History {
       this.append()
       this.append()
       world.clock.advance(passesMs)
-      // No checkpoint but those of the history.
+      // Cancel the periodic checkpoints.
       world.clock.forget()
     }
     this.#durableOffset = 8
@@ -49,7 +48,7 @@ class History {
       operation === 'open' && path.endsWith('index') && this.#refusesOpen ? 'EMFILE' : null
   }
 
-  /** A transaction that was aborted; each has a segment. */
+  /** Appends an aborted transaction in its own segment. */
   append(): void {
     const log = this.#world.log()
     if (log.isTruncating) return
@@ -61,12 +60,12 @@ class History {
     log.requestDurable()
   }
 
-  /** What the point depends on is on its way to the disk. */
-  prove(): void {
+  /** Starts advancing the recovery point. */
+  advance(): void {
     this.#world.log().checkpointing.advance(() => {})
   }
 
-  /** The checkpoint file is written, while all else waits. */
+  /** Writes the checkpoint file while all other calls are held. */
   save(): void {
     const { later } = this.#world
     this.#world.later = (callback) => callback()
@@ -74,19 +73,19 @@ class History {
     this.#world.later = later
   }
 
-  cut(): void {
+  truncate(): void {
     const log = this.#world.log()
     if (log.isTruncating) return
     this.#durableOffset = Math.min(this.#durableOffset, 2)
     log.truncateTo(2, () => {})
   }
 
-  /** Every call that is under way comes back. */
-  answer(): void {
+  /** Completes every call in flight. */
+  complete(): void {
     for (const callback of this.#pending.splice(0)) callback()
   }
 
-  /** All comes to its end, but for the call that waits the longest. */
+  /** Completes everything except the oldest call. */
   delay(): void {
     const slow = this.#pending.shift()
     this.end()
@@ -95,12 +94,12 @@ class History {
 
   end(): void {
     while (this.#pending.length > 0) {
-      this.answer()
+      this.complete()
       this.endTurn()
     }
   }
 
-  /** No index can be opened from now on, or all again. */
+  /** Toggles whether index files can be opened. */
   descriptors(): void {
     this.#refusesOpen = !this.#refusesOpen
   }
@@ -109,8 +108,8 @@ class History {
     this.#world.clock.turn()
   }
 
-  /** Answers what is wrong after a power cut. */
-  async judge(): Promise<string | null> {
+  /** Returns the violation found after a power loss, or null. */
+  async findViolation(): Promise<string | null> {
     const world = this.#world
     world.disk.fault = () => null
     world.later = (callback) => world.clock.schedule(1, callback)
@@ -126,11 +125,20 @@ class History {
   }
 }
 
-const STEP_NAMES = ['append', 'prove', 'save', 'cut', 'answer', 'delay', 'end', 'descriptors'] as const
+const STEP_NAMES = [
+  'append',
+  'advance',
+  'save',
+  'truncate',
+  'complete',
+  'delay',
+  'end',
+  'descriptors',
+] as const
 
 type Step = (typeof STEP_NAMES)[number]
 
-/** All that a log can live through in so many steps. */
+/** All step sequences of the given length. */
 function* histories(length: number): Iterable<readonly Step[]> {
   if (length === 0) yield []
   else for (const steps of histories(length - 1)) for (const step of STEP_NAMES) yield [...steps, step]
@@ -143,20 +151,20 @@ async function faultOf(steps: readonly Step[]): Promise<string | null> {
     history[step]()
     history.endTurn()
   }
-  return await history.judge()
+  return await history.findViolation()
 }
 
-it('no checkpoint claims what a power cut takes, whatever happened to the log', async () => {
+it('no checkpoint covers data that a power loss can remove', async () => {
   const wrong: string[] = []
   for (const steps of histories(STEPS))
-    for (const told of [steps, [...steps, 'save'] as const]) {
-      const fault = await faultOf(told)
-      if (fault !== null) wrong.push(`${told.join(', ')}: ${fault}`)
+    for (const events of [steps, [...steps, 'save'] as const]) {
+      const fault = await faultOf(events)
+      if (fault !== null) wrong.push(`${events.join(', ')}: ${fault}`)
     }
   expect(wrong).toEqual([])
 })
 
-it('the recovery point waits for epochs that another call is saving, which may find no room', async () => {
+it('the recovery point waits for a concurrent epoch checkpoint, which may fail on a full disk', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -170,7 +178,7 @@ it('the recovery point waits for epochs that another call is saving, which may f
   expect([log.durableOffset, log.checkpointing.recoveryPoint]).toEqual([1, 0])
 })
 
-it('a cut into a batch leaves no damage though no descriptor was there at first to look where it ends', async () => {
+it('a truncation inside a batch causes no corruption after running out of descriptors', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()

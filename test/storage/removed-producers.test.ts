@@ -1,4 +1,4 @@
-/** What producers did in batches that retention removed: whether it is known after any end of the process, or of the power. */
+/** The state of producers whose batches retention deleted must survive any crash or power loss. */
 import { expect, it } from 'vitest'
 import { firstSteps } from '../../src/runtime/crash-survival.ts'
 import type { MemoryDisk } from '../../src/runtime/memory-disk.ts'
@@ -16,7 +16,7 @@ function append(log: Log, baseSequence: number) {
   return log.append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 0 })
 }
 
-/** Two batches a segment. */
+/** Two batches per segment. */
 async function logOf(batches: number, retentionMs = -1): Promise<ManagedWorld> {
   const config = { segmentBytes: 2 * testBatch().length, retentionMs }
   const world = new ManagedWorld(config, ['/data', '/other'])
@@ -33,7 +33,7 @@ function appendDurably(world: ManagedWorld, sequence: number): void {
   world.settle()
 }
 
-it('what a snapshot says of producers is not believed when what they did next was deleted', async () => {
+it('ignores a snapshot if the batches after it were deleted', async () => {
   const world = await logOf(4)
   world.disk.fault = (operation, path) => (isSnapshot(path) && operation !== 'remove' ? 'ENOSPC' : null)
   appendDurably(world, 4)
@@ -50,7 +50,7 @@ it('what a snapshot says of producers is not believed when what they did next wa
   expect(append(world.log(), 7)).toMatchObject({ ok: true, baseOffset: 7 })
 })
 
-it('a snapshot for which there was no room is written when there is', async () => {
+it('retries a snapshot once disk space is available', async () => {
   const world = await logOf(4)
   world.disk.fault = (operation, path) => (isSnapshot(path) && operation !== 'remove' ? 'ENOSPC' : null)
   appendDurably(world, 4)
@@ -59,7 +59,7 @@ it('a snapshot for which there was no room is written when there is', async () =
   expect(world.disk.list('/data/t-0').map(({ name }) => name)).toContain('00000000000000000004.snapshot')
 })
 
-it('producers are known over a restart when all that they did was deleted', async () => {
+it('producer state survives a restart after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
   world.log().upkeep.applyRetention(world.clock.nowMs)
@@ -73,7 +73,7 @@ it('producers are known over a restart when all that they did was deleted', asyn
   expect(append(world.log(), 3)).toMatchObject({ ok: true, duplicate: true })
 })
 
-it('producers are known after a power cut when all that they did was deleted', async () => {
+it('producer state survives a power loss after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
   world.log().upkeep.applyRetention(world.clock.nowMs)
@@ -84,7 +84,7 @@ it('producers are known after a power cut when all that they did was deleted', a
   expect(append(world.log(), 3)).toMatchObject({ ok: true, duplicate: true })
 })
 
-/** Of the producer's four batches two go; there is no snapshot of where the log begins then. */
+/** Deletes two of the producer's four batches, leaving no snapshot at the new log start offset. */
 async function withoutSnapshots(): Promise<ManagedWorld> {
   const world = await logOf(4)
   world.append(testBatch())
@@ -95,7 +95,7 @@ async function withoutSnapshots(): Promise<ManagedWorld> {
 }
 
 it.each([2, 4])(
-  'producers are known after a power cut when what they did below %i was deleted',
+  'producer state survives a power loss after the batches below %i were deleted',
   async (start) => {
     const world = await withoutSnapshots()
     const log = world.log()
@@ -116,10 +116,10 @@ it.each([2, 4])(
   },
 )
 
-it('producers are known after a power cut when the process had died that removed what they did', async () => {
+it('producer state survives a crash during retention and then a power loss', async () => {
   const world = await logOf(6)
   world.kill()
-  // It was to remove more, and had synced a snapshot of where the log would have begun then.
+  // The process had synced a snapshot for a higher log start offset before it crashed.
   for (const { name } of world.disk.list('/data/t-0'))
     if (name.startsWith('0'.repeat(20))) world.disk.remove(`/data/t-0/${name}`)
   await world.start()
@@ -131,7 +131,7 @@ it('producers are known after a power cut when the process had died that removed
   expect(append(world.log(), 1)).toMatchObject({ ok: true, duplicate: true, baseOffset: 1 })
 })
 
-it('retention syncs nothing where all that producers did stays', async () => {
+it('retention syncs nothing if no producer batch is deleted', async () => {
   const world = await logOf(0)
   for (let i = 0; i < 2; i++) world.append(testBatch())
   for (let sequence = 0; sequence < 4; sequence++) appendDurably(world, sequence)
@@ -146,7 +146,7 @@ it('retention syncs nothing where all that producers did stays', async () => {
   expect(synced).toEqual([])
 })
 
-it('retention saves no epoch of a producer that only a later marker tells of', async () => {
+it('retention does not snapshot a producer epoch from a later marker', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
   await world.start()
   const log = world.create()
@@ -165,7 +165,7 @@ it('retention saves no epoch of a producer that only a later marker tells of', a
 })
 
 it.each([0, 7])(
-  'a producer is known whatever a power cut brings back of removed segments, checked from %i on',
+  'producer state survives whichever deleted segments a power loss restores, recovering from %i',
   async (point) => {
     for (let kept = 0; kept < 40; kept++) {
       const world = await logOf(1)
@@ -184,7 +184,7 @@ it.each([0, 7])(
       await world.start()
       const repeated = { ok: true, duplicate: true, baseOffset: 0 }
       expect([kept, append(world.log(), 0)]).toMatchObject([kept, repeated])
-      // Also where what told it is cut off, and in another directory.
+      // The state also survives a truncation of its source and a move to another directory.
       world.log().truncateTo(Math.max(3, world.log().logStartOffset), () => {})
       world.clock.advance(50)
       world.log().whenDurable(() => {})
@@ -196,7 +196,7 @@ it.each([0, 7])(
   },
 )
 
-it('what was cut of a producer does not come back with a snapshot, though there was no room to save the epochs', async () => {
+it('a snapshot does not restore truncated producer state when the epoch checkpoint failed on a full disk', async () => {
   const world = await logOf(3)
   world.log().deleteRecordsBefore(2)
   world.log().upkeep.applyRetention(world.clock.nowMs)
@@ -216,7 +216,7 @@ it('what was cut of a producer does not come back with a snapshot, though there 
   expect(append(world.log(), 2)).toMatchObject({ ok: true, duplicate: false, baseOffset: 3 })
 })
 
-it('the epoch to which a marker has raised a producer is known whatever a power cut brings back', async () => {
+it('an epoch bumped by a marker survives whatever a power loss restores', async () => {
   for (let kept = 0; kept < 20; kept++) {
     const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
     await world.start()
@@ -242,7 +242,7 @@ it('the epoch to which a marker has raised a producer is known whatever a power 
   }
 })
 
-it('producers that only a snapshot at the end of the log tells of outlive the torn segment behind it', async () => {
+it('a snapshot at the log end survives the removal of the torn segment after it', async () => {
   const world = await logOf(2)
   const append = (log: Log) => log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   for (let i = 0; i < 2; i++) append(world.log())

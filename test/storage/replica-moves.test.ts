@@ -6,8 +6,8 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
-describe('a partition that moves to another directory', () => {
-  it('a copy whose names are being synced waits before it takes the place of the original', async () => {
+describe('a move between log directories', () => {
+  it('delays the promotion while the future directory is being synced', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create()
@@ -20,7 +20,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.manager.directories.map(({ isOffline }) => isOffline)).toEqual([false, false])
   })
 
-  it('moves a partition to another directory and forgets the old copy', async () => {
+  it('moves the partition and deletes the source log', async () => {
     const world = new ManagedWorld({ fileDeleteDelayMs: 1_000, segmentBytes: 1_000 }, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -52,7 +52,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.read(world.log(), 0).subarray(0, bytes.length).equals(bytes)).toBe(true)
   })
 
-  it('an empty log that has moved begins where it did after a power cut', async () => {
+  it('keeps the start offset of an empty log across a power loss', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const { topicId } = world.create()
@@ -66,7 +66,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().logEndOffset, world.log().topicId]).toEqual([7, topicId])
   })
 
-  it('nor does it begin anew where the broker had stopped in order before the copy had anything', async () => {
+  it('keeps the start offset after a graceful shutdown with an empty future log', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const { topicId } = world.create()
@@ -82,7 +82,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().logEndOffset, world.log().topicId]).toEqual([7, topicId])
   })
 
-  it('a moved partition does not come back at its old place after a power cut', async () => {
+  it('does not restore the source log after a power loss', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -101,7 +101,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().directoryPath, world.log().logEndOffset]).toEqual(['/b', 2])
   })
 
-  it('a partition that moved away and back is known to the checkpoint files again', async () => {
+  it('checkpoints a partition that moved away and back', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     for (let i = 0; i < 3; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
@@ -121,7 +121,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().directoryPath, world.log().logStartOffset]).toEqual(['/a', 2])
   })
 
-  it('keeps the original of a move when the name of the copy cannot be made safe', async () => {
+  it('keeps the source log if the rename of the future log cannot be synced', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -141,7 +141,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().directoryPath, world.log().logEndOffset]).toEqual(['/a', 1])
   })
 
-  it('moves a partition that goes on being written, cut and trimmed', async () => {
+  it('follows concurrent appends, truncations and deletions', async () => {
     const world = new ManagedWorld({ fileDeleteDelayMs: 100, segmentBytes: 2_000 }, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -155,11 +155,11 @@ describe('a partition that moves to another directory', () => {
     const move = new ReplicaMove(world.manager, world.clock, 't', 0, (outcome) => outcomes.push(outcome.kind))
     move.start()
     expect(world.manager.futureLog('t', 0)?.logEndOffset).toBe(5)
-    let isCut = false
+    let isTruncated = false
     log.truncateTo(3, () => {
-      isCut = true
+      isTruncated = true
     })
-    while (!isCut) world.clock.advance(1)
+    while (!isTruncated) world.clock.advance(1)
     append(2)
     log.setHighWatermark(log.logEndOffset)
     log.deleteRecordsBefore(2)
@@ -185,7 +185,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.manager.futureLog('t', 0)).toBeNull()
   })
 
-  it.each([[[2]], [[2, 5]]])('copies anew what the source has had of epochs %j since', async (epochs) => {
+  it.each([[[2]], [[2, 5]]])('copies again after the source diverged with epochs %j', async (epochs) => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -200,7 +200,7 @@ describe('a partition that moves to another directory', () => {
     if (!created.ok) throw new Error(created.message)
     created.log.append(world.read(log, 0), { origin: 'replica', leaderEpoch: 3, nowMs: 0 })
     world.settle()
-    // The next leader had never heard of epoch 3, and has more of epoch 2.
+    // The next leader never saw epoch 3, and has more records of epoch 2.
     log.truncateTo(3, () => {})
     world.settle()
     for (const epoch of epochs) append(epoch)
@@ -212,7 +212,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.read(world.log(), 0).equals(bytes)).toBe(true)
   })
 
-  it('moves a partition that begins inside a batch', async () => {
+  it('moves a partition that starts inside a batch', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -231,7 +231,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.read(moved, 1)).toEqual(bytes)
   })
 
-  it('brings back nothing that was deleted while it moved, though the process dies right after that', async () => {
+  it('restores no records deleted during the move, even after a crash', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     for (let i = 0; i < 5; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
@@ -249,7 +249,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().directoryPath, world.log().logStartOffset]).toEqual(['/b', 3])
   })
 
-  it('hides nothing of a new log that begins where a copy was given up', async () => {
+  it('does not hide the records of a new log that replaces an abandoned future log', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const there = world.manager.directories[1]?.properties?.directoryId ?? null
@@ -274,7 +274,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([0, 4])
   })
 
-  it('gives up a copy that a power cut has brought back, of an earlier topic of the same name', async () => {
+  it('abandons a future log of an earlier topic that a power loss restored', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -294,7 +294,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.read(world.log(), 0).equals(bytes)).toBe(true)
   })
 
-  it('sets aside what a move had left that was cut short by a crash', async () => {
+  it('sets aside the remains of a move that crashed', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -310,7 +310,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().directoryPath, world.log().logEndOffset]).toEqual(['/b', 1])
   })
 
-  it('gives up a copy when the log that it would replace stands in the same directory', async () => {
+  it('abandons a future log in the same directory as the current log', async () => {
     const world = new ManagedWorld({ fileDeleteDelayMs: 100 }, ['/a', '/b'])
     await world.start()
     world.create()
@@ -331,7 +331,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.log().logEndOffset).toBe(1)
   })
 
-  it('is not for a move of an earlier topic of its name, which still waits for room', async () => {
+  it('is independent of a stalled move of an earlier topic with the same name', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const outcomes: string[] = []
@@ -353,7 +353,7 @@ describe('a partition that moves to another directory', () => {
     expect(outcomes).toEqual(['first given-up', 'second moved'])
   })
 
-  it('is not taken for an earlier one in the directory to which it moved when the power is cut', async () => {
+  it('is not mistaken for an earlier log in the target directory after a power loss', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const there = world.manager.directories[1]?.properties?.directoryId ?? null
@@ -374,7 +374,7 @@ describe('a partition that moves to another directory', () => {
     expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
   })
 
-  it('takes no segment along that its copy had given up', async () => {
+  it('does not restore a segment that the future log had deleted', async () => {
     const world = new ManagedWorld({ fileDeleteDelayMs: 1_000 }, ['/a', '/b'])
     await world.start()
     world.create().append(testBatch(), OPTIONS)
@@ -390,7 +390,7 @@ describe('a partition that moves to another directory', () => {
     expect(names.filter((name) => name.endsWith('.deleted'))).toEqual([])
   })
 
-  it('leaves no copy of a partition that is set aside', async () => {
+  it('deletes the future log of a stray partition', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     const log = world.create()
@@ -399,7 +399,7 @@ describe('a partition that moves to another directory', () => {
     expect(world.manager.futureLog('t', 0) === null).toBe(true)
   })
 
-  it('finds an unfinished copy again after a restart, and can give it up', async () => {
+  it('finds an unfinished future log after a restart, and can abandon it', async () => {
     const world = new ManagedWorld({}, ['/a', '/b'])
     await world.start()
     world.create()
@@ -416,7 +416,7 @@ describe('a partition that moves to another directory', () => {
   })
 })
 
-it('rests before it tries again where the disk is full', async () => {
+it('backs off on a full disk', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   world.create().append(testBatch(), OPTIONS)
@@ -426,7 +426,7 @@ it('rests before it tries again where the disk is full', async () => {
   world.disk.fault = (operation, path) => {
     if (operation !== 'write' || !path.startsWith('/b/t-0')) return null
     tries++
-    // Without a rest no time would ever pass here.
+    // Without a back-off, the clock would never advance here.
     return tries < 100 ? 'ENOSPC' : null
   }
   new ReplicaMove(world.manager, world.clock, 't', 0, () => {}).start()
@@ -438,7 +438,7 @@ it('rests before it tries again where the disk is full', async () => {
   expect([world.log().directoryPath, world.log().logEndOffset]).toEqual(['/b', 1])
 })
 
-it('a copy that lost its topic id to a power cut is told it before it takes the place of the original', async () => {
+it('restores a topic id lost in a power loss before the promotion', async () => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   const { topicId } = world.create()
@@ -447,7 +447,7 @@ it('a copy that lost its topic id to a power cut is told it before it takes the 
   world.settle()
   expect(world.manager.createFuture('t', 0, '/b').ok).toBe(true)
   world.kill()
-  // Of the new folder only the name and the segment came to the disk.
+  // Only the new directory and its segment reached the disk.
   const folder = world.disk.list('/b').find(({ name }) => name.endsWith('-future'))?.name
   world.disk.remove(`/b/${folder}/partition.metadata`)
   await world.start()
@@ -460,7 +460,7 @@ it('a copy that lost its topic id to a power cut is told it before it takes the 
 })
 
 it.each([0, 3])(
-  'a moved partition knows what a producer repeats whose batch retention had removed, refused room %i times',
+  'detects duplicates of batches that retention deleted, after %i failures on a full disk',
   async (refusals) => {
     const world = new ManagedWorld({ segmentBytes: 500, retentionBytes: 100 }, ['/a', '/b'])
     await world.start()

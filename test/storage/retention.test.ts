@@ -31,7 +31,7 @@ function plan(facts: Partial<RetentionInput>) {
 }
 
 describe('retention', () => {
-  it('by age: the oldest segments whose newest record is too old', () => {
+  it('by age: deletes the oldest segments whose max timestamp has expired', () => {
     const config = { deletes: true, retentionMs: 8_500, retentionBytes: -1 }
     expect(plan({ config })).toEqual({ deleteCount: 2, rollsFirst: false, logStartOffset: 20 })
     expect(plan({ config: { ...config, retentionMs: 10_000 } }).deleteCount).toBe(0)
@@ -39,7 +39,7 @@ describe('retention', () => {
     expect(plan({ config: { ...config, deletes: false } }).deleteCount).toBe(0)
   })
 
-  it('by age: all of them, after a new segment was begun', () => {
+  it('by age: rolls before deleting all segments', () => {
     const config = { deletes: true, retentionMs: 0, retentionBytes: -1 }
     expect(plan({ config })).toEqual({ deleteCount: 4, rollsFirst: true, logStartOffset: 40 })
     expect(plan({ config, segments: segments(100, 100, 0) })).toEqual({
@@ -49,7 +49,7 @@ describe('retention', () => {
     })
   })
 
-  it('by age: the file’s own time counts where records have none', () => {
+  it('by age: uses the modification time if records have no timestamp', () => {
     const config = { deletes: true, retentionMs: 5_000, retentionBytes: -1 }
     const timeless = segments(100, 100).map((segment) => ({
       ...segment,
@@ -60,7 +60,7 @@ describe('retention', () => {
     expect(plan({ config: { ...config, retentionMs: 6_000 }, segments: timeless }).deleteCount).toBe(0)
   })
 
-  it('by size: as many as can go without falling below the bound', () => {
+  it('by size: deletes as much as possible without falling below the limit', () => {
     const config = { deletes: true, retentionMs: -1, retentionBytes: 250 }
     expect(plan({ config }).deleteCount).toBe(1)
     expect(plan({ config: { ...config, retentionBytes: 200 } }).deleteCount).toBe(2)
@@ -68,7 +68,7 @@ describe('retention', () => {
     expect(plan({ config: { ...config, retentionBytes: 0 } }).deleteCount).toBe(4)
   })
 
-  it('behind the log start: whatever the policy, but never the active segment', () => {
+  it('below the log start offset: deletes under any policy, but never the active segment', () => {
     const config = { deletes: false, retentionMs: 0, retentionBytes: 0 }
     expect(plan({ config, logStartOffset: 25 })).toEqual({
       deleteCount: 2,
@@ -82,7 +82,7 @@ describe('retention', () => {
     })
   })
 
-  it('deletes, moves the start, and never uses an offset twice, over a power cut', async () => {
+  it('advances the log start offset and never reuses an offset after a power loss', async () => {
     const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000, fileDeleteDelayMs: 1_000 })
     await world.start()
     const log = world.create()
@@ -119,7 +119,7 @@ describe('retention', () => {
     expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([9, 9])
   })
 
-  it('DeleteRecords: moves the start at once, segments follow, and a restart remembers', async () => {
+  it('DeleteRecords advances the log start offset at once and durably, and segments follow', async () => {
     const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: -1 })
     await world.start()
     const log = world.create()
@@ -138,7 +138,7 @@ describe('retention', () => {
     expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([5, 9])
   })
 
-  it('moves the start also when a file has no room for its new name', async () => {
+  it('advances the log start offset even if the disk is too full for a rename', async () => {
     const world = new ManagedWorld({ segmentBytes: 1_000, retentionBytes: 1_000, retentionMs: -1 })
     await world.start()
     const log = world.create()
@@ -154,7 +154,7 @@ describe('retention', () => {
     expect(log.logStartOffset).toBeGreaterThan(0)
   })
 
-  it('believes no rotten time index that a segment is old', async () => {
+  it('does not delete a segment because of a corrupt time index', async () => {
     const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000 })
     await world.start()
     const log = world.create()
@@ -164,7 +164,7 @@ describe('retention', () => {
     world.settle()
     await world.stop()
     await world.start()
-    // The first says 1970, the second that there is nothing.
+    // The first corrupt index shows 1970, and the second appears empty.
     world.disk.corrupt('/data/t-0/00000000000000000000.timeindex', 0, Buffer.alloc(12))
     world.disk.open('/data/t-0/00000000000000000002.timeindex', 'read-write').truncateSync(0)
     world.log().setHighWatermark(9)
@@ -174,7 +174,7 @@ describe('retention', () => {
   })
 })
 
-it('reads little of a segment that begins with its youngest record', async () => {
+it('reads little of a segment whose first record has the max timestamp', async () => {
   const world = new ManagedWorld({ segmentBytes: 8_000_000, retentionMs: 60_000 })
   await world.start()
   const log = world.create()
@@ -194,7 +194,7 @@ it('reads little of a segment that begins with its youngest record', async () =>
   expect(reads).toBeLessThan(3)
 })
 
-it('reads nothing of a segment that goes whatever its age', async () => {
+it('does not read a segment that is deleted regardless of age', async () => {
   const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000, retentionBytes: 1_000 })
   await world.start()
   const log = world.create()
@@ -207,12 +207,12 @@ it('reads nothing of a segment that goes whatever its age', async () => {
   expect(world.disk.counts.get('read')).toBe(reads)
 })
 
-describe('what lies behind a bad batch', () => {
+describe('data after a corrupt batch', () => {
   const RETENTION_MS = 60_000
   const config = { segmentBytes: 1_000, retentionMs: RETENTION_MS }
 
-  /** One batch, and almost a retention time later another; two to a segment. */
-  async function withYoungerOnes(batches: number): Promise<ManagedWorld> {
+  /** One batch, then others almost a retention period later, two per segment. */
+  async function withNewerBatches(batches: number): Promise<ManagedWorld> {
     const world = new ManagedWorld(config)
     await world.start()
     const log = world.create()
@@ -226,8 +226,8 @@ describe('what lies behind a bad batch', () => {
     return world
   }
 
-  it('is as old as the file, whatever is known of the batches before it', async () => {
-    const world = await withYoungerOnes(3)
+  it('ages by the modification time of the file', async () => {
+    const world = await withNewerBatches(3)
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 398, Buffer.alloc(61))
     world.clock.advance(2_000)
     const apply = (): number => world.log().upkeep.applyRetention(world.clock.nowMs)
@@ -240,8 +240,8 @@ describe('what lies behind a bad batch', () => {
     expect(apply()).toBeGreaterThan(700)
   })
 
-  it('is not given up with the last segment of a damaged log, whose end is not known', async () => {
-    const world = await withYoungerOnes(2)
+  it('is kept in the last segment of a corrupt log, whose end is unknown', async () => {
+    const world = await withNewerBatches(2)
     await world.checkpoint()
     world.kill()
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 498, Buffer.alloc(20))
@@ -254,7 +254,7 @@ describe('what lies behind a bad batch', () => {
   })
 })
 
-it('leaves no index of a segment that it takes, though there was no room to complete it', async () => {
+it('leaves no index of a deleted segment that could not be sealed on a full disk', async () => {
   const world = new ManagedWorld({ retentionMs: 1_000, segmentBytes: 1_000, indexIntervalBytes: 100 })
   await world.start()
   const log = world.create()
@@ -277,8 +277,8 @@ it('leaves no index of a segment that it takes, though there was no room to comp
   expect(names.filter((name) => /^0.*(index|log)$/.test(name))).toEqual(['00000000000000000003.log'])
 })
 
-/** Of the epochs 3 and 7 the file knows the first only; all batches are durable, and may go. */
-function logThatKnowsMore(): { readonly world: TestWorld; readonly log: Log } {
+/** A log with epochs 3 and 7, of which only 3 is checkpointed. All batches are durable and expired. */
+function logWithUnsavedEpoch(): { readonly world: TestWorld; readonly log: Log } {
   const world = new TestWorld()
   const log = world.create({ segmentBytes: 1_000, retentionMs: -1, retentionBytes: 0 })
   const append = (leaderEpoch: number): void => {
@@ -295,11 +295,11 @@ function logThatKnowsMore(): { readonly world: TestWorld; readonly log: Log } {
   return { world, log }
 }
 
-describe('the epochs of batches that retention takes', () => {
+describe('the epochs of batches that retention deletes', () => {
   const open = (world: TestWorld): Log => world.open({ recoveryPoint: 4, highWatermark: 8 })
 
-  it('are on the disk before them: an empty log tells its leader what it had, and is not cut for it', () => {
-    const { world, log } = logThatKnowsMore()
+  it('are checkpointed first, so that an empty log reports its history and is not truncated', () => {
+    const { world, log } = logWithUnsavedEpoch()
     expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([8, 8])
     world.die()
@@ -307,8 +307,8 @@ describe('the epochs of batches that retention takes', () => {
     expect([next.logStartOffset, next.logEndOffset, next.latestLeaderEpoch]).toEqual([8, 8, 7])
   })
 
-  it('are there also when the power takes whatever follows them', () => {
-    const { world, log } = logThatKnowsMore()
+  it('survive a power loss that removes all later batches', () => {
+    const { world, log } = logWithUnsavedEpoch()
     log.roll(world.clock.nowMs)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     world.clock.turn()
@@ -319,8 +319,8 @@ describe('the epochs of batches that retention takes', () => {
     expect([next.logStartOffset, next.logEndOffset, next.latestLeaderEpoch]).toEqual([8, 8, 7])
   })
 
-  it('are told by no file where there is no room for them, and the batches go', () => {
-    const { world, log } = logThatKnowsMore()
+  it('have their checkpoint removed on a full disk, so that the deletion proceeds', () => {
+    const { world, log } = logWithUnsavedEpoch()
     world.disk.fault = (operation, path) =>
       operation === 'write' && path.includes(EPOCH_FILE) ? 'ENOSPC' : null
     expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
@@ -330,8 +330,8 @@ describe('the epochs of batches that retention takes', () => {
     expect([next.logStartOffset, next.logEndOffset, next.latestLeaderEpoch]).toEqual([8, 8, -1])
   })
 
-  it('are waited for while their file is being replaced', () => {
-    const { world, log } = logThatKnowsMore()
+  it('delay the deletion while their checkpoint is being written', () => {
+    const { world, log } = logWithUnsavedEpoch()
     log.checkpointing.advance(() => {})
     expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(0)
     world.settle()
@@ -340,8 +340,8 @@ describe('the epochs of batches that retention takes', () => {
     expect(open(world).latestLeaderEpoch).toBe(7)
   })
 
-  it('are written once: what goes later of the same epoch costs no write', () => {
-    const { world, log } = logThatKnowsMore()
+  it('are checkpointed once per epoch', () => {
+    const { world, log } = logWithUnsavedEpoch()
     log.upkeep.applyRetention(world.clock.nowMs)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     log.requestDurable()

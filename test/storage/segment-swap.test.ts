@@ -1,4 +1,4 @@
-/** A disk without room for another name, as a compacted log takes the places of its old segments. */
+/** Swapping in a cleaned segment when the disk is too full for renames. */
 import { expect, it } from 'vitest'
 import type { MemoryDisk } from '../../src/runtime/memory-disk.ts'
 import type { Log } from '../../src/storage/log.ts'
@@ -25,7 +25,7 @@ function appendAborted(log: Log): void {
   log.append(markerBatch({ ...producer, commits: false }), own)
 }
 
-/** Answers whether the cleaning came to its end before `isEnough`. */
+/** Returns whether the compaction finished before `isEnough`. */
 async function clean(world: ManagedWorld, log: Log, isEnough = (): boolean => false): Promise<boolean> {
   const plan = log.upkeep.planCleaning(null)
   if (plan === null) return expect.unreachable()
@@ -40,15 +40,15 @@ async function clean(world: ManagedWorld, log: Log, isEnough = (): boolean => fa
   return isDone
 }
 
-/** The next swap leaves the names that it gives last. */
-async function cleanWithoutLastNames(world: ManagedWorld, log: Log): Promise<void> {
+/** Compacts while the final renames of the swap fail. */
+async function cleanWithUnfinishedSwap(world: ManagedWorld, log: Log): Promise<void> {
   world.disk.fault = (operation, path) => (operation === 'rename' && path.endsWith('.swap') ? 'ENOSPC' : null)
   await clean(world, log)
   world.disk.fault = () => null
 }
 
 it.each(['.log', '.index', '.timeindex', '.log.swap', '.timeindex.swap'])(
-  'keeps every key where no %s could be renamed once',
+  'keeps every key when renaming a %s fails once',
   async (ending) => {
     const world = new ManagedWorld({ compacts: true, deletes: false, fileDeleteDelayMs: 100 })
     await world.start()
@@ -71,7 +71,7 @@ it.each(['.log', '.index', '.timeindex', '.log.swap', '.timeindex.swap'])(
   },
 )
 
-it('keeps what tells of an abort in a segment that was cleaned, and is written to again after a cut', async () => {
+it('keeps the aborts of a cleaned segment that a truncation makes active again', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false, verifiesTransactions: false })
   await world.start()
   const log = world.create()
@@ -88,12 +88,12 @@ it('keeps what tells of an abort in a segment that was cleaned, and is written t
   expect(world.log().abortedTransactions(0, 4)).toEqual(aborted)
 })
 
-it('loses nothing where a process dies in the cleaning that follows one without room for names', async () => {
+it('loses nothing in a crash during the compaction after an unfinished swap', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   const log = world.create()
   append(world, log, ['a', 'b', 'a', 'c'])
-  await cleanWithoutLastNames(world, log)
+  await cleanWithUnfinishedSwap(world, log)
   const isBegun = (): boolean =>
     world.disk.list('/data/t-0').some(({ name }) => name.endsWith('.log.cleaned'))
   expect(await clean(world, log, isBegun)).toBe(false)
@@ -106,12 +106,12 @@ it('loses nothing where a process dies in the cleaning that follows one without 
   ])
 })
 
-it('goes on to write into a cleaned segment without its own names, and finds it again', async () => {
+it('appends to a segment with an unfinished swap, and finds it after a restart', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false, verifiesTransactions: false })
   await world.start()
   const log = world.create()
   append(world, log, ['a', 'b', 'c', 'd'])
-  await cleanWithoutLastNames(world, log)
+  await cleanWithUnfinishedSwap(world, log)
   log.truncateTo(2, () => {})
   world.settle()
   appendAborted(log)
@@ -123,7 +123,7 @@ it('goes on to write into a cleaned segment without its own names, and finds it 
   expect(world.log().abortedTransactions(0, 4)).toEqual([{ producerId: 7n, firstOffset: 2 }])
 })
 
-it('undoes no cut that comes while a cleaning waits for the disk, whichever of its calls that is', async () => {
+it('does not undo a truncation during any disk call of a compaction', async () => {
   let isOver = false
   for (let waitsAt = 0; !isOver; waitsAt++) {
     const world = new ManagedWorld({ compacts: true, deletes: false })
@@ -132,7 +132,7 @@ it('undoes no cut that comes while a cleaning waits for the disk, whichever of i
     const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
     for (const key of ['a', 'b', 'c', 'd']) log.append(testBatch({ records: [{ key }] }), own)
     append(world, log, ['e'])
-    // The rest is in no other replica.
+    // No other replica has the remaining records.
     log.setHighWatermark(2)
     const { later } = world
     let calls = 0
@@ -141,11 +141,11 @@ it('undoes no cut that comes while a cleaning waits for the disk, whichever of i
     }
     isOver = await clean(world, log, () => calls > waitsAt)
     world.later = later
-    let isCut = false
+    let isTruncated = false
     log.truncateTo(2, () => {
-      isCut = true
+      isTruncated = true
     })
-    while (!isCut) world.clock.advance(1)
+    while (!isTruncated) world.clock.advance(1)
     log.append(testBatch({ records: [{ key: 'new' }] }), { ...own, leaderEpoch: 1 })
     log.whenDurable(() => {})
     world.settle()
@@ -158,7 +158,7 @@ it('undoes no cut that comes while a cleaning waits for the disk, whichever of i
   }
 })
 
-it('hides what was aborted wherever a process dies that gives a swap up', async () => {
+it('keeps aborted records hidden after a crash at any point of an aborted swap', async () => {
   const config = { compacts: true, deletes: false, verifiesTransactions: false }
   const world = new ManagedWorld(config)
   await world.start()
@@ -187,11 +187,11 @@ it('hides what was aborted wherever a process dies that gives a swap up', async 
   }
 })
 
-it('leaves nothing of a cleaned segment without its own names that was deleted', async () => {
+it('removes all files of a deleted segment with an unfinished swap', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   append(world, world.create(), ['a', 'b', 'c'])
-  await cleanWithoutLastNames(world, world.log())
+  await cleanWithUnfinishedSwap(world, world.log())
   world.log().truncateFullyAndStartAt(5, () => {})
   world.settle()
   world.kill()
@@ -200,7 +200,7 @@ it('leaves nothing of a cleaned segment without its own names that was deleted',
   expect(names.filter((name) => name.endsWith('.deleted'))).toEqual([])
 })
 
-it('takes no record away that a cut has counted on', async () => {
+it('removes no record that a pending truncation relies on', async () => {
   const world = new ManagedWorld({ compacts: true, deletes: false })
   await world.start()
   const log = world.create()
@@ -209,7 +209,7 @@ it('takes no record away that a cut has counted on', async () => {
   const isBegun = (): boolean =>
     world.disk.list('/data/t-0').some(({ name }) => name.endsWith('.log.cleaned'))
   expect(await clean(world, log, isBegun)).toBe(false)
-  // Who leads now has but the first record. The cut waits until the recovery point is lowered to behind that.
+  // The new leader has only the first record. The truncation waits for the recovery point to be lowered.
   world.disk.fault = (_operation, path) => (path.startsWith('/data/recovery-point') ? 'ENOSPC' : null)
   log.truncateTo(1, () => {})
   for (let ms = 0; ms < 100; ms++) {

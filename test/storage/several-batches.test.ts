@@ -1,4 +1,4 @@
-/** Several batches of an idempotent producer in one append, of which the log knows some already. */
+/** An append with several batches of an idempotent producer, some of which are duplicates. */
 import { expect, it } from 'vitest'
 import { testBatch } from './support/batches.ts'
 import { ManagedWorld } from './support/managed-world.ts'
@@ -9,7 +9,7 @@ function batch(baseSequence: number): Buffer {
   return testBatch({ producerId: 7n, producerEpoch: 0, baseSequence })
 }
 
-it('are acknowledged again by the last of them, and never for one that is not there', async () => {
+it('acknowledges several duplicate batches only if all are in the log', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()

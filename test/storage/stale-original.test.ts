@@ -1,4 +1,4 @@
-/** A directory that failed when a partition had moved away from it comes back with the original. */
+/** A log directory fails after a partition moved away from it, and returns with the old log. */
 import { expect, it } from 'vitest'
 import { ReplicaMove } from '../../src/storage/replica-move.ts'
 import { testBatch } from './support/batches.ts'
@@ -6,7 +6,7 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
-it.each(['EIO', 'ENOSPC'] as const)('the copy that took its place stays the log after %s', async (code) => {
+it.each(['EIO', 'ENOSPC'] as const)('the promoted log stays current after %s', async (code) => {
   const world = new ManagedWorld({}, ['/a', '/b'])
   await world.start()
   world.create().append(testBatch(), OPTIONS)

@@ -26,8 +26,8 @@ function findMax(world: TestWorld, log: Log): TimestampedOffset | null {
   return answer
 }
 
-describe('lookups by time', () => {
-  it('answer the first record at or past the time, inside a batch too, or nothing', () => {
+describe('timestamp lookups', () => {
+  it('return the first record at or after the timestamp, even inside a batch, or nothing', () => {
     const world = new TestWorld()
     const log = world.create()
     const records = [0, 10, 20].map((timestampDelta) => ({ value: 'v', timestampDelta }))
@@ -53,7 +53,7 @@ describe('lookups by time', () => {
     expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
-  it('go on in a log with a record of the latest time that there is, also after a crash', () => {
+  it('handle the largest int64 timestamp, also after a crash', () => {
     const world = new TestWorld()
     const config = { segmentBytes: 400, indexIntervalBytes: 1 }
     const log = world.create(config)
@@ -113,7 +113,7 @@ describe('lookups by time', () => {
     check()
   })
 
-  it('agree with a full scan when recovery has cut a torn tail', () => {
+  it('agree with a full scan after recovery truncated a torn tail', () => {
     const roll = dice(9)
     const config = { indexIntervalBytes: 300 }
     for (let round = 0; round < 20; round++) {
@@ -138,7 +138,7 @@ describe('lookups by time', () => {
     }
   })
 
-  it('agree with a full scan when the power was cut after a roll, wherever the recovery point stood', () => {
+  it('agree with a full scan after a roll and a power loss, for any recovery point', () => {
     const roll = dice(3)
     const config = { segmentBytes: 2_500, indexIntervalBytes: 150 }
     for (let round = 0; round < 150; round++) {
@@ -168,7 +168,7 @@ describe('lookups by time', () => {
     }
   })
 
-  it('agree with a full scan after a cut, also where the indexes are not in a file yet', () => {
+  it('agree with a full scan after a truncation, including with buffered index entries', () => {
     const roll = dice(4)
     for (let round = 0; round < 40; round++) {
       const world = new TestWorld()
@@ -186,7 +186,7 @@ describe('lookups by time', () => {
     }
   })
 
-  it('agree with a full scan whatever a page of a time index has become', () => {
+  it('agree with a full scan for any corruption of a time index page', () => {
     const roll = dice(6)
     const config = { segmentBytes: 2_500, indexIntervalBytes: 150 }
     for (let round = 0; round < 60; round++) {
@@ -207,8 +207,8 @@ describe('lookups by time', () => {
       const from = 12 * roll(entries)
       if (round % 3 === 0) world.disk.open(path, 'read-write').truncateSync(0)
       else {
-        const rotten = Buffer.alloc(12 * (1 + roll(entries)), round % 3 === 1 ? 0 : roll(256))
-        world.disk.corrupt(path, from, rotten.subarray(0, sizeBytes - from))
+        const corrupted = Buffer.alloc(12 * (1 + roll(entries)), round % 3 === 1 ? 0 : roll(256))
+        world.disk.corrupt(path, from, corrupted.subarray(0, sizeBytes - from))
       }
       const reopened = world.open({ wasClean: true, recoveryPoint: log.logEndOffset }, config)
       for (const wanted of times)
@@ -220,7 +220,7 @@ describe('lookups by time', () => {
     }
   })
 
-  it('tell it where the disk does not answer', () => {
+  it('report disk errors', () => {
     const world = new TestWorld()
     const log = world.create({ indexIntervalBytes: 150 })
     for (let i = 0; i < 9; i++) world.append(log, testBatch({ baseTimestamp: 1_000 + i }))
@@ -232,13 +232,13 @@ describe('lookups by time', () => {
     const reopened = world.open({ wasClean: true, recoveryPoint: 9 })
     world.disk.fault = (operation, path) =>
       operation === 'read' && path.endsWith('.timeindex') ? 'EIO' : null
-    const told: (string | null)[] = []
-    reopened.offsetForTimestamp(1_003, (found, error) => told.push(found === null ? error : 'found'))
-    reopened.offsetOfMaxTimestamp((found, error) => told.push(found === null ? error : 'found'))
-    expect(told).toEqual([expect.stringMatching(/^EIO/), expect.stringMatching(/^EIO/)])
+    const events: (string | null)[] = []
+    reopened.offsetForTimestamp(1_003, (found, error) => events.push(found === null ? error : 'found'))
+    reopened.offsetOfMaxTimestamp((found, error) => events.push(found === null ? error : 'found'))
+    expect(events).toEqual([expect.stringMatching(/^EIO/), expect.stringMatching(/^EIO/)])
   })
 
-  it('of an empty log are empty', () => {
+  it('return nothing for an empty log', () => {
     const world = new TestWorld()
     const log = world.create()
     expect(find(world, log, 0)).toBeNull()

@@ -5,8 +5,8 @@ import { ManagedWorld } from './support/managed-world.ts'
 
 const CHECKPOINT = '/data/recovery-point-offset-checkpoint.tmp'
 
-/** A log of five records that its recovery point covers. */
-async function provenLog(config: Partial<LogConfig> = {}): Promise<ManagedWorld> {
+/** A log of five records below its recovery point. */
+async function checkpointedLog(config: Partial<LogConfig> = {}): Promise<ManagedWorld> {
   const world = new ManagedWorld(config)
   await world.start()
   const log = world.create()
@@ -17,9 +17,9 @@ async function provenLog(config: Partial<LogConfig> = {}): Promise<ManagedWorld>
   return world
 }
 
-describe('a cut below the recovery point', () => {
-  it('does not happen when the disk fails to hear of it first', async () => {
-    const world = await provenLog()
+describe('a truncation below the recovery point', () => {
+  it('does not run if the recovery point cannot be lowered on disk', async () => {
+    const world = await checkpointedLog()
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'EIO' : null)
     let truncated: boolean | null = null
     world.log().truncateTo(1, (value) => {
@@ -33,16 +33,16 @@ describe('a cut below the recovery point', () => {
     expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 5])
   })
 
-  it('is not outlived by a sync of what it takes', async () => {
-    const world = await provenLog()
+  it('is not undone by a concurrent sync of the truncated records', async () => {
+    const world = await checkpointedLog()
     const log = world.log()
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
     world.clock.turn()
-    let isCut = false
+    let isTruncated = false
     log.truncateTo(1, () => {
-      isCut = true
+      isTruncated = true
     })
-    // Another leader is known by now, and what is not on the disk yet is asked for.
+    // The leader has changed, and a sync of the unsynced records is requested.
     const { later } = world
     let finishSync = (): void => {}
     world.later = (callback, operation) => {
@@ -51,7 +51,7 @@ describe('a cut below the recovery point', () => {
       world.later = later
     }
     log.requestDurable()
-    while (!isCut) world.clock.advance(1)
+    while (!isTruncated) world.clock.advance(1)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
     world.clock.turn()
     finishSync()
@@ -61,36 +61,32 @@ describe('a cut below the recovery point', () => {
     expect(log.durableOffset).toBe(2)
   })
 
-  it.each([1, 7])(
-    'waits for a file descriptor, and costs no other log of the directory: at %j',
-    async (end) => {
-      const world = await provenLog()
-      await world.stop()
-      await world.start()
-      world.disk.fault = (operation, path) =>
-        operation === 'open' && path.includes('/t-0/') ? 'EMFILE' : null
-      let isDone = false
-      const done = (): void => {
-        isDone = true
-      }
-      if (end < 5) world.log().truncateTo(end, done)
-      else world.log().truncateFullyAndStartAt(end, done)
-      world.clock.advance(500)
-      expect([isDone, world.log().isOffline]).toEqual([false, false])
-      world.disk.fault = () => null
-      world.clock.advance(500)
-      expect([isDone, world.log().isOffline, world.log().logEndOffset]).toEqual([true, false, end])
-      world.log().append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
-      world.log().whenDurable(() => {})
-      world.settle()
-      world.kill(() => 0)
-      await world.start()
-      expect([world.log().damage, world.log().logEndOffset]).toEqual([null, end + 1])
-    },
-  )
+  it.each([1, 7])('waits for a file descriptor and keeps other logs online: at %j', async (end) => {
+    const world = await checkpointedLog()
+    await world.stop()
+    await world.start()
+    world.disk.fault = (operation, path) => (operation === 'open' && path.includes('/t-0/') ? 'EMFILE' : null)
+    let isDone = false
+    const done = (): void => {
+      isDone = true
+    }
+    if (end < 5) world.log().truncateTo(end, done)
+    else world.log().truncateFullyAndStartAt(end, done)
+    world.clock.advance(500)
+    expect([isDone, world.log().isOffline]).toEqual([false, false])
+    world.disk.fault = () => null
+    world.clock.advance(500)
+    expect([isDone, world.log().isOffline, world.log().logEndOffset]).toEqual([true, false, end])
+    world.log().append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
+    world.log().whenDurable(() => {})
+    world.settle()
+    world.kill(() => 0)
+    await world.start()
+    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, end + 1])
+  })
 
-  it('leaves no segment above when there was no room at first to rename it', async () => {
-    const world = await provenLog({ segmentBytes: 100 })
+  it('leaves no later segment after its rename failed on a full disk', async () => {
+    const world = await checkpointedLog({ segmentBytes: 100 })
     expect(world.log().segmentCount).toBe(5)
     world.disk.fault = (operation, path) => {
       if (operation !== 'rename' || !path.endsWith('.log')) return null
@@ -110,8 +106,8 @@ describe('a cut below the recovery point', () => {
   it.each([
     ['dies', (world: ManagedWorld) => world.checkpoint().then(() => world.kill())],
     ['stops', (world: ManagedWorld) => world.stop()],
-  ])('vouches for nothing that is gone where the broker %s amid one', async (_, end) => {
-    const world = await provenLog({ segmentBytes: 100 })
+  ])('checkpoints no removed data if the broker %s during it', async (_, end) => {
+    const world = await checkpointedLog({ segmentBytes: 100 })
     world.disk.fault = (operation, path) =>
       operation === 'truncate' && path.endsWith('2.log') ? 'EMFILE' : null
     world.log().truncateTo(2, () => {})
@@ -123,8 +119,8 @@ describe('a cut below the recovery point', () => {
     expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
   })
 
-  it('writes nothing more when it waits for a file descriptor until the broker has stopped', async () => {
-    const world = await provenLog()
+  it('writes nothing after a shutdown while it waits for a file descriptor', async () => {
+    const world = await checkpointedLog()
     world.disk.fault = (operation, path) =>
       operation === 'truncate' && path.endsWith('.log') ? 'EMFILE' : null
     world.log().truncateTo(1, () => {})
@@ -147,8 +143,8 @@ describe('a cut below the recovery point', () => {
     expect(written).toEqual([])
   })
 
-  it('tells the disk first also where a segment that is not complete keeps the point down', async () => {
-    const world = await provenLog()
+  it('lowers the checkpoint first even if an unsealed segment holds the recovery point down', async () => {
+    const world = await checkpointedLog()
     await world.stop()
     await world.start()
     const log = world.log()
@@ -164,8 +160,8 @@ describe('a cut below the recovery point', () => {
     expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
   })
 
-  it('waits until there is room for that', async () => {
-    const world = await provenLog()
+  it('waits for disk space to lower the checkpoint', async () => {
+    const world = await checkpointedLog()
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'ENOSPC' : null)
     let truncated: boolean | null = null
     world.log().truncateTo(1, (value) => {
@@ -181,8 +177,8 @@ describe('a cut below the recovery point', () => {
     expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
   })
 
-  it('begins the log anew where retention takes meanwhile what was to stay', async () => {
-    const world = await provenLog({ segmentBytes: 100, retentionBytes: 100 })
+  it('restarts the log if retention deletes the retained segment meanwhile', async () => {
+    const world = await checkpointedLog({ segmentBytes: 100, retentionBytes: 100 })
     const log = world.log()
     log.setHighWatermark(4)
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'ENOSPC' : null)
@@ -201,8 +197,8 @@ describe('a cut below the recovery point', () => {
     expect([world.log().damage, world.log().logStartOffset, world.log().logEndOffset]).toEqual([null, 2, 3])
   })
 
-  it('is not forgotten by a checkpoint that comes before it', async () => {
-    const world = await provenLog()
+  it('is respected by a checkpoint that runs before it', async () => {
+    const world = await checkpointedLog()
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'ENOSPC' : null)
     world.log().truncateTo(1, () => {})
     world.clock.advance(2_000)
@@ -216,8 +212,8 @@ describe('a cut below the recovery point', () => {
   })
 })
 
-it('a cut that takes a batch and nothing else is over after one sync', async () => {
-  const world = await provenLog()
+it('truncating one batch needs only one sync', async () => {
+  const world = await checkpointedLog()
   const log = world.log()
   log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   log.whenDurable(() => {})
@@ -241,7 +237,7 @@ it('a cut that takes a batch and nothing else is over after one sync', async () 
 it.each([
   ['where compaction left a gap', [{ baseOffset: 0 }, { baseOffset: 10 }, { baseOffset: 20 }], 15, 11],
   ['inside a batch', [{ baseOffset: 0 }, { baseOffset: 1, records: [{}, {}, {}] }], 3, 1],
-])('a cut %s leaves a log that the next start finds whole', async (_, batches, offset, endOffset) => {
+])('a truncation %s leaves a valid log for the next startup', async (_, batches, offset, endOffset) => {
   const world = new ManagedWorld({ compacts: true })
   await world.start()
   const log = world.create()
@@ -258,10 +254,10 @@ it.each([
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, endOffset])
 })
 
-it('what follows a cut is proven by no checkpoint that was under way before it', async () => {
-  const world = await provenLog()
+it('a checkpoint in flight before a truncation does not cover later appends', async () => {
+  const world = await checkpointedLog()
   const log = world.log()
-  // The next checkpoint that nobody asks for is far away.
+  // The next periodic checkpoint is far away.
   world.clock.advance(60)
   log.roll(world.clock.nowMs)
   const { later } = world
@@ -269,17 +265,17 @@ it('what follows a cut is proven by no checkpoint that was under way before it',
   let isFirstFileWritten = false
   world.later = (callback, operation) => {
     isFirstFileWritten ||= operation === 'syncDirectory'
-    // Of both indexes of the segment that is complete now.
+    // Hold the syncs of both indexes of the sealed segment.
     if (isFirstFileWritten && operation === 'sync' && heldBack.length < 2) heldBack.push(callback)
     else later(callback, operation)
   }
   void world.manager.checkpoint()
   while (heldBack.length < 2) world.clock.advance(1)
-  let isCut = false
+  let isTruncated = false
   log.truncateTo(2, () => {
-    isCut = true
+    isTruncated = true
   })
-  while (!isCut) world.clock.advance(1)
+  while (!isTruncated) world.clock.advance(1)
   for (let i = 0; i < 4; i++) log.append(testBatch(), { origin: 'client', leaderEpoch: 1, nowMs: 0 })
   log.whenDurable(() => {})
   world.clock.advance(5)
@@ -290,7 +286,7 @@ it('what follows a cut is proven by no checkpoint that was under way before it',
   expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 6])
 })
 
-it('a cut to below the first segment costs no other log where the next one cannot be made at once', async () => {
+it('a truncation below the first segment keeps other logs online if the new segment cannot be created yet', async () => {
   const world = new ManagedWorld()
   await world.start()
   const log = world.create()
@@ -311,8 +307,8 @@ it('a cut to below the first segment costs no other log where the next one canno
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([3, 4])
 })
 
-it('a cut above what a reader finds damaged meanwhile leaves it damaged', async () => {
-  const world = await provenLog({ segmentBytes: 3 * 90 })
+it('a truncation above corruption found by a concurrent read leaves the log corrupt', async () => {
+  const world = await checkpointedLog({ segmentBytes: 3 * 90 })
   const log = world.log()
   world.disk.corrupt('/data/t-0/00000000000000000000.log', testBatch().length + 8, Buffer.alloc(4))
   log.truncateTo(4, () => {})
@@ -331,18 +327,18 @@ it('a cut above what a reader finds damaged meanwhile leaves it damaged', async 
   expect([log.damage, log.logEndOffset]).toEqual([null, 1])
 })
 
-it('a cut takes nothing where what would stay is bad: the log is damaged', async () => {
-  const world = await provenLog()
+it('a truncation removes nothing and reports corruption if the retained data is corrupt', async () => {
+  const world = await checkpointedLog()
   const log = world.log()
   log.setHighWatermark(4)
   // The length of the second batch.
   world.disk.corrupt('/data/t-0/00000000000000000000.log', testBatch().length + 8, Buffer.alloc(4))
-  let isCut: boolean | null = null
-  log.truncateTo(4, (cut) => {
-    isCut = cut
+  let isTruncated: boolean | null = null
+  log.truncateTo(4, (truncated) => {
+    isTruncated = truncated
   })
   world.settle()
-  expect([isCut, log.damage?.offset, log.logEndOffset, log.highWatermark]).toEqual([false, 1, 5, 4])
+  expect([isTruncated, log.damage?.offset, log.logEndOffset, log.highWatermark]).toEqual([false, 1, 5, 4])
   world.kill(() => 0)
   await world.start()
   expect(world.log().damage?.offset).toBe(1)
@@ -351,8 +347,8 @@ it('a cut takes nothing where what would stay is bad: the log is damaged', async
 it.each([
   ['no batch', Buffer.alloc(4), 8],
   ['a stray one (seed 671585)', Buffer.from([9]), 7],
-])('a cut to the log start ends there where %s is before it', async (_, bytes, at) => {
-  const world = await provenLog()
+])('a truncation to the log start offset ends there when %s precedes it', async (_, bytes, at) => {
+  const world = await checkpointedLog()
   const log = world.log()
   log.setHighWatermark(3)
   log.deleteRecordsBefore(3)
@@ -364,8 +360,8 @@ it.each([
   expect(next).toMatchObject({ ok: true, baseOffset: 3 })
 })
 
-it('a cut to where a segment ends takes what is bad behind its last batch', async () => {
-  const world = await provenLog({ segmentBytes: 3 * 90 })
+it('a truncation to the end of a segment removes garbage after its last batch', async () => {
+  const world = await checkpointedLog({ segmentBytes: 3 * 90 })
   const [first, second] = world.log().state.segments.all
   if (first === undefined || second === undefined) return expect.unreachable()
   const file = world.disk.open(first.log.path, 'read-write')
@@ -389,7 +385,7 @@ it('a cut to where a segment ends takes what is bad behind its last batch', asyn
   expect(world.read(world.log(), 0)).toHaveLength((second.baseOffset + 1) * testBatch().length)
 })
 
-it('a cut goes by no index entry that leads behind it', async () => {
+it('a truncation ignores an index entry that points past it', async () => {
   const world = new ManagedWorld({ indexIntervalBytes: 100 })
   await world.start()
   const batch = sizedBatch(300)
@@ -399,7 +395,7 @@ it('a cut goes by no index entry that leads behind it', async () => {
   world.settle()
   await world.stop()
   await world.start()
-  // Of the batch at 3 it says that it lies where the one at 7 does.
+  // Point the entry for offset 3 at the batch at offset 7.
   const entry = Buffer.alloc(8)
   entry.writeInt32BE(3, 0)
   entry.writeInt32BE(7 * batch.length, 4)

@@ -1,4 +1,4 @@
-/** What codecs do at the edges of versions: defaults, dropped fields, nulls, tags. */
+/** Codec edge cases across versions: defaults, dropped fields, nulls and tags. */
 import { describe, expect, test } from 'vitest'
 import { compile, encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
@@ -27,7 +27,7 @@ const example = message({
 })
 
 describe('encoding', () => {
-  test('what is left out has its default', () => {
+  test('encodes omitted fields with their defaults', () => {
     const bytes = encodeToBuffer(example, 3, { always: 1, name: 'x' })
     const decoded = compile(example, 3).decode(bytes)
     expect(decoded).toMatchObject({
@@ -38,7 +38,7 @@ describe('encoding', () => {
     expect(bytes.length).toBe(2 + 4 + 8 + 2 + 1 + 1)
   })
 
-  test('tagged fields are written in the order of their tags, with unknown ones between', () => {
+  test('encodes known and unknown tagged fields in tag order', () => {
     const unknown = [0, 2, 9].map((tag) => ({ tag, data: Buffer.from([tag]) }))
     const bytes = encodeToBuffer(example, 3, {
       always: 1,
@@ -56,7 +56,7 @@ describe('encoding', () => {
     })
   })
 
-  test('unknown tagged fields out of order or of a known tag are refused', () => {
+  test('rejects unknown tagged fields that are out of order or use a known tag', () => {
     const data = Buffer.alloc(1)
     const write = (tags: readonly number[]) =>
       encodeToBuffer(example, 3, {
@@ -69,7 +69,7 @@ describe('encoding', () => {
     expect(() => write([1])).toThrow(EncodeError)
   })
 
-  test('a value that an older version lacks is dropped when it may be, else refused', () => {
+  test('drops an ignorable field that the version lacks, and rejects any other', () => {
     expect(encodeToBuffer(example, 0, { always: 1, name: '', dropped: 7n }).length).toBe(4)
     expect(encodeToBuffer(example, 0, { always: 1, name: '', kept: -1, list: null }).length).toBe(4)
     expect(() => encodeToBuffer(example, 0, { always: 1, name: '', kept: 0 })).toThrow(
@@ -83,19 +83,19 @@ describe('encoding', () => {
     ).not.toThrow()
   })
 
-  test('null is refused where the version does not allow it', () => {
+  test('rejects null where the version does not allow it', () => {
     expect(() => encodeToBuffer(example, 1, { always: 1, name: null })).toThrow(/name must not be null/)
     expect(encodeToBuffer(example, 2, { always: 1, name: null }).length).toBeGreaterThan(0)
     expect(() => encodeToBuffer(metadata.request, 0, { topics: null })).toThrow(EncodeError)
   })
 
-  test('a version that does not exist is a bug', () => {
+  test('throws for an unknown version', () => {
     expect(() => compile(fetch.request, 3)).toThrow(EncodeError)
     expect(() => compile(fetch.request, 19)).toThrow(EncodeError)
   })
 })
 
-test('null of a tagged struct is written as a running Kafka writes it', () => {
+test('encodes a null tagged struct as Kafka does', () => {
   // The value of a member of a consumer group, from the __consumer_offsets of Kafka 4.3.1.
   const hex =
     '0000000012636f6e73756d65722d6d6f6465726e2d330b2f3132372e302e302e310306706c61696e0474786e01000493e00001000100'
@@ -118,29 +118,29 @@ describe('decoding', () => {
     return decoded.ok ? null : decoded.error.reason
   }
 
-  test('null where the version does not allow it is an error', () => {
+  test('rejects null where the version does not allow it', () => {
     expect(reasonOf(0, '0001ffff')).toBe('null')
     expect(reasonOf(2, '0001000000010000000000000001000000')).toBe(null)
   })
 
-  test('a known tag of a later version is an error, an unknown one is kept', () => {
+  test('rejects a tag of a later version and preserves an unknown tag', () => {
     expect(reasonOf(2, `0001${'00'.repeat(12)}0100${'01040100'}`)).toBe('tag')
     expect(reasonOf(2, `0001${'00'.repeat(12)}0100${'01070100'}`)).toBe(null)
   })
 
-  test('tags twice, or of another size than they say, are errors', () => {
+  test('rejects duplicate tags and tags with a wrong size', () => {
     const start = `0001${'00'.repeat(12)}0100`
     expect(reasonOf(2, `${start}02070100070100`)).toBe('tag')
     expect(reasonOf(2, `${start}0101050000000600`)).toBe(null)
     expect(reasonOf(2, `${start}010106000000060000`)).toBe('tag')
   })
 
-  test('unknown tags in another order than theirs are put in order', () => {
+  test('sorts unknown tags', () => {
     const decoded = compile(example, 2).decode(Buffer.from(`0001${'00'.repeat(12)}010002090109070107`, 'hex'))
     expect(decoded).toMatchObject({ ok: true, value: { _unknownTaggedFields: [{ tag: 7 }, { tag: 9 }] } })
   })
 
-  test('bytes and text have memory of their own, records do not', () => {
+  test('copies bytes and strings, but not records', () => {
     const received = encodeToBuffer(createTopics.request, 7, {
       topics: [{ name: 'a', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 1,

@@ -1,4 +1,4 @@
-/** The writer: what it hands out stays as it is, large records are not copied, tagged fields get their size. */
+/** The writer never overwrites finished messages, does not copy large records, and sizes tagged fields. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Reader } from '../../../src/protocol/codec/reader.ts'
@@ -7,7 +7,7 @@ import { protocolLimits } from '../../../src/protocol/limits.ts'
 import { EncodeError } from '../../../src/protocol/wire-error.ts'
 
 describe('memory', () => {
-  test('large records are handed on as they are, small ones copied behind what comes before', () => {
+  test('passes large records through and copies small ones', () => {
     const large = Buffer.alloc(protocolLimits.recordsCopySizeBytesMax + 1, 7)
     const small = Buffer.alloc(protocolLimits.recordsCopySizeBytesMax, 8)
     const writer = new Writer()
@@ -26,7 +26,7 @@ describe('memory', () => {
     expect(all.at(-1)).toBe(5)
   })
 
-  test('a message that would fill the memory is given up', () => {
+  test('rejects a message above the size limit', () => {
     const writer = new Writer()
     const piece = Buffer.alloc(2 ** 24)
     expect(() => {
@@ -34,7 +34,7 @@ describe('memory', () => {
     }).toThrow(EncodeError)
   })
 
-  test('finished messages are never written over, whatever is written after or at the same time', () => {
+  test('never overwrites a finished message, even with concurrent writers', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(200_000), fc.nat(1)), { maxLength: 30 }), (writes) => {
         const finished: { chunks: Buffer[]; fill: number; length: number }[] = []
@@ -57,20 +57,20 @@ describe('memory', () => {
   })
 })
 
-const ROOM_MIN = 512
+const FREE_BYTES_MIN = 512
 
-/** Brings the shared slab to where exactly `ROOM_MIN` bytes of it are left for the next writer. */
-function leaveLittleRoom(): void {
+/** Fills the shared slab until exactly `FREE_BYTES_MIN` bytes remain for the next writer. */
+function nearlyFillSlab(): void {
   const begin = (sizeBytes: number): number => {
     const writer = new Writer()
     writer.raw(Buffer.alloc(sizeBytes))
     return writer.finish()[0]?.byteOffset ?? -1
   }
   while (begin(400) !== 0);
-  expect(begin(protocolLimits.writerSlabSizeBytes - 400 - ROOM_MIN)).toBe(400)
+  expect(begin(protocolLimits.writerSlabSizeBytes - 400 - FREE_BYTES_MIN)).toBe(400)
 }
 
-test('it may grow at any byte of any type', () => {
+test('can grow at any byte of any type', () => {
   const write = (writer: Writer): void => {
     for (let round = 0; round < 5; round++) {
       writer.bool(round % 2 === 0, 'f')
@@ -96,11 +96,11 @@ test('it may grow at any byte of any type', () => {
   const first = new Writer()
   write(first)
   const expected = first.finishFlat()
-  expect(expected.length).toBeGreaterThan(ROOM_MIN)
-  for (let left = 0; left <= ROOM_MIN; left++) {
-    leaveLittleRoom()
+  expect(expected.length).toBeGreaterThan(FREE_BYTES_MIN)
+  for (let left = 0; left <= FREE_BYTES_MIN; left++) {
+    nearlyFillSlab()
     const writer = new Writer()
-    const before = Buffer.alloc(ROOM_MIN - left, 0xee)
+    const before = Buffer.alloc(FREE_BYTES_MIN - left, 0xee)
     writer.raw(before)
     write(writer)
     const written = writer.finishFlat()
@@ -109,7 +109,7 @@ test('it may grow at any byte of any type', () => {
 })
 
 describe('primitive types', () => {
-  test('varints of 32 and 64 bits come back', () => {
+  test('round-trips 32-bit and 64-bit varints', () => {
     const edges = [0, 1, -1, 63, 64, -64, -65, 127, 128, 16383, 16384, 2 ** 31 - 1, -(2 ** 31)]
     fc.assert(
       fc.property(
@@ -131,7 +131,7 @@ describe('primitive types', () => {
     )
   })
 
-  test('the size of a tagged field of any length stands before it', () => {
+  test('prefixes a tagged field of any length with its size', () => {
     for (const length of [0, 1, 127, 128, 16_383, 16_384, 70_000, 2_097_151, 2_097_152]) {
       const writer = new Writer()
       const at = writer.beginTag(3)
@@ -146,7 +146,7 @@ describe('primitive types', () => {
     }
   })
 
-  test('values that are not of their type are the bugs of their makers', () => {
+  test('throws for a value of the wrong type', () => {
     const writer = new Writer()
     const wrong = (value: unknown) => value as never
     expect(() => writer.int8(128, 'f')).toThrow(EncodeError)

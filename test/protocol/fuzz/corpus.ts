@@ -1,4 +1,4 @@
-/** What the fuzzer starts from: every golden vector, with the decoder that must survive what becomes of it. */
+/** The fuzzer's corpus: every golden vector, with the decoder that must survive its mutations. */
 import { compile } from '../../../src/protocol/codec/compile.ts'
 import { Reader } from '../../../src/protocol/codec/reader.ts'
 import { Writer } from '../../../src/protocol/codec/writer.ts'
@@ -24,12 +24,12 @@ export interface Seed {
   readonly name: string
   readonly bytes: Buffer
   readonly decode: (bytes: Buffer) => Decoded<unknown>
-  /** Writes again what was decoded; only where the decoder is one of a message. */
+  /** Encodes the decoded value again. Set for messages only. */
   readonly encode?: (value: unknown) => void
 }
 
-/** A batch of a hostile set may unpack to this. */
-const UNPACKED_SIZE_BYTES_MAX = 64 * 1024
+/** The decompression limit for each batch. */
+const DECOMPRESSED_BYTES_MAX = 64 * 1024
 
 function messageOf(line: GoldenLine): Message {
   const message = encodings.get(line.kind)?.get(line.api)?.message
@@ -88,7 +88,7 @@ function decoderOf(line: GoldenLine): Pick<Seed, 'decode' | 'encode'> {
   }
 }
 
-/** Header and body, as a dispatcher reads them. */
+/** Decodes header and body, as the dispatcher does. */
 function decodeRequest(frame: Buffer): Decoded<unknown> {
   const header = decodeRequestHeader(frame)
   if (!header.ok) return header
@@ -97,20 +97,20 @@ function decodeRequest(frame: Buffer): Decoded<unknown> {
   return compile(api.request, header.value.apiVersion).decode(frame, header.position)
 }
 
-/** A set as it is, and its first batch or message as if its checksum were right. */
+/** Decodes the set, and also its first batch or message without verifying the checksum. */
 function decodeRecordSet(bytes: Buffer): Decoded<unknown> {
   validateBatch(bytes, 0, bytes.length)
   if (bytes.length >= BATCH_HEADER_BYTES && magicOf(bytes, 0) === MAGIC) {
     const sizeBytes = batchSizeBytes(bytes, 0)
     const isWhole = sizeBytes >= BATCH_HEADER_BYTES && sizeBytes <= bytes.length
-    if (isWhole) readBatchRecords(bytes, 0, UNPACKED_SIZE_BYTES_MAX)
+    if (isWhole) readBatchRecords(bytes, 0, DECOMPRESSED_BYTES_MAX)
   } else {
     catchWireFault(() => {
       const message = readLegacyMessage(new Reader(bytes))
-      return { ok: true, value: legacyRecords(message, UNPACKED_SIZE_BYTES_MAX), position: 0 }
+      return { ok: true, value: legacyRecords(message, DECOMPRESSED_BYTES_MAX), position: 0 }
     })
   }
-  return readRecordSet(bytes, UNPACKED_SIZE_BYTES_MAX)
+  return readRecordSet(bytes, DECOMPRESSED_BYTES_MAX)
 }
 
 /** All vectors, of messages and of record sets. */

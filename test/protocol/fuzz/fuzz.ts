@@ -1,6 +1,6 @@
 /**
- * The mutation fuzzer: breaks golden vectors and hands them to their decoders, which must answer with a value or an
- * error, soon, and without taking memory that the bytes do not warrant.
+ * A mutation fuzzer over the golden vectors. A decoder must return a value or an error quickly, and must not
+ * allocate more memory than its input justifies.
  */
 import { EncodeError } from '../../../src/protocol/wire-error.ts'
 import { readCorpus, type Seed } from './corpus.ts'
@@ -15,23 +15,23 @@ export interface FuzzReport {
   readonly inputs: number
   readonly accepted: number
   readonly refused: number
-  /** The slowest input that was tried again and stayed slow. */
+  /** The time of the slowest input that stayed slow on a retry. */
   readonly slowestMs: number
   readonly elapsedMs: number
 }
 
 /** Vectors larger than this are rarely worth their time. */
 const SMALL_SIZE_BYTES_MAX = 600
-/** One input in so many is any message, a record set, or is written again when it was read. */
+/** How often an input is any message, is a record set, or is encoded again after decoding. */
 const ANY_MESSAGE_EVERY = 8
 const RECORD_SET_EVERY = 16
 const WRITE_AGAIN_EVERY = 4
-/** An input above this is tried again, for the machine has pauses of its own. */
+/** A slower input is retried, because the machine may have paused. */
 const SLOW_MS = 20
 const HEAP_GROWTH_BYTES_MAX = 256 * 2 ** 20
 const HEAP_LOOK_EVERY = 50_000
 
-/** Runs the fuzzer; throws an `Error` that holds the input when a decoder throws, stalls or hoards. */
+/** Throws an `Error` with the input if a decoder throws, stalls or over-allocates. */
 export function fuzz({ inputs, seed }: FuzzOptions): FuzzReport {
   const { messages, recordSets } = readCorpus()
   const small = messages.filter(({ bytes }) => bytes.length <= SMALL_SIZE_BYTES_MAX)
@@ -67,7 +67,7 @@ function tryOne(seed: Seed, bytes: Buffer, writeAgain: boolean): boolean {
     if (writeAgain) seed.encode?.(decoded.value)
     return true
   } catch (error) {
-    // Text that was no UTF-8 grows when it is written again, perhaps beyond what a string may have.
+    // Invalid UTF-8 grows when it is encoded again, and may exceed the string limit.
     if (error instanceof EncodeError && error.message.includes('too long for a string')) return true
     throw described(seed, bytes, error instanceof Error ? (error.stack ?? error.message) : String(error))
   }

@@ -1,4 +1,4 @@
-/** The fuzzer by hand: `node test/protocol/fuzz/main.ts --inputs 10000000 --seed 42`. */
+/** Runs the fuzzer manually: `node test/protocol/fuzz/main.ts --inputs 10000000 --seed 42`. */
 import { parseArgs } from 'node:util'
 import { fuzz } from './fuzz.ts'
 

@@ -1,4 +1,4 @@
-/** Ways to break bytes: seeded, so that a found input can be made again. */
+/** Seeded mutations of bytes, so that a failing input can be reproduced. */
 
 /** A small generator of 32 random bits (xorshift), fast enough for millions of inputs. */
 export class Random {
@@ -22,7 +22,7 @@ export class Random {
   }
 }
 
-/** Numbers at which lengths, counts and versions turn over. */
+/** Boundary values for lengths, counts and versions. */
 const EDGES = [
   0, 1, -1, -2, 0x7f, 0x80, 0xff, 0x7fff, -0x8000, 0xffff, 0x10000, 0x7fffffff, -0x80000000, 1_000_001,
 ]
@@ -54,9 +54,9 @@ const mutations: readonly Mutation[] = [
     if (end < bytes.length) bytes[end] = random.below(128)
     return bytes
   },
-  // Cut.
+  // Truncation.
   (bytes, at) => bytes.subarray(0, at),
-  // A piece taken out, or there twice.
+  // A removed or duplicated range.
   (bytes, at, random) => {
     const end = Math.min(bytes.length, at + 1 + random.below(16))
     return random.below(2) === 0
@@ -65,7 +65,7 @@ const mutations: readonly Mutation[] = [
   },
 ]
 
-/** A copy of `original` with one to three things wrong. */
+/** A copy of `original` with one to three mutations. */
 export function mutate(original: Buffer, random: Random): Buffer {
   let bytes: Buffer = Buffer.allocUnsafe(original.length)
   original.copy(bytes)

@@ -1,4 +1,4 @@
-/** Batches that we build, and batches patched in place, are read back as they should be. */
+/** Reads back batches that were built or patched in place. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -35,7 +35,7 @@ const records = fc.array(
   { minLength: 1, maxLength: 20 },
 )
 
-test('what is built is read back, with every codec', () => {
+test('round-trips a batch with every codec', () => {
   fc.assert(
     fc.property(records, fc.constantFrom('none', 'gzip', 'snappy', 'lz4', 'zstd'), (wanted, compression) => {
       const batch = buildBatch(wanted, {
@@ -65,13 +65,13 @@ test('what is built is read back, with every codec', () => {
   )
 })
 
-describe('in place', () => {
+describe('patching in place', () => {
   const original = buildBatch([
     { key: null, value: Buffer.from('one'), timestampMs: 1000 },
     { key: Buffer.alloc(0), value: null, timestampMs: 999 },
   ])
 
-  test('base offset and leader epoch change without the checksum', () => {
+  test('base offset and leader epoch do not affect the checksum', () => {
     for (const offset of [0, 1, 2 ** 31, 2 ** 32 + 5, Number.MAX_SAFE_INTEGER - 10]) {
       const batch = Buffer.from(original)
       setBaseOffset(batch, 0, offset)
@@ -84,7 +84,7 @@ describe('in place', () => {
     }
   })
 
-  test('the time of the append is that of every record, and the checksum is right again', () => {
+  test('LogAppendTime applies to every record and updates the checksum', () => {
     const batch = Buffer.concat([Buffer.alloc(3), original])
     setLogAppendTime(batch, 3, 1_700_000_000_123)
     expect(hasLogAppendTime(batch, 3)).toBe(true)
@@ -97,7 +97,7 @@ describe('in place', () => {
   })
 })
 
-test('compaction may take records out, all of them too, and the batch keeps its place', () => {
+test('a batch keeps its offsets when compaction removes some or all records', () => {
   for (const compression of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
     const batch = buildBatch(
       ['a', 'b', 'c'].map((text) => ({ key: Buffer.from(text), value: Buffer.from(text), timestampMs: 5 })),
@@ -140,7 +140,7 @@ test('a batch of control records', () => {
   expect([isControl(batch, 0), isTransactional(batch, 0)]).toEqual([true, true])
 })
 
-test('records fill exactly the bytes that were counted for them', () => {
+test('records have exactly their computed size', () => {
   const record = {
     offsetDelta: 2 ** 31 - 1,
     timestampDelta: -(2n ** 63n),
@@ -152,13 +152,13 @@ test('records fill exactly the bytes that were counted for them', () => {
   expect(decodeRecords(payload, 1)).toMatchObject({ ok: true, value: [record] })
 })
 
-test('sequences wrap to zero behind 2^31-1', () => {
+test('sequences wrap to zero after 2^31-1', () => {
   expect(sequenceAt(2 ** 31 - 1, 1)).toBe(0)
   expect(sequenceAt(5, 3)).toBe(8)
   expect(sequenceAt(-1, 3)).toBe(-1)
 })
 
-test('a packed batch that unpacks beyond the bound is an error', () => {
+test('rejects a batch that decompresses beyond the limit', () => {
   const batch = buildBatch([{ key: null, value: Buffer.alloc(MiB), timestampMs: 0 }], { compression: 'zstd' })
   expect(readBatchRecords(batch, 0, MiB / 2)).toMatchObject({ ok: false, error: { reason: 'compression' } })
 })

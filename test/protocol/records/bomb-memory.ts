@@ -1,6 +1,6 @@
 /**
- * Run by the bomb tests in a process of its own, so that its peak memory is its own: unpacks one bomb under a
- * bound and prints the outcome and how much the peak rose.
+ * Decompresses one bomb under a limit, and prints the outcome and the growth of peak memory. The tests run it
+ * in a separate process to isolate that measurement.
  */
 import { decompress } from '../../../src/protocol/records/compression.ts'
 import { bombs } from './bombs.ts'
@@ -8,7 +8,7 @@ import { bombs } from './bombs.ts'
 const [name = '', bound = '0'] = process.argv.slice(2)
 const bomb = bombs[name]
 if (bomb === undefined) throw new Error(`no bomb ${name}`)
-// Everything that the codec loads once is loaded before it counts.
+// Warm up the codec, so that its one-time allocations are not measured.
 decompress(bomb.codec, Buffer.alloc(64), 64)
 const bytes = bomb.make()
 const peakBefore = process.resourceUsage().maxRSS

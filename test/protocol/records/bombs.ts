@@ -1,6 +1,4 @@
-/**
- * Small inputs that unpack to very much: one maker for each codec, made without ever holding what they hold.
- */
+/** Decompression bombs for each codec, built without materializing their content. */
 import { crc32, deflateRawSync, gzipSync } from 'node:zlib'
 import type { CompressionCodec } from '../../../src/protocol/records/compression.ts'
 import { xxhash32 } from '../../../src/protocol/records/xxhash32.ts'
@@ -13,7 +11,7 @@ function gzipMembers(sizeBytes: number): Buffer {
   return Buffer.concat(Array.from({ length: Math.floor(sizeBytes / member.length) }, () => member))
 }
 
-/** One gzip member: the same deflated mebibyte again and again, without its end, and an end at last. */
+/** One gzip member that repeats the same deflated mebibyte before its final block. */
 function gzipMember(sizeBytes: number): Buffer {
   const zeros = Buffer.alloc(MiB)
   const block = deflateRawSync(zeros, { level: 9, finishFlush: 2 /* Z_SYNC_FLUSH */ })
@@ -36,7 +34,7 @@ function zstdRepeats(sizeBytes: number, windowLog: number): Buffer {
   return Buffer.concat([header, blocks])
 }
 
-/** An LZ4 frame of blocks of 4 MiB, each one literal and one endless match: 255 to one. */
+/** An LZ4 frame of 4 MiB blocks, each with one literal and one long match. The ratio is 255:1. */
 function lz4Matches(sizeBytes: number): Buffer {
   const header = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x70, 0])
   header[6] = (xxhash32(header, 4, 6) >>> 8) & 0xff
@@ -52,7 +50,7 @@ function lz4Matches(sizeBytes: number): Buffer {
   ])
 }
 
-/** Snappy blocks in their framing, each one literal and copies of 64: 21 to one. */
+/** Framed snappy blocks, each with one literal and 64-byte copies. The ratio is 21:1. */
 function snappyCopies(sizeBytes: number): Buffer {
   const copies = 10_000
   const unpacked = 1 + 64 * copies
@@ -70,7 +68,7 @@ function snappyCopies(sizeBytes: number): Buffer {
   return Buffer.concat([header, ...Array.from({ length: count }, () => Buffer.concat([length, block]))])
 }
 
-/** A snappy block that says to hold 2 GiB, and ten thousand bytes of nothing behind it. */
+/** A snappy block that declares 2 GiB, followed by ten thousand filler bytes. */
 function snappyLie(): Buffer {
   return Buffer.concat([Buffer.from([0x80, 0x80, 0x80, 0x80, 0x08]), Buffer.alloc(10_000)])
 }
@@ -80,7 +78,6 @@ export interface Bomb {
   readonly make: () => Buffer
 }
 
-/** By name. */
 export const bombs: Readonly<Record<string, Bomb>> = {
   'gzip, one member': { codec: 'gzip', make: () => gzipMember(MiB) },
   'gzip, many members': { codec: 'gzip', make: () => gzipMembers(MiB) },
@@ -88,5 +85,5 @@ export const bombs: Readonly<Record<string, Bomb>> = {
   'zstd, window of 128 MiB': { codec: 'zstd', make: () => zstdRepeats(MiB, 27) },
   'lz4, blocks of 4 MiB': { codec: 'lz4', make: () => lz4Matches(MiB) },
   'snappy, framed blocks': { codec: 'snappy', make: () => snappyCopies(MiB) },
-  'snappy, a lie': { codec: 'snappy', make: snappyLie },
+  'snappy, false size': { codec: 'snappy', make: snappyLie },
 }

@@ -1,4 +1,4 @@
-/** Packing and unpacking of record batches, and what hostile bytes can make the unpacking cost. */
+/** Compression round trips, and the cost of decompressing malicious input. */
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ const MiB = 2 ** 20
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 const packing = codecs.filter((codec) => codec !== 'none')
 
-/** Text that repeats itself, noise, and both: what packs well, badly, and in pieces. */
+/** Repetitive text, random bytes, and a mix of both. */
 const contents = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
   fc
@@ -33,40 +33,40 @@ const contents = fc.oneof(
     ),
 )
 
-test('the numbers of the codecs', () => {
+test('maps codecs to their codes', () => {
   expect(codecs.map(codeOfCodec)).toEqual([0, 1, 2, 3, 4])
   expect([0, 1, 2, 3, 4, 5, 7].map(codecOfCode)).toEqual([...codecs, null, null])
 })
 
 describe.each(packing)('%s', (codec) => {
-  test('gives back what was packed, at a bound of exactly its size and not below', () => {
+  test('round-trips with a limit of exactly the content size, and fails below it', () => {
     fc.assert(
       fc.property(contents, (content) => {
         const bytes = Buffer.from(content)
-        const packed = compress(codec, bytes)
-        const unpacked = decompress(codec, packed, bytes.length)
+        const compressed = compress(codec, bytes)
+        const unpacked = decompress(codec, compressed, bytes.length)
         expect(unpacked.ok && unpacked.bytes.equals(bytes)).toBe(true)
         if (bytes.length > 1) {
-          expect(decompress(codec, packed, bytes.length - 1)).toEqual({ ok: false, error: 'too-large' })
+          expect(decompress(codec, compressed, bytes.length - 1)).toEqual({ ok: false, error: 'too-large' })
         }
       }),
       { numRuns: 60 },
     )
   })
 
-  test('refuses what is cut or changed, or gives some bytes within the bound, and never throws', () => {
+  test('never throws or exceeds the limit on truncated or corrupt input', () => {
     const bytes = Buffer.from(
       'every word of this sentence, every word of this sentence, and then a third. '.repeat(40),
     )
-    const packed = compress(codec, bytes)
+    const compressed = compress(codec, bytes)
     fc.assert(
       fc.property(
-        fc.nat(packed.length - 1),
+        fc.nat(compressed.length - 1),
         fc.integer({ min: 1, max: 255 }),
         fc.boolean(),
-        (at, flip, cut) => {
-          const broken = Buffer.from(cut ? packed.subarray(0, at) : packed)
-          if (!cut) broken[at] = (broken[at] ?? 0) ^ flip
+        (at, flip, isTruncated) => {
+          const broken = Buffer.from(isTruncated ? compressed.subarray(0, at) : compressed)
+          if (!isTruncated) broken[at] = (broken[at] ?? 0) ^ flip
           const result = decompress(codec, broken, 2 * bytes.length)
           if (result.ok) expect(result.bytes.length).toBeLessThanOrEqual(2 * bytes.length)
         },
@@ -76,37 +76,37 @@ describe.each(packing)('%s', (codec) => {
   })
 })
 
-test('snappy without a framing is read as one block', () => {
+test('reads unframed snappy as one block', () => {
   const bytes = Buffer.from('raw raw raw raw raw raw raw raw block')
   const unpacked = decompress('snappy', compressSync(bytes), 1000)
   expect(unpacked.ok && unpacked.bytes.equals(bytes)).toBe(true)
 })
 
-test('lz4 frames with content and block checksums are read, and a wrong checksum is found', () => {
+test('verifies lz4 content and block checksums', () => {
   const bytes = Buffer.from('checked checked checked checked '.repeat(5000))
-  const packed = compressFrameSync(bytes, { contentChecksum: true, blockChecksums: true })
-  const unpacked = decompress('lz4', packed, bytes.length)
+  const compressed = compressFrameSync(bytes, { contentChecksum: true, blockChecksums: true })
+  const unpacked = decompress('lz4', compressed, bytes.length)
   expect(unpacked.ok && unpacked.bytes.equals(bytes)).toBe(true)
-  packed[packed.length - 1] = (packed[packed.length - 1] ?? 0) ^ 1
-  expect(decompress('lz4', packed, bytes.length)).toEqual({ ok: false, error: 'corrupt' })
+  compressed[compressed.length - 1] = (compressed[compressed.length - 1] ?? 0) ^ 1
+  expect(decompress('lz4', compressed, bytes.length)).toEqual({ ok: false, error: 'corrupt' })
 })
 
-test('zstd of the highest level is read, whose window is larger than usual', () => {
+test('reads zstd at the highest level, which uses a large window', () => {
   const bytes = Buffer.alloc(12 * MiB, 'a long window ')
   const unpacked = decompress('zstd', compress('zstd', bytes, 22), 64 * MiB)
   expect(unpacked.ok && unpacked.bytes.equals(bytes)).toBe(true)
   expect(zstdCompressSync(bytes).length).toBeLessThan(bytes.length)
 })
 
-describe('a decompression bomb of one MiB costs at most its bound and 8 MiB', () => {
+describe('a 1 MiB decompression bomb costs at most the limit plus 8 MiB', () => {
   const script = join(import.meta.dirname, 'bomb-memory.ts')
   test.each(Object.keys(bombs))('%s', (name) => {
     const boundBytes = 16 * MiB
     const output = execFileSync(process.execPath, [script, name, String(boundBytes)], { encoding: 'utf8' })
-    const told: { result: string; grownBytes: number; elapsedMs: number } = JSON.parse(output)
-    expect(told.result).toBe(name === 'snappy, a lie' ? 'corrupt' : 'too-large')
-    expect(told.grownBytes).toBeLessThanOrEqual(boundBytes + 8 * MiB)
-    expect(told.elapsedMs).toBeLessThan(1000)
+    const report: { result: string; grownBytes: number; elapsedMs: number } = JSON.parse(output)
+    expect(report.result).toBe(name === 'snappy, false size' ? 'corrupt' : 'too-large')
+    expect(report.grownBytes).toBeLessThanOrEqual(boundBytes + 8 * MiB)
+    expect(report.elapsedMs).toBeLessThan(1000)
   })
 })
 

@@ -1,4 +1,4 @@
-/** CRC-32C against its known values, and its two makers against each other. */
+/** Checks CRC-32C against known values, and the native implementation against the JavaScript one. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { crc32c, plainCrc32c } from '../../../src/protocol/records/crc32c.ts'
@@ -15,7 +15,7 @@ test('known values of RFC 3720', () => {
   for (const [bytes, sum] of known) expect(crc32c(bytes, 0, bytes.length)).toBe(sum)
 })
 
-test('long and short, native and plain, whole and part agree', () => {
+test('native and JavaScript implementations agree for any length and range', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1500 }), fc.nat(20), fc.nat(20), (content, before, after) => {
       const bytes = Buffer.from(content)
@@ -27,7 +27,7 @@ test('long and short, native and plain, whole and part agree', () => {
   )
 })
 
-test('xxHash of 32 bits has its known values', () => {
+test('known values of xxHash32', () => {
   const hash = (text: string): number => xxhash32(Buffer.from(text), 0, Buffer.byteLength(text))
   expect(hash('')).toBe(0x02cc5d05)
   expect(hash('a')).toBe(0x550d7456)

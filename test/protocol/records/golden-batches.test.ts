@@ -1,4 +1,4 @@
-/** Record sets that Kafka 4.3.1 wrote: each batch, each record, and what is built again is the same. */
+/** Decodes and rebuilds record sets that Kafka 4.3.1 wrote. */
 import { describe, expect, test } from 'vitest'
 import { validateBatch } from '../../../src/protocol/records/batch-header.ts'
 import { readRecordSet } from '../../../src/protocol/records/record-set.ts'
@@ -20,7 +20,7 @@ interface RecordsLine {
 
 const lines = readGoldenLines<RecordsLine>('record-batches')
 
-test('all vectors are there', () => {
+test('has all vectors', () => {
   expect(lines.length).toBe(134)
 })
 
@@ -40,8 +40,8 @@ const writable = lines.filter(
     trailingBytes === 0 && batches.every(({ magic, valid }) => magic === 2 && valid),
 )
 
-describe('builds again', () => {
-  test('batches that are not packed, byte for byte', () => {
+describe('rebuilds', () => {
+  test('uncompressed batches byte for byte', () => {
     const plain = writable.filter(({ batches }) => batches.every(({ codec }) => codec === 'none'))
     expect(plain.length).toBeGreaterThan(25)
     for (const line of plain) {
@@ -49,14 +49,14 @@ describe('builds again', () => {
       const encoded: unknown = JSON.parse(
         wireLine('encode', JSON.stringify({ api, kind: 'records', json: { batches } })),
       )
-      // A batch with LogAppendTime shows one time for all its records; what they held is not told.
+      // With LogAppendTime, the vector does not show the records' original timestamps.
       if (line.batches.some((batch) => 'timestampType' in batch && batch.timestampType === 'LogAppendTime'))
         continue
       expect(encoded).toEqual({ api, kind: 'records', hex: line.hex })
     }
   })
 
-  test('packed batches, to the same records', () => {
+  test('compressed batches with the same records', () => {
     const packed = writable.filter(({ batches }) => batches.some(({ codec }) => codec !== 'none'))
     expect(packed.length).toBeGreaterThan(70)
     for (const { api, batches } of packed) {
@@ -71,7 +71,7 @@ describe('builds again', () => {
 })
 
 describe('validateBatch', () => {
-  test('takes every whole and undamaged batch of magic 2, and refuses it cut or with one bit changed', () => {
+  test('accepts every valid batch of magic 2, and rejects it when truncated or with a flipped bit', () => {
     let taken = 0
     for (const line of lines) {
       const bytes = Buffer.from(line.hex, 'hex')
@@ -92,7 +92,7 @@ describe('validateBatch', () => {
     expect(taken).toBeGreaterThan(100)
   })
 
-  test('refuses more records than its bytes can hold, and other magics', () => {
+  test('rejects an impossible record count and other magic values', () => {
     const line = lines.find(({ api }) => api === 'many-records')
     const bytes = Buffer.from(line?.hex ?? '', 'hex')
     const magic = Buffer.from(bytes)

@@ -1,6 +1,4 @@
-/**
- * Record batches for storage tests, built by hand so that the tests do not depend on what they check.
- */
+/** Record batches for storage tests, encoded independently of the code under test. */
 import { crc32c } from '../../../src/protocol/records/crc32c.ts'
 
 export interface TestRecord {
@@ -54,7 +52,7 @@ function encodeRecord(record: TestRecord, offsetDelta: number): Buffer {
   return Buffer.concat([varint(body.length), body])
 }
 
-/** Wraps an encoded body of records (compressed or not) into a batch with a right checksum. */
+/** Wraps a payload, compressed or not, in a batch with a valid checksum. */
 export function wrapBatch(
   batch: TestBatch,
   body: Buffer,

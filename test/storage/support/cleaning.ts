@@ -1,9 +1,9 @@
-/** A log that is cleaned when a test says so. */
+/** Runs compaction on demand. */
 import type { CompactionResult } from '../../../src/storage/compaction.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import type { ManagedWorld } from './managed-world.ts'
 
-/** Lets a cleaning run to its end, moving time as it needs. */
+/** Runs a compaction to completion, advancing the clock as needed. */
 export async function clean(world: ManagedWorld, log: Log): Promise<CompactionResult | null> {
   const name = 't-0'
   const directory = world.manager.directoryOf(log)
@@ -23,7 +23,7 @@ export async function clean(world: ManagedWorld, log: Log): Promise<CompactionRe
   return result
 }
 
-/** Everything so far is durable and below the high watermark. */
+/** Syncs the log and advances the high watermark to its end. */
 export function settle(world: ManagedWorld, log: Log): void {
   log.whenDurable(() => {})
   world.settle()

@@ -1,6 +1,4 @@
-/**
- * A log as a consumer sees it, and a simple model of what it should see: for compaction tests.
- */
+/** A model of what a consumer should read from a compacted log. */
 
 import { payloadOf } from '../../../src/storage/batch-records.ts'
 import type { Log } from '../../../src/storage/log.ts'
@@ -22,7 +20,7 @@ export interface SeenRecord {
   readonly value: string | null
 }
 
-/** Everything that was ever appended, and how its transactions ended. */
+/** Every appended record, and the outcome of each transaction. */
 export class Model {
   readonly records: ModelRecord[] = []
   readonly outcome = new Map<number, 'commit' | 'abort'>()

@@ -1,6 +1,4 @@
-/**
- * Log directories that Kafka itself wrote, unpacked for a test, and what Kafka's own dump says of them.
- */
+/** Extracts log directories that Kafka wrote, and reads Kafka's dump of them. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,7 +30,7 @@ export function unpack(name: 'whole-clean' | 'whole-unclean'): { path: string; r
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) }
 }
 
-/** The settings of the broker that wrote the directories, as far as files show them. */
+/** The configs of the broker that wrote the directories, where they affect the files. */
 export function goldenConfig(topic: string): LogConfig {
   const isOwn = topic === 'plain' || topic === 'txn' || topic === 'compact'
   const compacts = topic === 'compact' || topic === '__consumer_offsets' || topic === '__transaction_state'
@@ -66,7 +64,7 @@ export interface DumpedBatch {
   readonly crc: number
 }
 
-/** What the dump of a topic's partition 0 says of each batch, by segment file. */
+/** The dumped batches of a topic's partition 0, by segment file. */
 export function dumpedBatches(topic: string): Map<string, DumpedBatch[]> {
   const text = gunzipSync(readFileSync(join(GOLDEN, `${topic}-0.dump.txt.gz`))).toString('utf8')
   const segments = new Map<string, DumpedBatch[]>()
@@ -92,7 +90,7 @@ export function dumpedBatches(topic: string): Map<string, DumpedBatch[]> {
   return segments
 }
 
-/** Everything that a log answers from `offset` on. */
+/** Reads the log from `offset` to its end. */
 export function readAll(log: Log, offset: number): Promise<Buffer> {
   const parts: Buffer[] = []
   return new Promise((resolve, reject) => {

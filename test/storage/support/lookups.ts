@@ -1,13 +1,13 @@
-/** Asks a log for what lies in its middle, by offset and by time: what its indexes tell must lead to the right batch. */
+/** Checks that lookups by offset and by timestamp find the right batch. */
 import type { ManagedWorld } from './managed-world.ts'
 import type { PartitionModel } from './partition-model.ts'
 
-/** Behind the first batch. */
+/** The offset after the first batch. */
 function nextOffsetIn(bytes: Buffer): number {
   return Number(bytes.readBigInt64BE(0)) + bytes.readInt32BE(23) + 1
 }
 
-/** Throws where a look-up goes wrong. `bytes` is all that the log answers from its start on. */
+/** Throws if a lookup is wrong. `bytes` is the whole log from its start offset. */
 export function checkLookups(
   world: ManagedWorld,
   model: PartitionModel,
@@ -25,11 +25,11 @@ export function checkLookups(
   for (const batch of [batches[roll(batches.length + 1)], batches.at(-1)]) {
     const timestampMs = (batch?.timestampMs ?? 0) - roll(2)
     const expected = `offset ${model.offsetAt(timestampMs, start)}`
-    let answer: string | null = null
+    let actual: string | null = null
     log.offsetForTimestamp(timestampMs, (one, error) => {
-      answer = error ?? `offset ${one?.offset ?? null}`
+      actual = error ?? `offset ${one?.offset ?? null}`
     })
-    while (answer === null) world.settle()
-    if (answer !== expected) throw new Error(`at ${timestampMs}: ${answer}, not ${expected}`)
+    while (actual === null) world.settle()
+    if (actual !== expected) throw new Error(`at ${timestampMs}: ${actual}, not ${expected}`)
   }
 }

@@ -1,6 +1,4 @@
-/**
- * A log manager on the memory disk, for tests that kill it, cut its power, and start it again.
- */
+/** A log manager on the memory disk, for tests with crashes, power losses and restarts. */
 import { silentLog } from '../../../src/runtime/log.ts'
 import { type DiskOperation, MemoryDisk } from '../../../src/runtime/memory-disk.ts'
 import type { Random } from '../../../src/runtime/random.ts'
@@ -10,7 +8,7 @@ import type { Log } from '../../../src/storage/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
 import { TestClock } from './world.ts'
 
-/** Numbers that follow from a seed alone (mulberry32). */
+/** A seeded random number generator (mulberry32). */
 export function dice(seed: number): (limit: number) => number {
   let state = seed
   return (limit) => {
@@ -23,13 +21,13 @@ export function dice(seed: number): (limit: number) => number {
 
 export class ManagedWorld {
   readonly clock: TestClock
-  /** Completes an asynchronous call of the disk; a test may hold some back. */
+  /** Completes an asynchronous disk call. A test may replace it to delay calls. */
   later: (callback: () => void, operation: DiskOperation) => void
   readonly disk: MemoryDisk
   readonly random: Random
   readonly directories: readonly string[]
   config: LogConfig
-  /** What the operator was warned of. */
+  /** The logged warnings. */
   readonly warnings: string[] = []
   manager: LogManager
 
@@ -38,7 +36,7 @@ export class ManagedWorld {
     directories: readonly string[] = ['/data'],
     seed = 1,
     clock = new TestClock(),
-    /** What the disk holds at first; null nothing. */
+    /** The initial disk, or null for an empty one. */
     held: MemoryDisk | null = null,
   ) {
     const roll = dice(seed)
@@ -59,7 +57,7 @@ export class ManagedWorld {
     this.manager = this.#create()
   }
 
-  /** Another manager on the same disk: a second broker, or the next life of this one. */
+  /** Another manager on the same disk: a second broker, or the next incarnation. */
   another(): LogManager {
     return this.#create()
   }
@@ -77,7 +75,7 @@ export class ManagedWorld {
     )
   }
 
-  /** Opens, formats and loads; answers what was found. */
+  /** Opens, formats and loads the directories. */
   async start(): Promise<LoadedLogs> {
     this.manager = this.#create()
     this.manager.openDirectories()
@@ -85,7 +83,7 @@ export class ManagedWorld {
     return this.#finish(this.manager.load())
   }
 
-  /** Moves time until the promise is settled. */
+  /** Advances the clock until the promise settles. */
   async #finish<T>(promise: Promise<T>): Promise<T> {
     let isDone = false
     const finished = promise.finally(() => {
@@ -107,14 +105,14 @@ export class ManagedWorld {
     await this.#finish(this.manager.checkpoint())
   }
 
-  /** The process dies at once; with `power` the machine does. */
+  /** Kills the process. With `power`, the machine loses power too. */
   kill(power?: (limit: number) => number): void {
     this.clock.forget()
     this.manager.abandon()
     if (power !== undefined) this.disk.crash(power)
   }
 
-  /** The process dies, its snapshots of producers are lost, and the next one has all that it finds on the disk. */
+  /** Kills the process, deletes the producer snapshots, restarts and syncs the log. */
   async restartWithoutSnapshots(): Promise<void> {
     this.kill()
     for (const { name } of this.disk.list('/data/t-0'))
@@ -137,7 +135,7 @@ export class ManagedWorld {
     return outcome.log
   }
 
-  /** As the leader does for a client. */
+  /** Appends as the leader does for a client. */
   append(batch: Buffer): AppendOutcome {
     return this.log().append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   }
@@ -146,7 +144,7 @@ export class ManagedWorld {
     this.clock.advance(50)
   }
 
-  /** All bytes that the log answers from `fromOffset` on. */
+  /** Reads the log from `fromOffset` to its end. */
   read(log: Log, fromOffset: number): Buffer {
     const parts: Buffer[] = []
     let offset = fromOffset

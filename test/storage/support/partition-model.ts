@@ -1,9 +1,9 @@
 /**
- * What one partition promised while it was appended to, cut, cleaned, moved and deleted: by this what comes back is judged.
+ * A model of one partition's guarantees across appends, truncations, compactions, moves and deletions.
  *
- * It is plain data, so that a copy of it can be kept for every moment at which a process may die. Batches that are being cut
- * may stay or go; what was taken back may come back as long as no sync has covered its place, as nobody was told that it is gone
- * for good.
+ * It is plain data, so that it can be copied at every possible crash point. Batches that are being truncated
+ * may survive or not. Rolled-back batches may reappear until a sync covers their position, because nothing
+ * reported them as permanently removed.
  */
 import type { Log } from '../../../src/storage/log.ts'
 import { sequenceAfter } from '../../../src/storage/producer-entry.ts'
@@ -63,32 +63,32 @@ function foundIn(bytes: Buffer): FoundBatch[] {
 }
 
 export class PartitionModel {
-  /** Of the topic that has the name now; null when none has. */
+  /** The id of the topic that currently has the name, or null. */
   topicId: string | null = null
   compacts = false
-  /** All that the log holds or held, also below its start: of producers it tells still. */
+  /** Includes batches below the log start offset, which still determine the producer state. */
   batches: readonly ModelBatch[] = []
-  /** Taken back, or lost without a word, but perhaps on the disk. */
-  refused: readonly ModelBatch[] = []
+  /** Batches that were rolled back or silently lost, but may still be on disk. */
+  rolledBack: readonly ModelBatch[] = []
   /** Everything below was acknowledged. */
   durableOffset = 0
-  /** The log may begin at any offset between these. */
+  /** The log start offset must be within [startMin, startMax]. */
   startMin = 0
   startMax = 0
-  /** So far the cleaner may have come. */
+  /** The cleaner may have compacted up to this offset. */
   committedOffset = 0
-  /** Where the log is being cut: a sync that comes back meanwhile tells nothing of what lies above. */
-  cutOffset = Number.POSITIVE_INFINITY
-  /** All of it is being cut. */
+  /** The offset of a pending truncation. A sync that completes meanwhile proves nothing above it. */
+  truncationOffset = Number.POSITIVE_INFINITY
+  /** A full truncation is pending. */
   isRestarting = false
-  /** For want of room producers may be forgotten whose batches retention has removed. */
-  forgetsProducers = false
+  /** On a full disk, the log may lose producers whose batches retention deleted. */
+  mayLoseProducers = false
 
   copy(): PartitionModel {
     return Object.assign(new PartitionModel(), this)
   }
 
-  /** A new topic has the name, or none. */
+  /** Starts a new topic with the name, or none. */
   begin(topicId: string | null): void {
     const { compacts } = this
     Object.assign(this, new PartitionModel(), { topicId, compacts })
@@ -99,37 +99,40 @@ export class PartitionModel {
   }
 
   acknowledged(endOffset: number): void {
-    this.durableOffset = Math.max(this.durableOffset, Math.min(endOffset, this.cutOffset))
+    this.durableOffset = Math.max(this.durableOffset, Math.min(endOffset, this.truncationOffset))
   }
 
-  takenBack(fromOffset: number): void {
-    this.refused = [...this.refused, ...this.batches.filter(({ baseOffset }) => baseOffset >= fromOffset)]
+  rollBack(fromOffset: number): void {
+    this.rolledBack = [
+      ...this.rolledBack,
+      ...this.batches.filter(({ baseOffset }) => baseOffset >= fromOffset),
+    ]
     this.batches = this.batches.filter(({ baseOffset }) => baseOffset < fromOffset)
   }
 
-  /** Everything from the batch on that holds `offset` may go from now on. */
-  cutting(offset: number): void {
+  /** From now on, the batch that contains `offset` and all later ones may be removed. */
+  startTruncation(offset: number): void {
     const kept = this.batches.findLast((batch) => endOf(batch) <= offset)
-    // Where a leader's compaction had left a gap the log ends before it.
-    this.cutOffset = kept === undefined ? Math.min(offset, this.startMin) : endOf(kept)
-    this.durableOffset = Math.min(this.durableOffset, this.cutOffset)
+    // If compaction on the leader left a gap, the log ends before it.
+    this.truncationOffset = kept === undefined ? Math.min(offset, this.startMin) : endOf(kept)
+    this.durableOffset = Math.min(this.durableOffset, this.truncationOffset)
   }
 
-  /** It is gone, and must not come back. `isCut`: there was something to cut. */
-  cut(endOffset: number, isCut: boolean): void {
+  /** The truncation completed, and its batches must not reappear. `isTruncated` is whether it removed any. */
+  finishTruncation(endOffset: number, isTruncated: boolean): void {
     this.batches = this.batches.filter((batch) => endOf(batch) <= endOffset)
-    if (isCut) this.refused = []
-    // Below a gap that the cleaner had made.
+    if (isTruncated) this.rolledBack = []
+    // The log may end below a compaction gap.
     this.durableOffset = Math.min(this.durableOffset, endOffset)
     this.startMin = Math.min(this.startMin, endOffset)
     this.startMax = Math.min(this.startMax, endOffset)
-    this.cutOffset = Number.POSITIVE_INFINITY
+    this.truncationOffset = Number.POSITIVE_INFINITY
   }
 
-  restarting(offset: number): void {
+  startRestart(offset: number): void {
     this.durableOffset = 0
     this.committedOffset = 0
-    this.cutOffset = 0
+    this.truncationOffset = 0
     this.isRestarting = true
     this.startMin = 0
     this.startMax = Math.max(this.startMax, offset, ...this.batches.map(endOf))
@@ -137,24 +140,24 @@ export class PartitionModel {
 
   restarted(offset: number): void {
     this.batches = []
-    this.refused = []
+    this.rolledBack = []
     this.startMax = offset
-    this.cutOffset = Number.POSITIVE_INFINITY
+    this.truncationOffset = Number.POSITIVE_INFINITY
     this.isRestarting = false
   }
 
-  /** Below `offset` everything may go from now on. */
-  deleting(offset: number): void {
+  /** From now on, everything below `offset` may be deleted. */
+  startDeletion(offset: number): void {
     this.startMax = Math.max(this.startMax, offset)
   }
 
-  /** The first offset from `startOffset` on whose record is at least as young as that; null when there is none. */
+  /** The first offset from `startOffset` on with a timestamp at or after `timestampMs`, or null. */
   offsetAt(timestampMs: number, startOffset: number): number | null {
     const found = this.batches.find((batch) => endOf(batch) > startOffset && batch.timestampMs >= timestampMs)
     return found === undefined ? null : Math.max(found.baseOffset, startOffset)
   }
 
-  /** What batches below `endOffset` tell of each producer. */
+  /** The producer state implied by the batches below `endOffset`. */
   producers(endOffset = Number.POSITIVE_INFINITY): Map<number, ModelProducer> {
     const known = new Map<number, ModelProducer>()
     for (const batch of this.batches) {
@@ -181,16 +184,16 @@ export class PartitionModel {
   }
 
   /**
-   * Throws what does not hold of a log that was opened again; `bytes` is all that it answers from its start on. What is there
-   * counts from now on.
+   * Throws if a reloaded log violates the model, and otherwise adopts its content. `bytes` is the whole log
+   * from its start offset.
    */
   check(log: Log, bytes: Buffer): void {
     if (log.isOffline) throw new Error('the log is offline')
-    if (log.damage !== null) throw new Error(`the log is damaged: ${log.damage.reason}`)
+    if (log.damage !== null) throw new Error(`the log is corrupt: ${log.damage.reason}`)
     const { logStartOffset: start, logEndOffset: end } = log
     if (end < this.durableOffset)
       throw new Error(`the log ends at ${end}, ${this.durableOffset} was acknowledged`)
-    // What was deleted may never have reached the disk where flushing is relaxed.
+    // With relaxed durability, deleted records may never have reached the disk.
     if (start < Math.min(this.startMin, end) || start > this.startMax)
       throw new Error(`the log begins at ${start}, not in ${this.startMin}…${this.startMax}`)
     const found = foundIn(bytes)
@@ -207,15 +210,15 @@ export class PartitionModel {
 
   #checkBatches(found: readonly FoundBatch[], start: number, end: number): void {
     const appended = new Set(this.batches.map(identityOf))
-    const refused = new Set(this.refused.map(identityOf))
+    const rolledBack = new Set(this.rolledBack.map(identityOf))
     const offsets = new Map(this.batches.map((batch) => [batch.baseOffset, batch]))
     let next = start
     for (const batch of found) {
-      // The cleaner writes anew what it empties, and a marker that it will remove.
+      // The cleaner rewrites batches that it empties, and markers that get a delete horizon.
       const before = offsets.get(batch.baseOffset)
       const isEmptied =
         this.compacts && (batch.recordCount === 0 || before?.kind !== 'data') && before !== undefined
-      const mayBeThere = batch.baseOffset >= this.durableOffset && refused.has(identityOf(batch))
+      const mayBeThere = batch.baseOffset >= this.durableOffset && rolledBack.has(identityOf(batch))
       if (!isEmptied && !mayBeThere && !appended.has(identityOf(batch)))
         throw new Error(`never appended, or gone: ${identityOf(batch)}`)
       if (this.compacts ? batch.nextOffset <= next : batch.baseOffset > next || batch.nextOffset <= next)
@@ -229,7 +232,7 @@ export class PartitionModel {
     if (this.compacts) this.#checkCompacted(found, start)
   }
 
-  /** Of each key the latest record that counts must be there. */
+  /** The latest committed record of each key must be present. */
   #checkCompacted(found: readonly FoundBatch[], start: number): void {
     const there = new Set(
       found.filter(({ recordCount }) => recordCount > 0).map(({ baseOffset }) => baseOffset),
@@ -246,7 +249,7 @@ export class PartitionModel {
     }
   }
 
-  /** What became of the transaction of a batch; `commit` where it was in none. */
+  /** The outcome of the batch's transaction, or `commit` if it is not transactional. */
   #outcomeOf(batch: ModelBatch): 'commit' | 'abort' | 'open' {
     if (!batch.isTransactional) return 'commit'
     const marker = this.batches.find(
@@ -259,17 +262,17 @@ export class PartitionModel {
   #settle(found: readonly FoundBatch[], start: number, end: number): void {
     const isRestarted = this.isRestarting && found.length === 0
     if (isRestarted) {
-      // No sync has covered yet that all of it is gone.
-      this.refused = [...this.refused, ...this.batches]
+      // The full truncation is not synced yet.
+      this.rolledBack = [...this.rolledBack, ...this.batches]
       this.batches = []
     }
-    // Segments may be gone that told of them, or be there below where the log begins.
-    this.forgetsProducers ||= this.isRestarting
+    // Segments with producer batches may be missing, or may remain below the log start offset.
+    this.mayLoseProducers ||= this.isRestarting
     this.isRestarting = false
-    this.cutOffset = Number.POSITIVE_INFINITY
+    this.truncationOffset = Number.POSITIVE_INFINITY
     const there = new Set(found.map(identityOf))
     const firstOffset = found[0]?.baseOffset ?? end
-    const returned = this.refused.filter((batch) => there.has(identityOf(batch)))
+    const returned = this.rolledBack.filter((batch) => there.has(identityOf(batch)))
     const returnedOffsets = new Set(returned.map(({ baseOffset }) => baseOffset))
     const kept = this.batches.filter(
       (batch) =>
@@ -278,22 +281,22 @@ export class PartitionModel {
           (!returnedOffsets.has(batch.baseOffset) && (this.compacts || batch.baseOffset < firstOffset))),
     )
     const known = new Set(kept.map(identityOf))
-    // No sync has covered yet that it is gone.
+    // The removal is not synced yet.
     const dropped = this.batches.filter((batch) => endOf(batch) > end)
-    this.refused = [...this.refused, ...dropped]
+    this.rolledBack = [...this.rolledBack, ...dropped]
     this.batches = [...kept, ...returned.filter((batch) => !known.has(identityOf(batch)))].sort(
       (a, b) => a.baseOffset - b.baseOffset,
     )
     this.startMin = Math.min(this.startMin, start)
-    // A deletion that was not saved yet may still come to the disk.
+    // A deletion that was not checkpointed may still reach the disk.
     if (!isRestarted) this.startMax = Math.max(start, Math.min(this.startMax, end))
   }
 
   #checkProducers(log: Log): void {
-    if (this.forgetsProducers) return
-    const told = new Map(log.activeProducers().map((producer) => [Number(producer.producerId), producer]))
+    if (this.mayLoseProducers) return
+    const active = new Map(log.activeProducers().map((producer) => [Number(producer.producerId), producer]))
     for (const [producerId, { epoch, lastSequence, transactionStartOffset }] of this.producers()) {
-      const known = told.get(producerId)
+      const known = active.get(producerId)
       const expected = `epoch ${epoch}, sequence ${lastSequence}, transaction ${transactionStartOffset}`
       const is =
         known === undefined
@@ -301,13 +304,13 @@ export class PartitionModel {
           : `epoch ${known.producerEpoch}, sequence ${known.lastSequence}, transaction ${known.currentTransactionStartOffset}`
       if (is !== expected) throw new Error(`producer ${producerId}: ${is}, not ${expected}`)
     }
-    // Of one whose first batch was taken back the log may know that it begins.
-    for (const [producerId, { lastSequence }] of told)
+    // The log may keep an empty entry for a producer whose first batch was rolled back.
+    for (const [producerId, { lastSequence }] of active)
       if (lastSequence >= 0 && !this.producers().has(producerId))
-        throw new Error(`producer ${producerId} is known from nowhere`)
+        throw new Error(`unexpected producer ${producerId}`)
   }
 
-  /** Reads as a consumer does that wants only what is committed. */
+  /** Reads as a read_committed consumer. */
   #checkTransactions(log: Log, found: readonly FoundBatch[]): void {
     const there = new Set(
       found.filter(({ recordCount }) => recordCount > 0).map(({ baseOffset }) => baseOffset),
@@ -317,8 +320,8 @@ export class PartitionModel {
       offset < 0 ? [] : [offset],
     )
     const stableOffset = Math.max(log.logStartOffset, Math.min(log.logEndOffset, ...open))
-    if (log.lastStableOffset !== stableOffset && !this.forgetsProducers)
-      throw new Error(`all is decided below ${log.lastStableOffset}, not ${stableOffset}`)
+    if (log.lastStableOffset !== stableOffset && !this.mayLoseProducers)
+      throw new Error(`the last stable offset is ${log.lastStableOffset}, not ${stableOffset}`)
     const aborted = log
       .abortedTransactions(log.logStartOffset, stableOffset)
       .sort((a, b) => a.firstOffset - b.firstOffset)

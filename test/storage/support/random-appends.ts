@@ -1,6 +1,6 @@
 /**
- * What clients, the transaction coordinator and a leader append in a random life: plain records, producers, some of them in
- * transactions, with sequences that wrap and times at their limits.
+ * Random appends from clients, the transaction coordinator and a leader: plain, idempotent and transactional
+ * batches, with wrapping sequences and extreme timestamps.
  */
 
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -10,7 +10,7 @@ import { markerBatch, type TestBatch, testBatch } from './batches.ts'
 import type { ModelBatch, ModelProducer, PartitionModel } from './partition-model.ts'
 
 const PRODUCERS = 4
-/** Those below send in transactions only. */
+/** Producer ids below this are transactional. */
 const IN_TRANSACTIONS = 2
 const SEQUENCE_MAX = 0x7fffffff
 
@@ -42,8 +42,8 @@ export class RandomAppends {
     this.#roll = roll
   }
 
-  /** Throws where the log takes what it should refuse, or refuses what it should take. */
-  some(log: Log, model: PartitionModel, moment: Moment): void {
+  /** Throws if the log accepts an invalid append or rejects a valid one. */
+  appendRandom(log: Log, model: PartitionModel, moment: Moment): void {
     for (let count = 1 + this.#roll(4); count > 0; count--) {
       const producerId = this.#roll(PRODUCERS + 1) - 1
       if (producerId >= 0 && this.#roll(5) === 0 && this.#repeat(log, model, producerId, moment)) continue
@@ -53,12 +53,16 @@ export class RandomAppends {
     }
   }
 
-  /** What a producer goes on from; where the log may have forgotten it, as it is known there. */
+  /** The producer's state in the model, or in the log if the log may have lost it. */
   #known(log: Log, model: PartitionModel, producerId: number): ModelProducer | undefined {
-    if (!model.forgetsProducers) return model.producers().get(producerId)
-    const told = log.activeProducers().find((producer) => Number(producer.producerId) === producerId)
-    if (told === undefined) return undefined
-    const { producerEpoch: epoch, lastSequence, currentTransactionStartOffset: transactionStartOffset } = told
+    if (!model.mayLoseProducers) return model.producers().get(producerId)
+    const known = log.activeProducers().find((producer) => Number(producer.producerId) === producerId)
+    if (known === undefined) return undefined
+    const {
+      producerEpoch: epoch,
+      lastSequence,
+      currentTransactionStartOffset: transactionStartOffset,
+    } = known
     return { epoch, lastSequence, transactionStartOffset }
   }
 
@@ -70,11 +74,11 @@ export class RandomAppends {
   #appendNew(log: Log, model: PartitionModel, producerId: number, moment: Moment): void {
     const known = this.#known(log, model, producerId)
     const isNewEpoch = known !== undefined && known.transactionStartOffset < 0 && this.#roll(10) === 0
-    // Now and then one that is not written at once.
+    // Occasionally use a batch that is large enough for an asynchronous write.
     const sizeBytes = this.#roll(40) === 0 ? 70_000 : 1 + this.#roll(400)
     const first = this.#roll(3) === 0 ? SEQUENCE_MAX - this.#roll(4) : 0
-    // One whose first batch was taken back begins with it again.
-    const begins = log.activeProducers().some((told) => Number(told.producerId) === producerId) ? 0 : first
+    // A producer whose first batch was rolled back resends it.
+    const begins = log.activeProducers().some((known) => Number(known.producerId) === producerId) ? 0 : first
     const next = known === undefined ? begins : isNewEpoch ? 0 : sequenceAfter(known.lastSequence, 1)
     const sent: Sent = {
       recordCount: model.compacts ? 1 : 1 + this.#roll(3),
@@ -86,7 +90,7 @@ export class RandomAppends {
       timestampMs: this.#timestamp(moment.nowMs),
     }
     const isFetched = this.#roll(5) === 0
-    // Where the leader has compacted its log.
+    // Simulate a compaction gap on the leader.
     const gap = isFetched && model.compacts ? this.#roll(3) : 0
     const place = isFetched ? { baseOffset: log.logEndOffset + gap, leaderEpoch: moment.leaderEpoch } : {}
     const bytes = encoded(sent, `${this.#values++}`.padEnd(sizeBytes, '.'), place)
@@ -99,10 +103,10 @@ export class RandomAppends {
       throw new Error(`producer ${producerId}: ${outcome.ok ? 'new, and a duplicate' : outcome.message}`)
   }
 
-  /** Sends a producer's last batch again; false where there is none. */
+  /** Resends a producer's last batch. Returns false if there is none. */
   #repeat(log: Log, model: PartitionModel, producerId: number, moment: Moment): boolean {
     const last = model.batches.findLast((batch) => batch.producerId === producerId)
-    if (last?.kind !== 'data' || model.forgetsProducers) return false
+    if (last?.kind !== 'data' || model.mayLoseProducers) return false
     const outcome = log.append(encoded(last, 'again'), { origin: 'client', ...moment })
     if (outcome.ok && outcome.baseOffset !== last.baseOffset)
       throw new Error(`producer ${producerId} repeats ${last.baseOffset}, now at ${outcome.baseOffset} too`)

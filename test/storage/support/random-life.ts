@@ -1,9 +1,9 @@
 /**
- * The life of one partition as a seed draws it: what its owner does with the log, what the disk does with both, and how they
- * end and begin again. Every life is told in words.
+ * A seeded random history of one partition: broker operations, disk faults, crashes and restarts, with a
+ * readable trace.
  *
- * A process may die before any call of the disk: the disk is kept as it stands there, with what was promised at that moment,
- * and the next life goes on from both.
+ * The process may crash before any disk call. The disk and the model are copied at that moment, and the next
+ * incarnation continues from both.
  */
 import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
@@ -26,7 +26,7 @@ const SETTLED_MS = 500
 interface Fault {
   readonly operation: DiskOperation
   readonly fault: DiskFault
-  /** Calls that go well before, and that fail then. */
+  /** The number of calls that succeed first, and of those that then fail. */
   wait: number
   count: number
 }
@@ -37,24 +37,24 @@ interface Moment {
   readonly call: string
 }
 
-type Operation = (life: RandomLife) => void | Promise<void>
+type Operation = (history: RandomHistory) => void | Promise<void>
 
-export class RandomLife {
-  readonly told: string[] = []
+export class RandomHistory {
+  readonly trace: string[] = []
   readonly #roll: (limit: number) => number
   readonly #appends: RandomAppends
   readonly #config: Partial<LogConfig>
   #world: ManagedWorld
   #model = new PartitionModel()
-  #maintenance: LogMaintenance
+  #cleanup: LogMaintenance
   #topics = 0
   #leaderEpoch = 0
-  #isCutting = false
+  #isTruncating = false
   #fault: Fault | null = null
   #hadFaults = false
-  /** Calls of the disk until the process dies; 0 for not yet known. */
+  /** The number of disk calls until the crash, or 0 if none is scheduled. */
   #callsLeft = 0
-  #died: Moment | null = null
+  #crashPoint: Moment | null = null
 
   constructor(seed: number) {
     this.#roll = dice(seed)
@@ -77,12 +77,12 @@ export class RandomLife {
       }),
     }
     this.#world = this.#worldOn(null)
-    this.#maintenance = this.#maintain()
-    this.#tell(`${compacts ? 'compacted' : 'retained'}, ${JSON.stringify(this.#config)}`)
+    this.#cleanup = this.#maintain()
+    this.#trace(`${compacts ? 'compacted' : 'retained'}, ${JSON.stringify(this.#config)}`)
   }
 
-  #tell(line: string): void {
-    this.told.push(`${this.#world.clock.nowMs % 1_000_000} ${line}`)
+  #trace(line: string): void {
+    this.trace.push(`${this.#world.clock.nowMs % 1_000_000} ${line}`)
   }
 
   #worldOn(held: MemoryDisk | null): ManagedWorld {
@@ -105,13 +105,13 @@ export class RandomLife {
     return new LogMaintenance(manager, clock, silentLog, options)
   }
 
-  /** Before every call of the disk. */
-  #called(operation: DiskOperation, path: string): DiskFault | null {
-    // Who dies between a failed sync and the mark of it leaves a loss that nobody can know of.
-    const canDie = this.#died === null && !path.endsWith(SYNC_FAILED_FILE)
+  /** Runs before every disk call. */
+  #beforeDiskCall(operation: DiskOperation, path: string): DiskFault | null {
+    // A crash between a failed sync and its marker causes a loss that no process can detect, so exclude it.
+    const canDie = this.#crashPoint === null && !path.endsWith(SYNC_FAILED_FILE)
     if (this.#callsLeft > 0 && canDie && --this.#callsLeft === 0) {
       const disk = this.#world.disk.copy({ later: () => {}, tracksDurability: true, wallMs: () => 0 })
-      this.#died = { disk, model: this.#model.copy(), call: `${operation} ${path}` }
+      this.#crashPoint = { disk, model: this.#model.copy(), call: `${operation} ${path}` }
     }
     const fault = this.#fault
     if (fault === null || fault.operation !== operation) return null
@@ -126,7 +126,7 @@ export class RandomLife {
   async run(operations: number): Promise<void> {
     await this.#begin()
     for (let turn = 0; turn < operations; turn++) {
-      if (this.#died !== null || this.#isOffline) await this.#end()
+      if (this.#crashPoint !== null || this.#isOffline) await this.#end()
       else await this.#pick()(this)
     }
     await this.#end()
@@ -166,29 +166,29 @@ export class RandomLife {
     return finished
   }
 
-  /** Starts a process on the disk, takes over what it finds, and judges it. */
+  /** Starts a process on the disk and checks what it loads against the model. */
   async #begin(): Promise<void> {
     const { disk } = this.#world
-    disk.fault = (operation, path) => this.#called(operation, path)
-    this.#isCutting = false
+    disk.fault = (operation, path) => this.#beforeDiskCall(operation, path)
+    this.#isTruncating = false
     this.#fault = null
     this.#hadFaults = false
-    // It may die again before it has begun.
+    // The process may crash again during startup.
     if (this.#roll(6) === 0) this.#callsLeft = 1 + this.#roll(80)
     await this.#world.start()
-    this.#maintenance = this.#maintain()
+    this.#cleanup = this.#maintain()
     const log = this.#claim()
     if (log === null) return
     this.#follow(log)
     const bytes = this.#world.read(log, log.logStartOffset)
     this.#model.check(log, bytes)
     if (!this.#model.compacts) checkLookups(this.#world, this.#model, bytes, this.#roll)
-    this.#tell(`found ${log.logStartOffset}…${log.logEndOffset} in ${log.directoryPath}`)
+    this.#trace(`found ${log.logStartOffset}…${log.logEndOffset} in ${log.directoryPath}`)
     if (this.#world.manager.futureLog('t', 0) !== null) this.#copy()
     if (this.#roll(2) === 0) log.assignLeaderEpoch(++this.#leaderEpoch)
   }
 
-  /** As the broker does with what bears the name of its partition. */
+  /** Adopts or sets aside the log with the partition's name, as the broker does. */
   #claim(): Log | null {
     const { manager } = this.#world
     const { topicId, durableOffset } = this.#model
@@ -200,7 +200,7 @@ export class RandomLife {
         manager.setNamesakesAside(known)
         return known
       }
-      this.#tell(
+      this.#trace(
         `set aside: ${known.logStartOffset}…${known.logEndOffset} of ${known.topicId} in ${known.directoryPath}`,
       )
       manager.takeAway(known, 'stray')
@@ -215,7 +215,7 @@ export class RandomLife {
     model.begin(topicId)
     const outcome = this.#world.manager.create('t', 0, topicId)
     if (!outcome.ok) {
-      this.#tell(`no log: ${outcome.message}`)
+      this.#trace(`no log: ${outcome.message}`)
       model.begin(null)
       return null
     }
@@ -228,23 +228,23 @@ export class RandomLife {
       written() {},
       durable: (endOffset) => this.#model.acknowledged(endOffset),
       failed: (fromOffset) => {
-        this.#tell(`taken back from ${fromOffset} on`)
-        this.#model.takenBack(fromOffset)
+        this.#trace(`rolled back from ${fromOffset}`)
+        this.#model.rollBack(fromOffset)
       },
       logStartOffsetMoved() {},
-      offline: (reason) => this.#tell(reason),
+      offline: (reason) => this.#trace(reason),
     })
   }
 
-  /** The process dies, or is stopped; the power may fail; the next one begins. */
+  /** Crashes or stops the process, possibly with a power loss, and starts the next one. */
   async #end(): Promise<void> {
-    const isStopped = this.#died === null && this.#roll(3) === 0
+    const isStopped = this.#crashPoint === null && this.#roll(3) === 0
     if (isStopped) await this.#stop()
-    const moment = this.#died ?? { disk: this.#world.disk, model: this.#model, call: 'anything' }
-    this.#died = null
+    const moment = this.#crashPoint ?? { disk: this.#world.disk, model: this.#model, call: 'anything' }
+    this.#crashPoint = null
     this.#callsLeft = 0
     const isPowerCut = this.#roll(2) === 0
-    this.#tell(`${isPowerCut ? 'power cut' : 'killed'} before ${moment.call}`)
+    this.#trace(`${isPowerCut ? 'power loss' : 'killed'} before ${moment.call}`)
     this.#model = moment.model
     this.#world = this.#worldOn(moment.disk)
     if (isPowerCut) this.#world.disk.crash(this.#roll)
@@ -253,21 +253,21 @@ export class RandomLife {
 
   async #stop(): Promise<void> {
     const { manager, disk } = this.#world
-    // A cut that is given up leaves a log of which less is proven than there is.
-    const isSound = !this.#hadFaults && !this.#isCutting && manager.futureLog('t', 0) === null
+    // After an abandoned truncation, the recovery point is below the log end offset.
+    const isFaultFree = !this.#hadFaults && !this.#isTruncating && manager.futureLog('t', 0) === null
     const log = manager.log('t', 0)
-    this.#tell('stopped')
+    this.#trace('stopped')
     await this.#finish(manager.stop(5))
     const isMarked = DIRECTORIES.map((path) => disk.status(`${path}/.kafka_cleanshutdown`) !== null)
-    if (isSound && isMarked.includes(false)) throw new Error('no marker of a clean stop')
+    if (isFaultFree && isMarked.includes(false)) throw new Error('no clean shutdown marker')
     if (log === null || isMarked.includes(false)) return
     this.#model.acknowledged(log.logEndOffset)
     this.#model.startMin = log.logStartOffset
   }
 
-  /** The log, where its owner may work with it. */
+  /** The log, if the broker may use it now. */
   get #log(): Log | null {
-    return this.#isCutting ? null : this.#world.manager.log('t', 0)
+    return this.#isTruncating ? null : this.#world.manager.log('t', 0)
   }
 
   async append(): Promise<void> {
@@ -275,8 +275,8 @@ export class RandomLife {
     if (log === null) return
     const before = log.logEndOffset
     const { nowMs } = this.#world.clock
-    this.#appends.some(log, this.#model, { leaderEpoch: this.#leaderEpoch, nowMs })
-    this.#tell(`append ${before}…${log.logEndOffset}`)
+    this.#appends.appendRandom(log, this.#model, { leaderEpoch: this.#leaderEpoch, nowMs })
+    this.#trace(`append ${before}…${log.logEndOffset}`)
     if (this.#roll(4) > 0) log.requestDurable()
     if (this.#roll(2) === 0) await this.pass()
   }
@@ -288,18 +288,18 @@ export class RandomLife {
   }
 
   checkpoint(): void {
-    this.#tell('checkpoint begins')
+    this.#trace('checkpoint begins')
     void this.#world.manager.checkpoint()
   }
 
-  /** What the checkpoint files tell after this must hold. */
+  /** Waits until the checkpoint files are current. */
   async settle(): Promise<void> {
     this.#fault = null
-    // Several are due by then, and one that was under way tells what was before.
+    // Wait for several checkpoints, because one that was already in flight has older values.
     await this.pass(SETTLED_MS)
     const log = this.#log
     if (log === null || log.isOffline) return
-    this.#tell(`settled, begins at ${log.logStartOffset}`)
+    this.#trace(`settled, begins at ${log.logStartOffset}`)
     this.#model.startMin = log.logStartOffset
   }
 
@@ -309,11 +309,11 @@ export class RandomLife {
     const segmentBytes = 100 + this.#roll(2_000)
     const indexIntervalBytes = 1 + this.#roll(500)
     log.updateConfig({ ...log.config, segmentBytes, indexIntervalBytes })
-    this.#tell(`segments of ${segmentBytes} bytes, an index entry every ${indexIntervalBytes}`)
+    this.#trace(`segments of ${segmentBytes} bytes, an index entry every ${indexIntervalBytes}`)
   }
 
   roll(): void {
-    this.#tell('roll')
+    this.#trace('roll')
     this.#log?.roll(this.#world.clock.nowMs)
   }
 
@@ -321,11 +321,11 @@ export class RandomLife {
     const log = this.#log
     if (log === null || this.#model.compacts) return
     this.replicate()
-    this.#model.deleting(log.highWatermark)
-    // Where flushing is relaxed more may be lost than what retention removed.
-    this.#model.forgetsProducers ||= this.#fault !== null || log.highWatermark > log.durableOffset
-    await this.#finish(this.#maintenance.applyRetention())
-    this.#tell(`retention: begins at ${log.logStartOffset}`)
+    this.#model.startDeletion(log.highWatermark)
+    // With relaxed durability, more may be lost than retention deleted.
+    this.#model.mayLoseProducers ||= this.#fault !== null || log.highWatermark > log.durableOffset
+    await this.#finish(this.#cleanup.applyRetention())
+    this.#trace(`retention: begins at ${log.logStartOffset}`)
   }
 
   deleteRecords(): void {
@@ -333,34 +333,35 @@ export class RandomLife {
     if (log === null) return
     this.replicate()
     const offset = log.logStartOffset + this.#roll(log.highWatermark - log.logStartOffset + 1)
-    this.#model.deleting(offset)
+    this.#model.startDeletion(offset)
     log.deleteRecordsBefore(offset)
-    this.#tell(`deleted below ${offset}`)
+    this.#trace(`deleted below ${offset}`)
   }
 
   clean(): void {
     if (!this.#model.compacts || this.#log === null) return
     this.replicate()
-    this.#tell('cleaning begins')
-    void this.#maintenance.clean()
+    this.#trace('cleaning begins')
+    void this.#cleanup.clean()
   }
 
-  /** Nothing that is committed is ever cut. */
+  /** Never truncates committed records. */
   async truncate(): Promise<void> {
     const log = this.#log
     if (log === null) return
     const committed = Math.min(this.#model.committedOffset, log.logEndOffset)
     const from = this.#model.compacts ? Math.max(log.highWatermark, committed) : log.logStartOffset
     const offset = from + this.#roll(log.logEndOffset - from + 1)
-    this.#tell(`cut to ${offset} of ${log.logStartOffset}…${log.logEndOffset}`)
-    this.#isCutting = true
+    this.#trace(`truncate to ${offset} of ${log.logStartOffset}…${log.logEndOffset}`)
+    this.#isTruncating = true
     const model = this.#model
     const { topicId } = model
-    model.cutting(offset)
-    log.truncateTo(offset, (isCut) => {
+    model.startTruncation(offset)
+    log.truncateTo(offset, (isTruncated) => {
       if (model.topicId !== topicId) return
-      if (!log.isOffline && (isCut || !log.isClosing)) model.cut(log.logEndOffset, isCut)
-      this.#cutEnds(log)
+      if (!log.isOffline && (isTruncated || !log.isClosing))
+        model.finishTruncation(log.logEndOffset, isTruncated)
+      this.#onTruncated(log)
     })
     await this.pass()
   }
@@ -369,31 +370,31 @@ export class RandomLife {
     const log = this.#log
     if (log === null) return
     const offset = log.logStartOffset + this.#roll(30)
-    this.#tell(`cut wholly, to begin at ${offset}`)
-    this.#isCutting = true
+    this.#trace(`truncate fully, to start at ${offset}`)
+    this.#isTruncating = true
     const model = this.#model
     const { topicId } = model
-    model.restarting(offset)
+    model.startRestart(offset)
     log.truncateFullyAndStartAt(offset, () => {
       if (model.topicId !== topicId) return
       if (!log.isOffline && !log.isClosing) model.restarted(offset)
-      this.#cutEnds(log)
+      this.#onTruncated(log)
     })
     await this.pass()
   }
 
-  #cutEnds(log: Log): void {
-    this.#tell(`cut, ends at ${log.logEndOffset}`)
-    this.#isCutting = false
+  #onTruncated(log: Log): void {
+    this.#trace(`truncated, ends at ${log.logEndOffset}`)
+    this.#isTruncating = false
     if (!log.isOffline) log.assignLeaderEpoch(++this.#leaderEpoch)
   }
 
   async deleteTopic(): Promise<void> {
     if (this.#model.topicId !== null) {
-      this.#tell('topic deleted')
+      this.#trace('topic deleted')
       this.#model.begin(null)
       this.#world.manager.delete('t', 0)
-      this.#isCutting = false
+      this.#isTruncating = false
       if (this.#roll(2) === 0) await this.pass()
     }
     if (this.#roll(3) > 0) this.createTopic()
@@ -401,7 +402,7 @@ export class RandomLife {
 
   createTopic(): void {
     if (this.#model.topicId !== null) return
-    this.#tell('topic created')
+    this.#trace('topic created')
     this.#create(Buffer.alloc(16, ++this.#topics).toString('base64url'))
   }
 
@@ -410,14 +411,14 @@ export class RandomLife {
     if (log === null) return
     const path = DIRECTORIES.find((directory) => directory !== log.directoryPath) ?? ''
     if (!this.#world.manager.createFuture('t', 0, path).ok) return
-    this.#tell(`move to ${path}`)
+    this.#trace(`move to ${path}`)
     this.#copy()
   }
 
   #copy(): void {
     const { manager, clock } = this.#world
     const move = new ReplicaMove(manager, clock, 't', 0, (outcome) => {
-      this.#tell(outcome.kind === 'moved' ? 'moved' : `not moved: ${outcome.reason}`)
+      this.#trace(outcome.kind === 'moved' ? 'moved' : `not moved: ${outcome.reason}`)
       if (outcome.kind === 'moved') this.#follow(outcome.log)
     })
     move.start()
@@ -444,11 +445,11 @@ export class RandomLife {
     const isLast = drawn.operation === 'sync' || drawn.fault === 'EIO'
     this.#fault = { ...drawn, wait: this.#roll(isLast ? 30 : 8), count: isLast ? 1 : 1 + this.#roll(12) }
     this.#hadFaults = true
-    this.#tell(`to fail: ${JSON.stringify(this.#fault)}`)
+    this.#trace(`to fail: ${JSON.stringify(this.#fault)}`)
   }
 
-  /** The process will die before some call. */
-  doom(): void {
+  /** Schedules a crash before a later disk call. */
+  scheduleCrash(): void {
     if (this.#callsLeft === 0) this.#callsLeft = 1 + this.#roll(60)
   }
 
@@ -457,24 +458,24 @@ export class RandomLife {
   }
 }
 
-/** How often each is drawn, beside the others. */
+/** The operations with their relative weights. */
 const OPERATIONS: ReadonlyArray<readonly [weight: number, operation: Operation]> = [
-  [30, (life) => life.append()],
-  [10, (life) => life.pass()],
-  [8, (life) => life.replicate()],
-  [5, (life) => life.checkpoint()],
-  [4, (life) => life.settle()],
-  [4, (life) => life.roll()],
-  [2, (life) => life.configure()],
-  [6, (life) => life.retain()],
-  [4, (life) => life.deleteRecords()],
-  [6, (life) => life.clean()],
-  [4, (life) => life.truncate()],
-  [2, (life) => life.restartLog()],
-  [3, (life) => life.deleteTopic()],
-  [4, (life) => life.createTopic()],
-  [4, (life) => life.move()],
-  [5, (life) => life.fail()],
-  [6, (life) => life.doom()],
-  [3, (life) => life.end()],
+  [30, (history) => history.append()],
+  [10, (history) => history.pass()],
+  [8, (history) => history.replicate()],
+  [5, (history) => history.checkpoint()],
+  [4, (history) => history.settle()],
+  [4, (history) => history.roll()],
+  [2, (history) => history.configure()],
+  [6, (history) => history.retain()],
+  [4, (history) => history.deleteRecords()],
+  [6, (history) => history.clean()],
+  [4, (history) => history.truncate()],
+  [2, (history) => history.restartLog()],
+  [3, (history) => history.deleteTopic()],
+  [4, (history) => history.createTopic()],
+  [4, (history) => history.move()],
+  [5, (history) => history.fail()],
+  [6, (history) => history.scheduleCrash()],
+  [3, (history) => history.end()],
 ]

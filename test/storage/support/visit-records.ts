@@ -19,8 +19,8 @@ export interface StoredRecord {
 }
 
 /**
- * Visits every record of the batch at `position` whose unpacked bytes are `payload`, until `visit` answers
- * false. Answers what is wrong with the batch; null when all is well.
+ * Visits the records of the batch at `position`, given its decompressed `payload`, until `visit` returns
+ * false. Returns why the batch is malformed, or null.
  */
 export function visitRecords(
   buffer: Buffer,
@@ -30,7 +30,7 @@ export function visitRecords(
 ): string | null {
   const base = baseOffset(buffer, position)
   const baseTime = baseTimestamp(buffer, position)
-  // With LogAppendTime all records have the batch's time, whatever their deltas say.
+  // With LogAppendTime, every record has the batch's timestamp regardless of its delta.
   const fixedTime = hasLogAppendTime(buffer, position) ? maxTimestamp(buffer, position) : null
   const count = recordCount(buffer, position)
   const cursor = new RecordCursor(payload)

@@ -1,6 +1,4 @@
-/**
- * A small deterministic world for storage tests: a disk in memory, a clock that moves when told, logs on it.
- */
+/** A small deterministic environment for storage tests: a memory disk, a manual clock and logs. */
 import type { Clock, Timer } from '../../../src/runtime/clock.ts'
 import type { DiskError } from '../../../src/runtime/disk.ts'
 import { FloodWarnings } from '../../../src/runtime/flood-warnings.ts'
@@ -54,7 +52,7 @@ export class TestClock implements Clock {
     this.#endOfTurn.push(callback)
   }
 
-  /** Ends the turn: runs what waits for its end, and what follows from that. */
+  /** Ends the turn, running end-of-turn callbacks until none is left. */
   turn(): void {
     while (this.#endOfTurn.length > 0) this.#endOfTurn.shift()?.()
   }
@@ -64,7 +62,7 @@ export class TestClock implements Clock {
     this.#endOfTurn = []
   }
 
-  /** Moves time on, running timers in order, each in its own turn. */
+  /** Advances the clock, running each due timer in its own turn. */
   advance(ms: number): void {
     const until = this.nowMs + ms
     this.turn()
@@ -163,7 +161,7 @@ export class TestWorld {
     return log
   }
 
-  /** The process dies; with `dice` the power fails too. */
+  /** Kills the process. With `dice`, the machine loses power too. */
   die(dice?: (limit: number) => number): void {
     this.logs = []
     this.clock.forget()
@@ -171,7 +169,7 @@ export class TestWorld {
     this.environment = this.#environment()
   }
 
-  /** Lets everything that is under way come to its end. */
+  /** Completes all pending work. */
   settle(): void {
     this.clock.advance(50)
   }
@@ -193,11 +191,11 @@ export class TestWorld {
       answer = outcome
     })
     this.settle()
-    if (answer === null) throw new Error('the read never answered')
+    if (answer === null) throw new Error('the read never completed')
     return answer
   }
 
-  /** Base offsets of the batches that a read answers; releases it. */
+  /** Returns the base offsets of the batches in a read, and releases it. */
   offsets(log: Log, fromOffset: number, options: Partial<ReadOptions> = {}): number[] {
     const outcome = this.read(log, fromOffset, options)
     if (!outcome.ok) throw new Error(`read failed: ${outcome.errorCode} ${outcome.message}`)
