@@ -112,8 +112,8 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     if (stoppingSinceMs === null) stop('supervisor exit')
   })
   broker.onFailed((error) => {
-    log.error('this node halts: its metadata log has failed', { reason: error.message })
-    terminal.exit(1)
+    log.error('Halting: this node can no longer take part in the quorum', { reason: error.message })
+    fail(terminal, [error.message])
   })
   try {
     await broker.start()

@@ -4,7 +4,7 @@
  * The one place that knows both rooms and the real machine. Nothing is loaded before it is needed, so that a
  * command answers quickly and a broker carries no command line.
  */
-import { runProgram } from './cli/program.ts'
+import { runProgram, type StartBroker } from './cli/program.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
 import { nodeNetwork } from './runtime/node/network.ts'
 import { nodeRandom } from './runtime/node/random.ts'
@@ -13,7 +13,7 @@ import { createNodeTerminal } from './runtime/node/terminal.ts'
 const terminal = createNodeTerminal()
 const world = { clock: createNodeClock({ keepsAlive: true }), network: nodeNetwork, random: nodeRandom }
 
-await runProgram(terminal, world, async (options) => {
+const start: StartBroker = async (options) => {
   if (options.nodes > 1) {
     const { runLocalCluster } = await import('./local-cluster.ts')
     const { nodeProcesses } = await import('./runtime/node/processes.ts')
@@ -22,4 +22,10 @@ await runProgram(terminal, world, async (options) => {
   }
   const { startBrokerProcess } = await import('./broker-process.ts')
   await startBrokerProcess(terminal, options)
+}
+
+await runProgram(terminal, world, start, async (options) => {
+  const { recover } = await import('./broker/node/recover.ts')
+  const { createNodeDisk } = await import('./runtime/node/disk.ts')
+  return await recover({ ...world, disk: createNodeDisk() }, options)
 })

@@ -28,11 +28,13 @@ export function withClusterFlags(command: Command, context: CliContext): Command
   const preset = context.terminal.environment.SLUICE_BOOTSTRAP ?? BOOTSTRAP_DEFAULT
   return command
     .option('--bootstrap <host:port>', 'a broker of the cluster, or several with commas', preset)
-    .addOption(
-      new Option('-o, --output <format>', 'how to print')
-        .choices(['table', 'json', 'jsonl'])
-        .default('table'),
-    )
+    .addOption(outputOption())
+}
+
+export function outputOption(): Option {
+  return new Option('-o, --output <format>', 'output format')
+    .choices(['table', 'json', 'jsonl'])
+    .default('table')
 }
 
 export function wholeNumber(text: string): number {

@@ -16,6 +16,7 @@ import { addLogCommands } from './log-dump.ts'
 import { addNodeCommands } from './node.ts'
 import { addPartitionCommands } from './partition.ts'
 import { addProduceCommand } from './produce.ts'
+import { addRecoverCommand, type Recover } from './recover.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addTopicCommands } from './topic.ts'
 import { addWireCommands } from './wire.ts'
@@ -27,6 +28,7 @@ export async function runProgram(
   terminal: Terminal,
   world: ClientWorld,
   startBroker: StartBroker,
+  recover: Recover,
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
@@ -45,6 +47,7 @@ export async function runProgram(
   addClusterCommands(program, context)
   addPartitionCommands(program, context)
   addNodeCommands(program, context)
+  addRecoverCommand(program, context, recover)
   addLogCommands(program, context)
   addWireCommands(program, context)
   try {

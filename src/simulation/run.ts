@@ -14,6 +14,7 @@ import { History } from './history.ts'
 import { comesAboutInTime } from './invariants/comes-about-in-time.ts'
 import { invariants } from './invariants/index.ts'
 import { FaultAtlas } from './nemesis/fault-atlas.ts'
+import { LOST_MAJORITY, loseMajority } from './nemesis/lost-majority.ts'
 import { type FaultKind, Nemesis } from './nemesis/nemesis.ts'
 import { SeededRandom } from './seeded-random.ts'
 import { Simulation } from './simulation.ts'
@@ -129,6 +130,11 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     await stage.begin(loads)
     if (isCutShort) await stage.pass(nemesis, options.rageMs)
     else violations.push(...(await judged(stage, nemesis, options.rageMs, history)))
+    if (nemesis.losesMajority && !isCutShort && violations.length === 0 && simulation.machines.length === 3) {
+      nemesis.counts.set(LOST_MAJORITY, 1)
+      const plain = partitionsOf(topics.filter(({ policy }) => policy === 'plain'))
+      violations.push(...(await loseMajority(simulation, plain)).map((told) => `${LOST_MAJORITY}: ${told}`))
+    }
   } catch (error) {
     violations.push(`did not end: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
   }

@@ -144,6 +144,15 @@ export class SimulatedNode {
     }
   }
 
+  /** Runs a tool on the disk of the stopped node. */
+  offline<T>(tool: (world: Pick<World, 'clock' | 'disk' | 'random'>) => Promise<T>): Promise<T> {
+    const { queue } = this.#machines
+    const source = queue.source(this.host)
+    this.#attach(source)
+    const clock = new VirtualClock(queue, source, this.clockErrors)
+    return tool({ clock, disk: this.disk, random: this.#random.stream(`offline-${this.#lives}`) })
+  }
+
   /** Ends in order, as by SIGTERM. */
   async stop(): Promise<void> {
     const life = this.#life

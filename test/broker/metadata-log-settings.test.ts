@@ -28,7 +28,7 @@ describe('the metadata log', () => {
       new Settings(1, loaded.config.statics),
       createNodeWorld(silentLog, noPeers),
     )
-    const { config } = storage.metadataLog
+    const { config } = storage.metadata.log
     expect(config).toMatchObject({
       deletes: false,
       compacts: false,

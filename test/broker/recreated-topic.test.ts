@@ -130,7 +130,7 @@ it('the metadata log is told its topic again where a power cut took that', async
   bench.kill()
   bench.world.disk.remove('/data/__cluster_metadata-0/partition.metadata')
   await bench.start()
-  expect(bench.storage?.metadataLog.topicId).toBe('AAAAAAAAAAAAAAAAAAAAAQ')
+  expect(bench.storage?.metadata.log.topicId).toBe('AAAAAAAAAAAAAAAAAAAAAQ')
 })
 
 it('a disk that fails as a log is told its topic has failed: another replica may lead', async () => {
@@ -183,7 +183,7 @@ describe('a directory that had failed is back with a log of an earlier topic', (
   it('and neither stays where no topic has that name any more', async () => {
     const bench = await withBoth()
     await bench.start()
-    bench.storage?.takeStraysAway({ claims: () => false, isElsewhere: () => false })
+    bench.storage?.logs.removeUnassigned({ claims: () => false, isElsewhere: () => false })
     expect(bench.storage?.manager.log('t', 0)).toBeNull()
   })
 

@@ -46,7 +46,7 @@ export async function sluiceIn(
       throw new Error(`the program ended itself with ${code}`)
     },
   }
-  await world.settled(runProgram(terminal, world.client().world, async () => {}))
+  await world.settled(runProgram(terminal, world.client().world, async () => {}, () => Promise.reject(new Error('no disk'))))
   const bytes = Buffer.concat(written)
   return { ...seen, output: bytes.toString(), bytes }
 }

@@ -207,7 +207,7 @@ test('a broker whose metadata log is lost halts, and says why', async () => {
     // Its vote is needed now, and cannot be written down.
     await own.kill(controller)
     expect(await ended).toEqual([1, null])
-    expect(broker.errors()).toContain('this node halts: its metadata log has failed')
+    expect(broker.errors()).toContain('Halting: this node can no longer take part in the quorum')
   } finally {
     await own.close()
   }

@@ -93,11 +93,15 @@ export class Settings {
 
   /** What a leader of the topic's partitions holds to. */
   leaderSettings(topic: string): LeaderSettings {
-    const definition = topicDefinitions.get('min.insync.replicas')
-    if (definition === undefined) throw new Error('no topic setting is called min.insync.replicas')
     const own = configsOf(this.#image, { type: configResourceType.topic, name: topic })
+    const resolve = (name: string): ResolvedConfig => {
+      const definition = topicDefinitions.get(name)
+      if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
+      return resolveTopicConfig(definition, own, this.#layers)
+    }
     return {
-      insyncReplicasMin: numberValue(resolveTopicConfig(definition, own, this.#layers)),
+      insyncReplicasMin: numberValue(resolve('min.insync.replicas')),
+      allowsUnclean: booleanValue(resolve('unclean.leader.election.enable')),
       lagMsMax: this.number('replica.lag.time.max.ms'),
     }
   }

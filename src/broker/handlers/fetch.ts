@@ -286,6 +286,7 @@ function fetchAsReplica(
     replyError(call, context.errorCode)
     return
   }
+  broker.partitions.onFollowerFetch(request, replica.id, replica.brokerEpoch)
   const follower = followerSessionOf(call, context, replica)
   const byTopicId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   if (context.kind === 'full') follower.update(context.wanted, [], byTopicId)

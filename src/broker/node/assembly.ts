@@ -92,10 +92,18 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
       () => quorum.appliedOffset,
       (nowMs, sessionMs) => majority.followedLately(nowMs, ownControllerLeaseMs(sessionMs)),
     ),
-    partitions: new PartitionRegistry(config.nodeId, storage.logs, settings, world.clock, metrics, {
-      controller: proposals,
-      following: fetchers,
-    }),
+    partitions: new PartitionRegistry(
+      config.nodeId,
+      storage.logs,
+      settings,
+      world.clock,
+      metrics,
+      {
+        controller: proposals,
+        following: fetchers,
+      },
+      world.log,
+    ),
     logs: storage.manager,
     moves: new ReplicaMoves(() => services),
     producerIds: new ProducerIds(() => services),

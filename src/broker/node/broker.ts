@@ -1,312 +1,69 @@
 /**
- * One node of a cluster, from start to stop: opens its storage, joins the metadata quorum, follows what it says, and,
- * where it is a broker, registers and serves.
+ * The entry point of a node.
  *
- * The same in every world: all that it touches of a machine is in `world`. A client is let in only when everything that
- * it may ask for is there; a stop hands over what others can take, answers what is under way and leaves a clean marker.
+ * A node without data, or one whose cluster was replaced by `sluice recover`, may find that it belongs to a peer's cluster.
+ * It then shuts down and starts again with that identity, inside the same process.
  */
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import { isEmptyDelta } from '../../coordination/metadata/delta.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
-import { limits } from '../../runtime/limits.ts'
-import { MetricsRegistry } from '../../runtime/metrics.ts'
-import type { Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { cordonedAmong } from '../config/cordoned-directories.ts'
 import type { Endpoint } from '../config/endpoints.ts'
-import { Settings } from '../config/settings.ts'
-import { ClusterCounts } from '../controller/cluster-counts.ts'
-import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import type { Handler } from '../handlers/common/handler.ts'
-import { handlers } from '../handlers/index.ts'
-import { Listeners } from '../network/listeners.ts'
-import { deletedMeanwhile } from '../quorum/log/deleted-topics.ts'
-import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
-import { openNodeQuorum } from '../quorum/node-quorum.ts'
-import { RaftMetrics } from '../quorum/raft-metrics.ts'
-import { Dispatcher } from '../requests/dispatcher.ts'
-import { assembleParts, type BrokerParts } from './assembly.ts'
-import { BrokerLifecycle } from './broker-lifecycle.ts'
-import { type BrokerStorage, openStorage } from './broker-storage.ts'
-import { deltaSlices } from './delta-slices.ts'
-import { serveObservability } from './observability.ts'
+import { RejoinRequired } from '../quorum/history-guard.ts'
+import { type BrokerOptions, Node } from './node.ts'
 
-/** How long a stop waits for requests under way. */
-const STOP_GRACE_MS = 5_000
-/** How long a stop waits until others lead what this broker led. */
-const LEAVE_MS = 5_000
-/** How long a start waits for groups to be read; later ones are read while others are served. */
-const GROUP_LOAD_MS_MAX = 1_000
-
-/** What a world of tests puts around a broker; production leaves it out. */
-export interface BrokerOptions {
-  /** Serve requests instead of `handlers`, for the same APIs. */
-  readonly handlers?: readonly Handler[]
-  /** Is told what this node follows, before it serves it. */
-  readonly followed?: (image: MetadataImage, delta: MetadataDelta) => void
-  /** Is told who leads the quorum, as far as this node knows; -1: nobody. */
-  readonly leaderKnown?: (leaderId: number, leaderEpoch: number) => void
-}
+export type { BrokerOptions }
 
 export interface Broker {
-  /** Resolves when clients can connect; rejects with an error for people when it cannot start, and has let go then. */
+  /** Resolves when clients can connect. If the node cannot start, releases everything and rejects with the cause. */
   start(): Promise<void>
-  /** Answers what is under way, writes everything down, and lets go. Idempotent. */
+  /** Completes pending requests, flushes and releases everything. Idempotent. */
   stop(): Promise<void>
   /**
-   * Calls back when this node cannot go on: the disk of its metadata log has failed, so that it knows nothing new of the
-   * cluster. Its process must end at once, as Kafka's does, for others to take over what it leads.
+   * Reports that a started node can no longer follow the cluster's metadata. Its process must exit at once, as Kafka's
+   * does, so that other brokers take over its partitions.
    */
   onFailed(listener: (error: Error) => void): void
-  /** Where it listens, with the ports that were picked; empty where this node is only a controller. */
+  /** The client listeners with their actual ports. Empty on a dedicated controller. */
   readonly endpoints: readonly Endpoint[]
 }
 
-class Node implements Broker {
-  readonly #config: BrokerConfig
-  readonly #world: World
-  readonly #options: BrokerOptions
-  readonly #metrics = new MetricsRegistry()
-  readonly #settings: Settings
-  #openingStorage: Promise<BrokerStorage> | null = null
-  #openingQuorum: Promise<ClusterQuorum> | null = null
-  #storage: BrokerStorage | null = null
-  #quorum: ClusterQuorum | null = null
-  #parts: BrokerParts | null = null
-  #lifecycle: BrokerLifecycle | null = null
-  #listeners: Listeners | null = null
-  #observability: Listener | null = null
-  #failed: (error: Error) => void = () => {}
-  #ready = false
-  #stopped: Promise<void> | null = null
-
-  constructor(config: BrokerConfig, world: World, options: BrokerOptions) {
-    this.#config = config
-    this.#world = world
-    this.#options = options
-    this.#settings = new Settings(config.nodeId, config.statics)
-  }
-
-  get endpoints(): readonly Endpoint[] {
-    return this.#listeners?.opened ?? []
-  }
-
-  async start(): Promise<void> {
-    try {
-      await this.#start()
-    } catch (error) {
-      // A port that was taken must not cost the logs the marker of their last clean stop.
-      await this.stop().catch((reason: unknown) =>
-        this.#world.log.warn('a node that did not start has not let go in order', { reason: String(reason) }),
-      )
-      throw error
-    }
-  }
-
-  async #openStorage(): Promise<BrokerStorage> {
-    const config = this.#config
-    if (config.observability !== null)
-      this.#observability = await serveObservability(
-        this.#world.network,
-        config.observability,
-        this.#metrics,
-        () => this.#ready,
-      )
-    this.#storage = await openStorage(config, this.#settings, this.#world)
-    return this.#storage
-  }
-
-  async #openQuorum(storage: BrokerStorage): Promise<ClusterQuorum> {
-    const quorum = await openNodeQuorum(this.#config, this.#settings, storage, this.#world)
-    this.#quorum = quorum
-    quorum.onFailed((error) => this.#failed(error))
-    return quorum
-  }
-
-  /** After each wait of a start: what is opened behind the back of a stop is closed by nobody. */
-  #goOnUnlessStopped(): void {
-    if (this.#stopped !== null) throw new Error('the node was stopped while it started')
-  }
-
-  async #start(): Promise<void> {
-    const config = this.#config
-    this.#openingStorage = this.#openStorage()
-    const storage = await this.#openingStorage
-    this.#goOnUnlessStopped()
-    this.#openingQuorum = this.#openQuorum(storage)
-    const quorum = await this.#openingQuorum
-    this.#goOnUnlessStopped()
-    const raftMetrics = new RaftMetrics(this.#metrics, quorum, this.#world.clock)
-    const { leaderKnown } = this.#options
-    if (leaderKnown !== undefined) quorum.onLeaderKnown(leaderKnown)
-    const parts = assembleParts(
-      { config, world: this.#world, metrics: this.#metrics, settings: this.#settings, storage, quorum },
-      () => this.#lifecycle?.epoch ?? -1n,
-    )
-    this.#parts = parts
-    // What was deleted while this node was away must not be opened again, so nothing is before it has caught up.
-    await quorum.whenCaughtUp()
-    this.#goOnUnlessStopped()
-    this.#countCluster(quorum, () => raftMetrics.lagMs)
-    storage.deleteLogsOf(await deletedMeanwhile(storage, quorum, this.#world.log))
-    this.#goOnUnlessStopped()
-    await quorum.follow((image, delta) => this.#follow(parts, image, delta))
-    this.#goOnUnlessStopped()
-    const { partitions } = parts.services
-    storage.takeStraysAway(partitions)
-    parts.services.moves.resume()
-    if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum)
-    storage.startMaintenance()
-    this.#ready = true
-    this.#world.log.info('broker started', {
-      nodeId: config.nodeId,
-      clusterId: storage.clusterId,
-      partitions: partitions.count,
-    })
-  }
-
-  onFailed(listener: (error: Error) => void): void {
-    this.#failed = listener
-  }
-
-  stop(): Promise<void> {
-    this.#stopped ??= this.#stop()
-    return this.#stopped
-  }
-
-  async #follow(parts: BrokerParts, image: MetadataImage, delta: MetadataDelta): Promise<void> {
-    if (isEmptyDelta(delta)) return
-    this.#options.followed?.(image, delta)
-    this.#settings.follow(image)
-    if (delta.configsChanged.length > 0) this.#lifecycle?.beatSoon()
-    const { partitions } = parts.services
-    // At the start the logs are open already, and nobody relies on this node yet.
-    const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
-    for (const slice of slices) {
-      partitions.follow(image, slice)
-      // Everything else that waits has its turn.
-      if (slice.partitionsChanged.length < delta.partitionsChanged.length) await this.#pause(0)
-    }
-    // Before it is registered it leads only what its last life led. In that epoch others may have records that it has lost, and
-    // what a coordinator wrote at their offsets would never be told from them.
-    if ((this.#lifecycle?.epoch ?? -1n) >= 0n)
-      parts.services.groups.follow(
-        image,
-        delta.topicsDeleted.map((topic) => topic.name),
-      )
-    parts.services.leaderDoubts.onMetadataChanged()
-    if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.takeRecords()
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#world.clock.schedule(ms, resolve))
-  }
-
-  /** Waits until that has come to its end, well or not, but no longer than `ms`. */
-  async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
-    const late = Promise.withResolvers<void>()
-    const timer = this.#world.clock.schedule(ms, late.resolve)
-    await Promise.race([work, late.promise]).catch(() => {})
-    timer.cancel()
-  }
-
-  #countCluster(quorum: ClusterQuorum, lagMs: () => number): void {
-    const counts = new ClusterCounts(this.#config.nodeId, () => quorum.image)
-    const { roles } = this.#config.quorum
-    if (roles.includes('controller')) new ControllerMetrics(this.#metrics, quorum, counts, lagMs)
-    if (roles.includes('broker'))
-      this.#metrics.gauge(
-        'kafka_server_replicamanager_reassigningpartitions',
-        'Led partitions whose replicas are being moved.',
-        () => counts.counts.reassigningHere,
-      )
-  }
-
-  /** Opens the doors, joins the cluster, and lets clients in once it is a member. */
-  async #serve(parts: BrokerParts, storage: BrokerStorage, quorum: ClusterQuorum): Promise<void> {
-    const { services } = parts
-    const dispatcher = new Dispatcher(services, this.#options.handlers ?? handlers)
-    const listeners = new Listeners(this.#world, this.#metrics, this.#connectionBounds(), dispatcher)
-    this.#listeners = listeners
-    const opened = await listeners.open(this.#config.listeners)
-    this.#goOnUnlessStopped()
-    const lifecycle = new BrokerLifecycle({
-      config: this.#config,
-      quorum,
-      controller: services.controller,
-      lease: services.controllerLease,
-      world: this.#world,
-      opened,
-      directoryIds: storage.directoryIds,
-      previousBrokerEpoch: storage.previousBrokerEpoch,
-      cordonedDirectoryIds: () => this.#cordonedDirectoryIds(storage),
-      heartbeatIntervalMs: () => this.#settings.number('broker.heartbeat.interval.ms'),
-    })
-    this.#lifecycle = lifecycle
-    quorum.onLeaderKnown(() => lifecycle.beatSoon())
-    await lifecycle.join()
-    this.#goOnUnlessStopped()
-    // Group clients would be told to come back; a short wait at the start spares them that.
-    await services.groups.whenLoaded(GROUP_LOAD_MS_MAX)
-    this.#goOnUnlessStopped()
-    listeners.admit()
-  }
-
-  #cordonedDirectoryIds({ manager }: BrokerStorage): readonly string[] {
-    const paths = manager.directories.map(({ path }) => path)
-    const cordoned = cordonedAmong(this.#settings.list('cordoned.log.dirs'), paths)
-    return manager.directories.flatMap(({ path, properties }) =>
-      properties !== null && cordoned.includes(path) ? [properties.directoryId] : [],
-    )
-  }
-
-  async #stop(): Promise<void> {
-    this.#ready = false
-    // Logs that are just being opened were stopped in order, or are being mended: either would be for nothing.
-    await this.#openingStorage?.catch(() => {})
-    // The log of the quorum may have to wait for room on the disk, for as long as there is none.
-    await this.#within(STOP_GRACE_MS, this.#openingQuorum)
-    if (this.#hasCompany()) {
-      // What it took now, others could have before its successor does, and would have to cut off again first of all.
-      this.#listeners?.holdRecords(limits.recordsHeldMs)
-      await this.#lifecycle?.leave(LEAVE_MS)
-      this.#listeners?.takeRecords()
-      // Clients that have just been turned away ask who leads now, and many ask here.
-      await this.#pause(limits.farewellMs)
-    }
-    this.#lifecycle?.end()
-    await this.#listeners?.close(STOP_GRACE_MS)
-    this.#parts?.close()
-    await this.#quorum?.stop()
-    await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
-    await this.#observability?.close()
-    this.#world.log.info('broker stopped', { nodeId: this.#config.nodeId })
-  }
-
-  /** Whether there is anybody who could take over what this broker leads. */
-  #hasCompany(): boolean {
-    const brokers = this.#quorum?.image.brokers.values() ?? []
-    return [...brokers].some(({ id, fenced }) => id !== this.#config.nodeId && !fenced)
-  }
-
-  #connectionBounds() {
-    const settings = this.#settings
-    const { listeners, interBrokerListener } = this.#config
-    const affordable = Math.floor(this.#world.descriptorsMax * limits.descriptorsForConnectionsShare)
-    const configuredOr = (name: string, fallback: number): number =>
-      settings.isConfigured(name) ? settings.number(name) : fallback
-    return {
-      connectionsMax: () => configuredOr('max.connections', Math.min(limits.connectionsMax, affordable)),
-      connectionsPerAddressMax: () => settings.number('max.connections.per.ip'),
-      isForBrokers: (name: string) => listeners.length > 1 && name === interBrokerListener,
-      idleMsMax: () => settings.number('connections.max.idle.ms'),
-      frameSizeBytesMax: () => settings.number('socket.request.max.bytes'),
-    }
-  }
-}
-
-/** A node in that world; nothing happens before `start`. */
+/** Does nothing until `start` is called. */
 export function createBroker(config: BrokerConfig, world: World, options: BrokerOptions = {}): Broker {
-  return new Node(config, world, options)
+  let node = new Node(config, world, options, null)
+  let isStopped = false
+  let onFailed: (error: Error) => void = () => {}
+
+  async function run(): Promise<void> {
+    try {
+      await node.start()
+    } catch (error) {
+      return await rejoinOrThrow(error)
+    }
+    node.onFailed((error) => {
+      if (error instanceof RejoinRequired) rejoinOrThrow(error).catch(onFailed)
+      else onFailed(error)
+    })
+  }
+
+  async function rejoinOrThrow(error: unknown): Promise<void> {
+    if (!(error instanceof RejoinRequired)) throw error
+    world.log.info(error.message)
+    await node.stop()
+    if (isStopped) return
+    node = new Node(config, world, options, error)
+    await run()
+  }
+
+  return {
+    start: run,
+    stop() {
+      isStopped = true
+      return node.stop()
+    },
+    onFailed(listener) {
+      onFailed = listener
+    },
+    get endpoints() {
+      return node.endpoints
+    },
+  }
 }

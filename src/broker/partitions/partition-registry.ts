@@ -8,18 +8,22 @@ import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../../coordination/metadata/image.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
+import { type Log, silentLog } from '../../runtime/log.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
 import type { AppendSuccess } from '../../storage/append-outcome.ts'
 import type { LogConfig } from '../../storage/log-config.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
 import { LeaderReplication } from '../replication/leader-replication.ts'
 import { AppendOrder } from './append-order.ts'
+import { decodeLogSummary } from './log-summary.ts'
 import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
 import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
 import { ReplicationGauges } from './replication-gauges.ts'
+import { UnverifiedLog } from './unverified-log.ts'
 
 /** Where logs come from; storage's log manager fills it. */
 export interface LogStore {
@@ -34,7 +38,11 @@ export interface LogStore {
     config: LogConfig,
     existed: boolean,
   ): PartitionLog | null
+  /** Whether the log is missing records that this broker once had. */
+  lostRecords(log: PartitionLog): boolean
   delete(topic: string, index: number): void
+  /** Renames the log to `-stray`, so that `open` creates an empty one. */
+  setAside(topic: string, index: number): void
   /** A directory has failed: while it is away nothing that existed is made anew. */
   readonly hasFailed: boolean
 }
@@ -75,6 +83,7 @@ export class PartitionRegistry {
   readonly #store: LogStore
   readonly #settings: PartitionSettings
   readonly #clock: Clock
+  readonly #events: Log
   /** What followers copy from here. */
   readonly replication: LeaderReplication
   readonly #nodeId: number
@@ -100,7 +109,9 @@ export class PartitionRegistry {
     clock: Clock,
     metrics: MetricsRegistry,
     replication: PartitionReplication = { controller: noController, following: noFollowing },
+    events: Log = silentLog,
   ) {
+    this.#events = events
     this.#cluster = replication
     this.replication = new LeaderReplication(nodeId, clock, metrics)
     this.#nodeId = nodeId
@@ -193,6 +204,17 @@ export class PartitionRegistry {
     for (const topic of this.#byName.values()) yield* topic.partitions.values()
   }
 
+  /** Passes the log summaries in a follower's Fetch request to their partitions. */
+  onFollowerFetch({ topics }: FetchRequest, replica: number, brokerEpoch: bigint): void {
+    for (const { topicId, partitions } of topics)
+      for (const { partition: index, currentLeaderEpoch, _unknownTaggedFields: fields } of partitions) {
+        const summary = decodeLogSummary(fields)
+        if (summary === null) continue
+        const partition = this.#byId.get(topicId)?.partitions.get(index)
+        partition?.onLogSummary(replica, brokerEpoch, currentLeaderEpoch, summary, this.#clock.monotonicMs())
+      }
+  }
+
   produced(_partition: Partition, outcome: AppendSuccess): void {
     this.#messagesIn.add(outcome.recordCount)
     this.#bytesIn.add(outcome.sizeBytes)
@@ -283,7 +305,9 @@ export class PartitionRegistry {
     const known = this.#byId.get(topicId)?.partitions.get(index)
     if (!assigned.replicas.includes(this.#nodeId)) {
       this.#homeless.delete(`${topicName}\0${index}`)
-      if (known !== undefined) this.#drop(known)
+      if (known === undefined) return
+      this.#close(known)
+      this.#store.delete(topicName, index)
       return
     }
     const partition = known ?? this.#open(topicName, topicId, index, assigned, existed)
@@ -332,18 +356,28 @@ export class PartitionRegistry {
       brokerEpochs: this.#brokerEpochs,
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
+      unverified: existed
+        ? new UnverifiedLog(this.#nodeId, this.#store.lostRecords(log), this.#events)
+        : null,
+      setAside: (replaced) => this.#setAside(replaced),
     })
     this.#topic(topicName, topicId).partitions.set(index, partition)
     return partition
   }
 
-  /** Another broker has this replica now (a reassignment): ours goes. */
-  #drop(partition: Partition): void {
+  #setAside(partition: Partition): void {
+    const { topic, topicId, index } = partition
+    const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
+    this.#close(partition)
+    this.#store.setAside(topic, index)
+    if (assigned !== undefined) this.#host(topic, topicId, index, assigned, true)
+  }
+
+  #close(partition: Partition): void {
     this.#byId.get(partition.topicId)?.partitions.delete(partition.index)
     this.#replicated.delete(partition)
     this.#cluster.following.unfollow(partition)
     partition.remove(errorCode.NOT_LEADER_OR_FOLLOWER)
-    this.#store.delete(partition.topic, partition.index)
   }
 
   #topic(name: string, id: string): HostedTopic {

@@ -5,6 +5,7 @@
  * image does. Each leader epoch has its own leader machine, and its end fails what was parked under it (trap 11).
  */
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
+import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import {
   type LeaderEffect,
   type LeaderEvent,
@@ -23,6 +24,7 @@ import { FollowerMarks } from './follower-marks.ts'
 import { type ParkedAck, ParkedAcks } from './parked-acks.ts'
 import type { IsrProposal, PartitionController } from './partition-controller.ts'
 import type { PartitionCopier, PartitionWatcher, ReplicaWatcher } from './partition-watchers.ts'
+import type { UnverifiedLog } from './unverified-log.ts'
 
 export type { PartitionWatcher } from './partition-watchers.ts'
 
@@ -36,6 +38,10 @@ export interface PartitionFacts {
   readonly brokerEpochs: ReadonlyMap<number, bigint>
   readonly controller: PartitionController
   readonly nowMs: number
+  /** Set for a log that existed before this process. */
+  readonly unverified?: UnverifiedLog | null
+  /** Keeps the log as a stray directory and replaces this partition with an empty one. */
+  readonly setAside?: (partition: Partition) => void
 }
 
 /** One fetch of a follower, as far as the leader believes it. */
@@ -68,6 +74,10 @@ export class Partition implements LogListener {
   #proposal: IsrProposal | null = null
   #gaveUpMs = Number.NEGATIVE_INFINITY
   #isCutting = false
+  /** Verification has found a fuller log, but a pending ISR proposal keeps the leader from resigning. */
+  #isYielding = false
+  #unverified: UnverifiedLog | null
+  readonly #setAside: PartitionFacts['setAside']
   #copier: PartitionCopier | null = null
   readonly #followerMarks = new FollowerMarks()
   readonly #writtenAcks = new ParkedAcks()
@@ -85,9 +95,11 @@ export class Partition implements LogListener {
     this.#assigned = facts.assigned
     this.#settings = facts.settings
     this.#brokerEpochs = facts.brokerEpochs
+    this.#unverified = facts.unverified ?? null
+    this.#setAside = facts.setAside
     log.setListener(this)
-    if (facts.assigned.leader === facts.nodeId) this.#lead(facts.nowMs)
-    else this.#persistAll()
+    this.#lead(facts.nowMs)
+    if (this.#leader === null) this.#persistAll()
   }
 
   get log(): PartitionLog {
@@ -133,7 +145,7 @@ export class Partition implements LogListener {
   /** 0, or why a client's request for the current leader cannot be served here. */
   leaderError(currentLeaderEpoch: number): number {
     const code = this.replicaError(currentLeaderEpoch)
-    if (code === 0 && this.#leader === null) return errorCode.NOT_LEADER_OR_FOLLOWER
+    if (code === 0 && (this.#leader === null || this.#isYielding)) return errorCode.NOT_LEADER_OR_FOLLOWER
     return code
   }
 
@@ -211,11 +223,9 @@ export class Partition implements LogListener {
     this.#proposal = null
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
     this.#followerMarks.keepOnly(assigned.replicas)
-    if (isNewEpoch) {
-      // Who led has just been told that its epoch is over.
-      if (assigned.leader === this.#nodeId) this.#lead(nowMs)
-      else this.#persistAll()
-    }
+    if (isNewEpoch) this.#unverified?.onNewEpoch()
+    if (assigned.leader === this.#nodeId) this.#lead(nowMs)
+    else if (isNewEpoch) this.#persistAll()
     if (isNewEpoch || assigned.replicas !== before.replicas)
       for (const watcher of [...this.#replicaWatchers]) watcher.partitionChanged(this)
     if (isNewEpoch) this.#tellWatchers()
@@ -236,6 +246,7 @@ export class Partition implements LogListener {
 
   /** Some part of the lag time has passed. */
   tick(nowMs: number): void {
+    if (this.#unverified !== null) this.#lead(nowMs)
     if (this.#leader === null) return
     this.#giveUpIfUnfit(nowMs)
     this.#receive({ type: 'tick', nowMs })
@@ -249,6 +260,31 @@ export class Partition implements LogListener {
     if (before !== undefined && isOutdated(before, fetch)) return
     this.#followerMarks.note(replica, logStartOffset)
     this.#receive({ type: 'follower-fetched', replica, ...fetch })
+  }
+
+  /** Must be called before the fetch that carries the summary is served, which would make the follower truncate. */
+  onLogSummary(
+    replica: number,
+    brokerEpoch: bigint,
+    leaderEpoch: number,
+    summary: LogSummary,
+    nowMs: number,
+  ): void {
+    if (this.#unverified === null || leaderEpoch !== this.leaderEpoch) return
+    this.#unverified.onSummary(replica, brokerEpoch, summary, nowMs)
+    this.#lead(nowMs)
+  }
+
+  /** As a follower: the log has everything that the leader has committed. */
+  markVerified(): void {
+    this.#unverified = null
+  }
+
+  /** As a follower: keeps committed records that the leader lacks. Returns false if the topic accepts their loss. */
+  setAside(): boolean {
+    if (this.#settings.allowsUnclean === true || this.#setAside === undefined) return false
+    this.#setAside(this)
+    return true
   }
 
   /** A follower owes this leader its next fetch for too long, or is heard again. */
@@ -309,7 +345,7 @@ export class Partition implements LogListener {
     this.#isCutting = true
     cut(this.#log, () => {
       this.#isCutting = false
-      if (this.#assigned.leader === this.#nodeId && this.#leader === null && !this.#gone) this.#lead(nowMs())
+      this.#lead(nowMs())
       this.#copier?.cutEnded()
       done()
     })
@@ -365,8 +401,10 @@ export class Partition implements LogListener {
     for (const watcher of [...this.#replicaWatchers]) watcher.partitionChanged(this)
   }
 
+  /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
   #lead(nowMs: number): void {
-    if (this.#isCutting) return
+    if (this.#assigned.leader !== this.#nodeId || this.#isCutting || this.#gone) return
+    if (!this.#verify(nowMs) || this.#leader !== null) return
     const log = this.#log
     this.#leader = new PartitionLeader({
       nodeId: this.#nodeId,
@@ -383,6 +421,42 @@ export class Partition implements LogListener {
     this.#giveUpIfUnfit(nowMs)
     this.#advance()
     this.#persistAll()
+  }
+
+  /** Returns whether this replica may lead. */
+  #verify(nowMs: number): boolean {
+    const log = this.#log
+    this.#isYielding = false
+    // A leader with a corrupt or offline log resigns in any case.
+    if (this.#unverified === null || log.damage !== null || log.isOffline) return this.#proposal === null
+    const verdict = this.#unverified.decide(log, {
+      partition: this.#assigned,
+      brokerEpochs: this.#brokerEpochs,
+      allowsUnclean: this.#settings.allowsUnclean === true,
+      nowMs,
+    })
+    this.#isYielding = verdict.kind !== 'lead'
+    // A proposal that may still commit decides who is in the ISR, so neither side may change roles before it.
+    if (this.#proposal !== null) return false
+    if (verdict.kind === 'lead') {
+      if (verdict.isVerified) this.#unverified = null
+      return true
+    }
+    if (this.#leader !== null)
+      this.#carryOut({ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER })
+    if (verdict.kind === 'transfer') {
+      const isr = verdict.isr.map((brokerId) => ({
+        brokerId,
+        brokerEpoch: this.#brokerEpochs.get(brokerId) ?? -1n,
+      }))
+      this.#propose({
+        leaderEpoch: this.leaderEpoch,
+        partitionEpoch: this.#assigned.partitionEpoch,
+        isr,
+        lost: [],
+      })
+    }
+    return false
   }
 
   /**
@@ -438,24 +512,20 @@ export class Partition implements LogListener {
         this.#leader = null
         this.#failAll(effect.errorCode)
         return
-      case 'propose-isr':
-        this.#propose(effect)
-        return
+      case 'propose-isr': {
+        const { type: _, ...change } = effect
+        this.#propose(change)
+      }
     }
   }
 
-  #propose(effect: Extract<LeaderEffect, { type: 'propose-isr' }>): void {
-    const { leaderEpoch, partitionEpoch, isr, lost, reason } = effect
+  #propose(effect: Omit<IsrProposal, 'topic' | 'topicId' | 'partition' | 'refused'>): void {
     const { topic, topicId, index: partition } = this
     const proposal: IsrProposal = {
       topic,
       topicId,
       partition,
-      leaderEpoch,
-      partitionEpoch,
-      isr,
-      lost,
-      reason,
+      ...effect,
       // Only the proposal that stands may be refused: the answer to an older one says nothing of it.
       refused: () => {
         if (this.#proposal !== proposal) return

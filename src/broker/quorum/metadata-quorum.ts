@@ -5,6 +5,7 @@
  * majority, applied, and served by this node. `MetadataQuorum` is what a handler needs; `ClusterQuorum` adds what
  * the controller and the broker's life need.
  */
+import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
 import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
@@ -80,6 +81,8 @@ export interface ClusterQuorum extends MetadataQuorum {
   readonly isActive: boolean
   /** The epoch in which it is; -1 while it is not. */
   readonly activeEpoch: number
+  /** The committed history of this node's metadata log. Not null once the node has caught up. */
+  readonly history: ClusterHistory | null
   /** Monotonic time of the last message from another node as quorum leader; negative infinity before the first. */
   readonly leaderContactMs: number
   /** One past the last offset of the metadata log that this node serves. */

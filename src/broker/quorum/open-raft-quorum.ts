@@ -5,11 +5,12 @@
  * begins behind it. Everything that counts is on the disk before the node speaks to anybody. Rejects with an error for
  * people where going on could undo what others rely on.
  */
+import { continues } from '../../coordination/cluster-history.ts'
 import { emptyImage } from '../../coordination/metadata/image.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftFacts } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
-import { leaderChangeBatch, type VotersAt, votersIn } from './log/metadata-batches.ts'
+import { type VotersAt, votersIn } from './log/metadata-batches.ts'
 import { metadataLogPieces } from './log/metadata-log-reader.ts'
 import { readQuorumState } from './log/quorum-state-file.ts'
 import { epochSpans } from './log/raft-log.ts'
@@ -43,13 +44,16 @@ export async function openRaftQuorum(
   await durable(log)
   const scanned = await scan(log, snapshot?.id.endOffset ?? 0)
   const voters = new VoterLog(configuredVoters(options), [...votersOfSnapshot(snapshot), ...scanned.voters])
+  const stored = options.storedHistory ?? null
+  if (stored !== null && voters.history !== null && !continues(voters.history, stored))
+    throw new Error(
+      `The metadata log in ${folder} belongs to another cluster than the log directories. Restore this node's own metadata log.`,
+    )
   const self = { id: options.nodeId, directoryId: options.directoryId }
   const spans = epochSpans(log)
   const logEpoch = Math.max(spans.at(-1)?.epoch ?? 0, snapshot?.id.epoch ?? 0)
   const isOnlyVoter = voters.current.every(({ id }) => id === self.id)
   const state = readQuorumState(world.disk, folder, logEpoch, isOnlyVoter)
-  // The first one takes milliseconds, for its codec is made with it: they are not to be lost when a leader is dead.
-  if (!isOnlyVoter) leaderChangeBatch(self.id, voters.current, [], world.clock.wallMs())
   const facts: RaftFacts = {
     self,
     state,
@@ -64,7 +68,7 @@ export async function openRaftQuorum(
     image: snapshot?.image ?? emptyImage,
     appliedOffset: snapshot?.id.endOffset ?? 0,
     bytesSinceSnapshot: scanned.sizeBytes,
-    codec: await codecFor(isOnlyVoter && options.listener === null),
+    codec: await codecFor(isOnlyVoter && options.listener === null && options.voters.length <= 1),
   })
 }
 
@@ -84,7 +88,7 @@ function configuredVoters({ voters, listenerName }: RaftQuorumOptions): Voter[] 
 
 function votersOfSnapshot(snapshot: LoadedSnapshot | null): VotersAt[] {
   if (snapshot === null || snapshot.voters === null) return []
-  return [{ offset: snapshot.id.endOffset - 1, voters: snapshot.voters }]
+  return [{ offset: snapshot.id.endOffset - 1, voters: snapshot.voters, history: snapshot.history }]
 }
 
 /** Ends an installation that a stop cut short. */

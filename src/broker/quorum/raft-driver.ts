@@ -5,9 +5,10 @@
  * in the middle of another one. Entries that do not lie on the disk as they should, or an impossible event, end the
  * node's part in the quorum: others go on without it. It knows nothing of what the entries say, but for the voters.
  */
+import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { RaftEffect } from '../../coordination/raft/effect.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
-import type { EntrySpan, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
+import type { EntrySpan, ReplicaKey } from '../../coordination/raft/message.ts'
 import type { RaftMachine, RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogSlice } from '../../storage/read-outcome.ts'
@@ -15,6 +16,7 @@ import {
   checkedSpans,
   endOffsetOf,
   leaderChangeBatch,
+  type VotersAt,
   votersBatch,
   votersIn,
 } from './log/metadata-batches.ts'
@@ -59,6 +61,7 @@ export interface RaftDriverParts {
   readonly snapshots: SnapshotKeeper
   readonly voters: VoterLog
   readonly contacts: ReplicaContacts
+  readonly historyToWrite: () => ClusterHistory | null
   readonly owner: RaftDriverOwner
 }
 
@@ -200,12 +203,13 @@ export class RaftDriver {
 
   #lead({ epoch, voters }: Effect<'lead'>): void {
     const { log, world, self, owner, contacts } = this.#parts
+    const history = this.#parts.historyToWrite()
     contacts.forget()
     log.appendControl(
-      () => leaderChangeBatch(self.id, this.status.voters, voters, world.clock.wallMs()),
+      () => leaderChangeBatch(self.id, this.status.voters, voters, world.clock.wallMs(), history),
       epoch,
       (span) => {
-        this.#announce(span, voters)
+        this.#announce(span, { voters, history })
         owner.leads(epoch, span.baseOffset)
       },
     )
@@ -220,18 +224,21 @@ export class RaftDriver {
         !voters.some((voter) => voter.id === id) &&
         progress.some(({ replica, isVoter }) => replica.id === id && !isVoter),
     )
+    const history = this.#parts.historyToWrite()
     log.appendControl(
-      () => votersBatch(voters, isRenewal, world.clock.wallMs()),
+      () => votersBatch(voters, isRenewal, world.clock.wallMs(), history),
       epoch,
-      (span) => this.#announce(span, voters, isRenewal),
+      (span) => this.#announce(span, { voters, isRenewal, history }),
     )
   }
 
   /** A control batch of this node is in the file; `voters` are those that it names, if it does. */
-  #announce(span: EntrySpan, voters: readonly Voter[], isRenewal = false): void {
+  #announce(span: EntrySpan, set: Omit<VotersAt, 'offset'>): void {
+    const { voters } = set
+    // The history must be known before the entry is sent, because every message names it.
+    if (voters.length > 0) this.#parts.voters.add({ ...set, offset: span.baseOffset })
     this.receive({ type: 'appended', span })
     if (voters.length === 0) return
-    this.#parts.voters.add({ offset: span.baseOffset, voters, isRenewal })
     this.receive({ type: 'voters-appended', offset: span.baseOffset, voters })
     this.#parts.owner.votersChanged()
   }
@@ -327,7 +334,7 @@ export class RaftDriver {
     const loaded = await snapshots.install(snapshot)
     if (loaded === null) this.receive({ type: 'snapshot-installed', snapshot: null, voters: [] })
     else {
-      voters.reset(snapshot.endOffset, loaded.voters)
+      voters.reset(snapshot.endOffset, loaded.voters, loaded.history)
       this.receive({ type: 'snapshot-installed', snapshot, voters: voters.current })
       owner.votersChanged()
     }

@@ -1,6 +1,7 @@
 /**
  * What a node of the metadata quorum is opened with: who it is, who votes, where its log lies, how long it waits.
  */
+import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { MetadataSnapshots } from '../../storage/metadata-snapshots.ts'
@@ -23,6 +24,10 @@ export const defaultQuorumTimeouts: QuorumTimeouts = { electionTimeoutMs: 1_000,
 export interface RaftQuorumOptions {
   /** The same on every node: a peer of another cluster is refused. */
   readonly clusterId: string
+  /** A node without data replaces the cluster id with a peer's, unless it is configured, which is the default. */
+  readonly clusterIdSource?: 'configured' | 'local' | 'peer'
+  /** The history that the log directories belong to, if they have one. */
+  readonly storedHistory?: ClusterHistory | null
   readonly nodeId: number
   /** Id of the log directory that holds the metadata log. */
   readonly directoryId: string

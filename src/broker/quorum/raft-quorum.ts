@@ -5,12 +5,14 @@
  * once it serves everything that was committed before it; only then are commands decided, against the image that they
  * will make. It decides nothing about Raft, and nothing about metadata. Opened by `openRaftQuorum`.
  */
+import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
 import { createRaftNode, type RaftFacts, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
+import { HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
 import { LeadershipTerm } from './leadership-term.ts'
 import { HandOver } from './leadership-transfer.ts'
 import { ImageApplier } from './log/image-applier.ts'
@@ -35,7 +37,8 @@ import { RaftTimers } from './raft-timers.ts'
 import { ServedWaiters } from './served-waiters.ts'
 import { ControllerCalls } from './transport/controller-calls.ts'
 import { DialledNodes } from './transport/dialled-nodes.ts'
-import type { PeerCodec } from './transport/peer-frames.ts'
+import { discoverPeer } from './transport/peer-discovery.ts'
+import type { PeerCodec, PeerVoice } from './transport/peer-frames.ts'
 import { PeerLinks } from './transport/peer-links.ts'
 import { ReplicaContacts } from './voters/replica-contacts.ts'
 import { VoterChanges } from './voters/voter-changes.ts'
@@ -58,6 +61,8 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #world: QuorumWorld
   readonly #self: ReplicaKey
   readonly #voters: VoterLog
+  readonly #guard: HistoryGuard
+  readonly #voice: PeerVoice
   readonly #log: RaftLog
   readonly #stateFile: QuorumStateFile
   readonly #timers: RaftTimers
@@ -91,7 +96,14 @@ export class RaftQuorum implements ClusterQuorum {
     this.#self = opened.facts.self
     this.#voters = opened.voters
     const hello = { clusterId: options.clusterId, sender: this.#self }
-    const voice = { hello, codec: opened.codec, tls: options.tls }
+    this.#guard = new HistoryGuard(
+      options,
+      world,
+      opened.voters,
+      () => this.#driver.status,
+      (reason) => this.#failed(reason),
+    )
+    this.#voice = { hello, codec: opened.codec, gate: this.#guard, tls: options.tls }
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.look(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
@@ -102,7 +114,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#timers = new RaftTimers(world, options.timeouts, (timer) =>
       this.#driver.receive({ type: 'timer', timer }),
     )
-    this.#links = new PeerLinks(world, voice, {
+    this.#links = new PeerLinks(world, this.#voice, {
       received: (from, message) => this.#onMessage(from, message),
       connected: (peer) => this.#driver.receive({ type: 'connected', peer }),
       disconnected: (peer) => {
@@ -138,9 +150,10 @@ export class RaftQuorum implements ClusterQuorum {
       snapshots: this.#snapshots,
       voters: this.#voters,
       contacts: this.#contacts,
+      historyToWrite: () => this.#guard.historyToWrite(),
       owner: this.#driverOwner(),
     })
-    this.#calls = new ControllerCalls(world, voice, this.#controllerView())
+    this.#calls = new ControllerCalls(world, this.#voice, this.#controllerView())
     this.#served = new ServedWaiters(world.clock, (nodeId) => this.#appliedOffsetOf(nodeId))
     this.#changes = new VoterChanges((event) => this.#driver.receive(event))
     this.#catchUp = new CatchUp(() => this.#catchUpView())
@@ -193,14 +206,15 @@ export class RaftQuorum implements ClusterQuorum {
   /** Listens for peers, dials the voters, takes part. Rejects with an error for people when it cannot listen. */
   async start(): Promise<void> {
     const { listener, tls } = this.#options
-    if (listener !== null) {
+    await this.#reviewConfiguredVoters()
+    if (listener !== null && this.#failure === null) {
       const handlers = {
         accept: (stream: Parameters<PeerLinks['accept']>[0]) => this.#links.accept(stream),
         answer: (request: Buffer) => this.#calls.answer(request),
       }
       this.#server = await this.#world.peers.serve(listener.host, listener.port, handlers, tls)
     }
-    if (this.#stopped !== null) {
+    if (this.#stopped !== null || this.#failure !== null) {
       await this.#server?.close()
       return
     }
@@ -208,8 +222,23 @@ export class RaftQuorum implements ClusterQuorum {
     this.#driver.start()
   }
 
+  /** A sole voter elects itself at once. If the config names other voters, it first checks that they have no cluster. */
+  async #reviewConfiguredVoters(): Promise<void> {
+    if (this.#voters.current.some(({ id }) => id !== this.#self.id)) return
+    const others = this.#options.voters.filter(({ id }) => id !== this.#self.id)
+    for (const peer of await Promise.all(
+      others.map((voter) => discoverPeer(this.#world, this.#voice, voter)),
+    ))
+      if (peer !== null) this.#guard.review(peer.hello, peer.claim, true)
+  }
+
   get image(): MetadataImage {
     return this.#applier.image
+  }
+
+  get history(): ClusterHistory | null {
+    const { history, isCommitted } = this.#guard.claim
+    return isCommitted ? history : null
   }
 
   get appliedOffset(): number {
@@ -242,6 +271,7 @@ export class RaftQuorum implements ClusterQuorum {
       appliedOffset: this.appliedOffset,
       kraftVersion: this.#voters.namedBefore(this.appliedOffset) === null ? 0 : KRAFT_VERSION,
       returningVoters: this.#voters.returning,
+      configuredVoters: this.#options.voters,
       nowMs: this.#world.clock.wallMs(),
       contacts: this.#contacts,
     })
@@ -366,7 +396,8 @@ export class RaftQuorum implements ClusterQuorum {
     const { appliedOffset } = this.#applier
     const logEpoch = this.#log.epochBefore(appliedOffset)
     return {
-      isActive: this.isActive,
+      // The first leader of a new log is active before its history is committed.
+      isActive: this.isActive && this.history !== null,
       epoch,
       otherLeaderId: leaderId === this.#self.id ? null : leaderId,
       appliedOffset,
@@ -392,20 +423,22 @@ export class RaftQuorum implements ClusterQuorum {
 
   #writeSnapshotIfDue(offset: number): void {
     const voters = this.#voters.namedBefore(offset)
-    this.#snapshots.writeIfDue(this.image, offset, voters).then(
-      (snapshot) => {
-        if (snapshot === null) return
-        const logStartOffset = this.#log.startOffset
-        this.#voters.prune(logStartOffset)
-        this.#driver.receive({
-          type: 'snapshot-written',
-          snapshot,
-          logStartOffset,
-          voters: voters ?? this.#voters.current,
-        })
-      },
-      (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
-    )
+    this.#snapshots
+      .writeIfDue(this.image, offset, voters, () => this.#guard.historyToWrite())
+      .then(
+        (snapshot) => {
+          if (snapshot === null) return
+          const logStartOffset = this.#log.startOffset
+          this.#voters.prune(logStartOffset)
+          this.#driver.receive({
+            type: 'snapshot-written',
+            snapshot,
+            logStartOffset,
+            voters: voters ?? this.#voters.current,
+          })
+        },
+        (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
+      )
   }
 
   /** What the Raft node and its disk tell. */
@@ -482,7 +515,8 @@ export class RaftQuorum implements ClusterQuorum {
   #failed(error: Error): void {
     if (this.#failure !== null || this.#stopped !== null) return
     this.#failure = error
-    this.#world.log.error('this node has left the metadata quorum', { error: error.stack ?? error.message })
+    if (!(error instanceof RejoinRequired || error instanceof HistoryConflict))
+      this.#world.log.error('this node has left the metadata quorum', { error: error.stack ?? error.message })
     this.#letGo(error)
     this.#server?.close().catch((closing: unknown) => {
       this.#world.log.warn('the peers’ listener was not closed', { reason: String(closing) })

@@ -5,6 +5,8 @@
  * It decides nothing itself. The records of an answer go to the log as they came; they are kept here only while a
  * restart of the log has to come first.
  */
+
+import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import {
   type FollowedLog,
   type FollowerEffect,
@@ -17,6 +19,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/append-outcome.ts'
+import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionCopier } from '../partitions/partition-watchers.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
@@ -126,6 +129,10 @@ export class FollowedPartition implements PartitionCopier {
     }
   }
 
+  get summary(): LogSummary | null {
+    return this.#machine.reportsSummary ? summarizeLog(this.partition.log) : null
+  }
+
   get isPersisted(): boolean {
     const { log } = this.partition
     return log.persistedOffset >= log.logEndOffset
@@ -138,6 +145,12 @@ export class FollowedPartition implements PartitionCopier {
   /** The leader's answer to a fetch from `sent`, with records or without; they lie in `memory`. */
   answered(sent: FollowerPosition, answer: LeaderAnswer, records: Buffer, memory: RecordsMemory): void {
     if (answer.errorCode === 0) this.leaderHighWatermark = answer.highWatermark
+    const isAccepted =
+      answer.errorCode === 0 &&
+      answer.divergingEpoch === null &&
+      sent.leaderEpoch === this.#machine.leaderEpoch
+    if (isAccepted && answer.knowsCommitted && sent.fetchOffset >= answer.highWatermark)
+      this.partition.markVerified()
     this.#forget()
     memory.retain()
     this.#records = { bytes: records, memory }
@@ -194,7 +207,7 @@ export class FollowedPartition implements PartitionCopier {
 
   #tell(event: FollowerEvent): void {
     if (this.#isOver) return
-    for (const effect of this.#machine.receive(event)) this.#carryOut(effect)
+    for (const effect of this.#machine.receive(event)) if (!this.#isOver) this.#carryOut(effect)
   }
 
   #carryOut(effect: FollowerEffect): void {
@@ -209,12 +222,7 @@ export class FollowedPartition implements PartitionCopier {
         this.#cut((log, done) => log.truncateFullyAndStartAt(effect.offset, done))
         return
       case 'cut-below-high-watermark':
-        this.#metrics.cutsBelowHighWatermark.add()
-        this.#world.log.warn('a follower gives up what was committed here', {
-          ...this.#names,
-          offset: effect.offset,
-          highWatermark: effect.highWatermark,
-        })
+        this.#onTruncationBelowHighWatermark(effect.offset, effect.highWatermark)
         return
       case 'follow-high-watermark':
         this.partition.followHighWatermark(effect.offset)
@@ -230,6 +238,22 @@ export class FollowedPartition implements PartitionCopier {
         this.#owner.backedOff(this, effect.untilMs)
         return
     }
+  }
+
+  /** The leader lacks records that were committed. Unless they are corrupt here, this may be their last copy. */
+  #onTruncationBelowHighWatermark(offset: number, highWatermark: number): void {
+    const { topic, index, log } = this.partition
+    const fields = { ...this.#names, offset, highWatermark }
+    const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
+    this.#metrics.cutsBelowHighWatermark.add()
+    if (log.damage !== null)
+      this.#world.log.warn(`Truncating the corrupt log of ${topic}-${index} to offset ${offset}`, fields)
+    else if (this.partition.setAside())
+      this.#world.log.error(
+        `${lacks}. This replica keeps its log as a -stray directory and copies the leader's.`,
+        fields,
+      )
+    else this.#world.log.warn(`${lacks}; truncating them`, fields)
   }
 
   get #names() {

@@ -6,6 +6,7 @@
  */
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { tellPersisted } from '../fetch/persisted-offset.ts'
+import { encodeLogSummary } from '../partitions/log-summary.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 
 type Topics = FetchRequestInput['topics']
@@ -111,6 +112,8 @@ function fetchedPartition(
   position: FollowerPosition,
   partitionBytesMax: number,
 ): Topics[number]['partitions'][number] {
+  const { summary } = followed
+  const persisted = tellPersisted(position.persistedOffset, position.fetchOffset)
   return {
     partition: followed.partition.index,
     currentLeaderEpoch: position.leaderEpoch,
@@ -118,6 +121,6 @@ function fetchedPartition(
     lastFetchedEpoch: position.lastFetchedEpoch,
     logStartOffset: BigInt(position.logStartOffset),
     partitionMaxBytes: partitionBytesMax,
-    _unknownTaggedFields: tellPersisted(position.persistedOffset, position.fetchOffset),
+    _unknownTaggedFields: summary === null ? persisted : [...(persisted ?? []), encodeLogSummary(summary)],
   }
 }

@@ -169,6 +169,11 @@ export class PartitionFollower {
     return this.#phase.name
   }
 
+  /** Whether the next fetch should carry a log summary: the leader has not yet accepted this log, and it is valid. */
+  get reportsSummary(): boolean {
+    return this.#phase.name === 'fetching' && !this.#sharesHistory
+  }
+
   get wants(): FollowerWish {
     const { name } = this.#phase
     if (name === 'offline') return this.#log.isTrusted ? 'records' : 'nothing'

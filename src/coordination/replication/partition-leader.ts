@@ -29,6 +29,8 @@ export interface LeaderPartition {
   readonly isr: readonly number[]
   /** Who may be elected after the ISR: they have all that is committed. */
   readonly eligibleLeaderReplicas?: readonly number[]
+  /** 1 after an unclean election. */
+  readonly leaderRecoveryState?: number
 }
 
 /** Whether that replica is trusted with all that is committed: it is in sync, or eligible (KIP-966). */
@@ -44,6 +46,8 @@ export interface LeaderSettings {
   readonly insyncReplicasMin: number
   /** `replica.lag.time.max.ms` */
   readonly lagMsMax: number
+  /** `unclean.leader.election.enable` */
+  readonly allowsUnclean?: boolean
 }
 
 export type LeaderEvent =

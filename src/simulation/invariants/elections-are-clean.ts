@@ -36,6 +36,8 @@ function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage 
   if (was === undefined || was.leader === leader) return null
   // One change may both take a replica into the in-sync set and end the move that waited for it.
   const isMoved = was.addingReplicas.length + was.removingReplicas.length > 0
-  const mayLead = [...was.isr, ...was.eligibleLeaderReplicas, ...(isMoved ? was.replicas : [])]
+  // A restarted leader may transfer leadership to any replica with a fuller log. Other invariants check that log.
+  const isTransfer = image.brokers.get(was.leader)?.fenced === false && was.isr.length === 1 && !isr.includes(was.leader)
+  const mayLead = [...was.isr, ...was.eligibleLeaderReplicas, ...(isMoved || isTransfer ? was.replicas : [])]
   return mayLead.includes(leader) ? null : `node ${leader} was elected, in sync were ${mayLead.join(', ')}`
 }

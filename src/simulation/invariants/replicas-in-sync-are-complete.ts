@@ -10,6 +10,7 @@ import { topicByName } from '../../coordination/metadata/image.ts'
 import type { History, ReplicaSight } from '../history.ts'
 import { batchAt } from './batch-at.ts'
 import { committedAt, committedByPartition } from './committed.ts'
+import { isRuined } from './is-ruined.ts'
 import { metadataAt } from './metadata-at.ts'
 
 export function replicasInSyncAreComplete(history: History): string[] {
@@ -27,6 +28,7 @@ export function replicasInSyncAreComplete(history: History): string[] {
       const endOffset = committedAt(committed.get(key) ?? [], atMs)
       if (endOffset <= replica.startOffset || !replica.isWhole || !mustBeComplete(state.image, replica))
         continue
+      if (isRuined(history, replica, atMs)) continue
       const wanted = batchAt(finals.get(key) ?? [], endOffset - 1)
       const found = batchAt(replica.batches, endOffset - 1, replica.count)
       if (found === undefined)

@@ -12,12 +12,16 @@ import { Arsenal } from './arsenal.ts'
 import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults } from './clock-faults.ts'
 import { DISK_FAULTS, type DiskFaultKind, DiskFaults } from './disk-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
+import { LOST_MAJORITY } from './lost-majority.ts'
+import { injectOperatorFault, OPERATOR_FAULTS, type OperatorFaultKind } from './operator-faults.ts'
 import { MACHINE_FAULTS, type MachineFaultKind, MachineFaults } from './machine-faults.ts'
 import { NETWORK_FAULTS, type NetworkFaultKind, NetworkFaults } from './network-faults.ts'
 
-export const FAULTS = [...MACHINE_FAULTS, ...NETWORK_FAULTS, ...CLOCK_FAULTS, ...DISK_FAULTS] as const
+export const FAULTS = [...MACHINE_FAULTS, ...NETWORK_FAULTS, ...CLOCK_FAULTS, ...DISK_FAULTS, ...OPERATOR_FAULTS, LOST_MAJORITY] as const
 
 export type FaultKind = (typeof FAULTS)[number]
+
+type LiveFaultKind = Exclude<FaultKind, typeof LOST_MAJORITY>
 
 const ON_SHARE = 0.5
 const BETWEEN_MS_MAX = 2_500
@@ -31,14 +35,18 @@ export class Nemesis {
   readonly #network: NetworkFaults
   readonly #clocks: ClockFaults
   readonly #disks: DiskFaults
-  readonly #kinds: readonly FaultKind[]
+  readonly #kinds: readonly LiveFaultKind[]
+  /** Whether the run ends with `loseMajority`. */
+  readonly losesMajority: boolean
   /** How often each has struck. */
   readonly counts = new Map<FaultKind, number>()
 
   constructor(simulation: Simulation, atlas: FaultAtlas, allowed: readonly FaultKind[] = FAULTS) {
     this.#simulation = simulation
     this.#random = simulation.random.stream('nemesis')
-    this.#kinds = allowed.filter(() => this.#random.chance(ON_SHARE))
+    const enabled = allowed.filter(() => this.#random.chance(ON_SHARE))
+    this.#kinds = enabled.filter((kind) => kind !== LOST_MAJORITY)
+    this.losesMajority = enabled.includes(LOST_MAJORITY)
     this.#arsenal = new Arsenal(simulation, this.#random, atlas)
     this.#machines = new MachineFaults(this.#arsenal)
     this.#network = new NetworkFaults(this.#arsenal)
@@ -75,7 +83,7 @@ export class Nemesis {
     }
   }
 
-  async #strike(kind: FaultKind): Promise<void> {
+  async #strike(kind: LiveFaultKind): Promise<void> {
     const { nodes, transcript } = this.#simulation
     const node = this.#random.pick(nodes)
     transcript.note('nemesis', `${kind} ${node.host}`)
@@ -84,9 +92,10 @@ export class Nemesis {
   }
 
   /** false when it could not strike. */
-  #strikeAt(kind: FaultKind, node: SimulatedNode): Promise<boolean | undefined> {
+  #strikeAt(kind: LiveFaultKind, node: SimulatedNode): Promise<boolean | undefined> {
     if (isOneOf<MachineFaultKind>(kind, MACHINE_FAULTS)) return this.#machines.strike(kind, node)
     if (isOneOf<DiskFaultKind>(kind, DISK_FAULTS)) return this.#disks.strike(kind, node)
+    if (isOneOf<OperatorFaultKind>(kind, OPERATOR_FAULTS)) return injectOperatorFault(this.#arsenal, kind, node)
     if (isOneOf<ClockFaultKind>(kind, CLOCK_FAULTS)) return done(this.#clocks.strike(kind, node))
     return this.#network.strike(kind satisfies NetworkFaultKind, node)
   }

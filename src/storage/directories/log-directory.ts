@@ -11,7 +11,7 @@ import type { World } from '../../runtime/world.ts'
 import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import type { PartitionOffset } from '../checkpoint.ts'
 import { CLEAN_SHUTDOWN_FILE, decodeCleanShutdown, encodeCleanShutdown } from '../clean-shutdown.ts'
-import { isPassing, toDiskError } from '../disk-failures.ts'
+import { attempt, isPassing, toDiskError } from '../disk-failures.ts'
 import { folderName } from '../folder-names.ts'
 import { forEachSome } from '../for-each-some.ts'
 import { GroupSync } from '../group-sync.ts'
@@ -27,9 +27,12 @@ import {
   type CheckpointKind,
   DirectoryCheckpoints,
 } from './directory-checkpoints.ts'
-import { decodeMetaProperties, encodeMetaProperties, type MetaProperties } from './meta-properties.ts'
-
-const META_PROPERTIES_FILE = 'meta.properties'
+import {
+  decodeMetaProperties,
+  encodeMetaProperties,
+  META_PROPERTIES_FILE,
+  type MetaProperties,
+} from './meta-properties.ts'
 
 export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log'>
 
@@ -153,6 +156,16 @@ export class LogDirectory {
     this.#syncPath()
     // From now on a missing recovery-point file is a lost one, and no excuse for a torn log.
     this.#checkpoints.createEmpty('recoveryPoint')
+    this.updateProperties(properties)
+  }
+
+  /** Writes `meta.properties` unless it is up to date. Throws `DiskError`. */
+  updateProperties(properties: MetaProperties): void {
+    if (
+      this.#properties !== null &&
+      encodeMetaProperties(this.#properties).equals(encodeMetaProperties(properties))
+    )
+      return
     replaceFileSync(
       this.#world.disk,
       joinPath(this.path, META_PROPERTIES_FILE),
@@ -209,6 +222,13 @@ export class LogDirectory {
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
+  }
+
+  /** Runs `work` unless the directory is offline. A `DiskError` takes the directory offline. */
+  tryIo(work: () => void): void {
+    if (this.isOffline) return
+    const failure = attempt(work)
+    if (failure !== null) this.fail(failure)
   }
 
   /** The disk failed for good: every log of the directory goes offline. */

@@ -5,32 +5,37 @@
  * partitions should exist: the owner says, and is told what was found.
  */
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
-import { limits } from '../../runtime/limits.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import { BufferPool } from '../buffer-pool.ts'
 import { DeletedFolders } from '../deleted-folders.ts'
 import { attempt, isPassing, toDiskError } from '../disk-failures.ts'
-import { type FolderName, folderName, parseFolderName, suffixedFolderName } from '../folder-names.ts'
+import { type FolderName, folderName, suffixedFolderName } from '../folder-names.ts'
 import { forEachSome } from '../for-each-some.ts'
 import type { Log } from '../log.ts'
 import type { LogConfig } from '../log-config.ts'
 import { type DirectoryDescription, describeDirectory } from '../log-directory-description.ts'
-import { createLog, openLog } from '../log-open.ts'
+import { createLog, type OpenFacts, openLog } from '../log-open.ts'
 import { isAhead } from '../namesakes.ts'
 import { OpenFiles } from '../open-files.ts'
 import { clearTheWay, nameCopy, wholeTopicOf } from '../partition-folder.ts'
+import type { PartitionLog } from '../partition-log.ts'
 import { PayloadStreams } from '../payload-streams.ts'
 import { RecentAppends } from '../recent-appends.ts'
 import { removeUnfinished } from '../stale-lines.ts'
+import { isForeignDirectory } from './directory-inspection.ts'
 import { LogDirectory } from './log-directory.ts'
+import { loadLogDirectories } from './log-loader.ts'
 import type { MetaProperties } from './meta-properties.ts'
+import { StrayLogs } from './stray-logs.ts'
 
 export type StorageWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log' | 'codecPool'>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */
   readonly directories: readonly string[]
+  /** `metadata.log.dir`, if it is not one of `directories`. It takes no partitions. */
+  readonly metadataDirectory?: string | null
   /** Settings of a topic; asked when a log is opened or created. */
   readonly configOf: (topic: string) => LogConfig
   /** Segment files that may be open at once. */
@@ -67,6 +72,16 @@ export interface LoadedLogs {
   readonly duplicates: readonly string[]
 }
 
+/** Makes a log recover from its first segment. */
+const UNCHECKPOINTED: OpenFacts = {
+  wasClean: false,
+  recoveryPoint: null,
+  cleanedOffset: Number.MAX_SAFE_INTEGER,
+  logStartOffset: null,
+  highWatermark: null,
+  rewritesTail: false,
+}
+
 export class LogManager {
   readonly #world: StorageWorld
   readonly #options: LogManagerOptions
@@ -74,6 +89,8 @@ export class LogManager {
   readonly #logs = new Map<string, Log>()
   readonly #directoryOf = new WeakMap<Log, LogDirectory>()
   readonly #deletedFolders: DeletedFolders
+  readonly #strays: StrayLogs
+  readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
   /** Told once for each directory that fails after the start. */
   onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
@@ -83,13 +100,15 @@ export class LogManager {
     this.#world = world
     this.#options = options
     this.#deletedFolders = new DeletedFolders(world, this)
+    this.#strays = new StrayLogs(world.disk)
     const pools = {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
       payloads: new PayloadStreams(world.clock, world.codecPool),
     }
-    this.#directories = options.directories.map(
+    const { directories, metadataDirectory } = options
+    this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(
       (path) => new LogDirectory(path, world, pools, (directory) => this.#directoryFailed(directory)),
     )
   }
@@ -123,41 +142,23 @@ export class LogManager {
         directory.fail(toDiskError(error))
       }
     }
-    return this.#directories.flatMap((directory) =>
+    return this.directories.flatMap((directory) =>
       directory.isOffline || directory.properties === null ? [] : [directory.properties.directoryId],
     )
   }
 
-  /** Second step: opens every log, with pauses so that the process goes on living. */
-  load(): Promise<LoadedLogs> {
-    const folders: Array<{ directory: LogDirectory; name: string }> = []
-    for (const directory of this.#directories) {
-      this.#guarded(directory, () => {
-        directory.begin()
-        for (const entry of this.#world.disk.list(directory.path)) {
-          if (entry.kind === 'directory') folders.push({ directory, name: entry.name })
-        }
-      })
-    }
-    // The name of a copy may be cut short: it is known by its original then.
-    const isCopy = ({ name }: { name: string }): number => Number(name.endsWith('-future'))
-    folders.sort((one, other) => isCopy(one) - isCopy(other))
+  /** Second step: opens every log. */
+  async load(): Promise<LoadedLogs> {
     const duplicates: string[] = []
-    return new Promise((resolve) => {
-      forEachSome(
-        folders,
-        1,
-        ({ directory, name }, next) => {
-          this.#loadFolder(directory, name, duplicates)
-          this.#pauseSometimes(directory, next)
-        },
-        () => resolve(this.#loaded(duplicates)),
-      )
+    await loadLogDirectories(this.#world, this.#directories, (directory, name, parsed) => {
+      if (parsed.kind === 'stray') this.#strays.add(directory, name, parsed.partition)
+      else this.#openFolder(directory, name, parsed, duplicates)
     })
+    return this.#loaded(duplicates)
   }
 
   #loaded(duplicates: readonly string[]): LoadedLogs {
-    for (const directory of this.#directories) this.#guarded(directory, () => directory.loaded())
+    for (const directory of this.#directories) directory.tryIo(() => directory.loaded())
     this.#isRunning = true
     this.#scheduleCheckpoint()
     const working = this.#directories.filter((directory) => !directory.isOffline)
@@ -171,57 +172,17 @@ export class LogManager {
     }
   }
 
-  #sliceStartedMs = 0
-
-  /** A pause is a small disk call: unlike a timer it keeps the process alive until it is over. */
-  #pauseSometimes(directory: LogDirectory, next: () => void): void {
-    const { clock, disk } = this.#world
-    if (clock.monotonicMs() - this.#sliceStartedMs < limits.loadSliceMs) {
-      next()
-      return
-    }
-    disk.syncDirectory(directory.path, () => {
-      this.#sliceStartedMs = clock.monotonicMs()
-      next()
-    })
-  }
-
-  #guarded(directory: LogDirectory, work: () => void): void {
-    if (directory.isOffline) return
-    const failure = attempt(work)
-    if (failure !== null) directory.fail(failure)
-  }
-
-  #loadFolder(directory: LogDirectory, name: string, duplicates: string[]): void {
-    const parsed = parseFolderName(name)
-    const folder = joinPath(directory.path, name)
-    this.#guarded(directory, () => {
-      switch (parsed?.kind) {
-        case undefined:
-        case 'stray':
-          this.#world.log.info('folder is no partition of this broker', {
-            directory: directory.path,
-            folder: name,
-          })
-          return
-        case 'delete':
-          this.#world.disk.removeDirectory(folder)
-          return
-        case 'live':
-        case 'future':
-          this.#openFolder(directory, name, parsed, duplicates)
-      }
-    })
-  }
-
   #openFolder(directory: LogDirectory, name: string, parsed: FolderName, duplicates: string[]): void {
     const { path, environment } = directory
     const { partition, kind } = parsed
     const topic = wholeTopicOf(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
     const key = folderName(topic, partition)
     const identity = { topic, partition, folder: joinPath(path, name) }
-    const log = openLog(environment, identity, this.#options.configOf(topic), directory.factsOf(name))
+    const facts = directory.factsOf(name)
+    const log = openLog(environment, identity, this.#options.configOf(topic), facts)
     if (log === null) return
+    const checkpointedOffset = Math.max(facts.recoveryPoint ?? 0, facts.highWatermark ?? 0)
+    if (log.logEndOffset < checkpointedOffset && !log.state.isNew) this.#shortened.add(log)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error('partition stands in two directories', { directory: path, folder: name })
@@ -232,6 +193,34 @@ export class LogManager {
       directory.futureLogs.set(key, log)
       this.#directoryOf.set(log, directory)
     }
+  }
+
+  /** Whether the log was found shorter than its directory's checkpoints say it once was. */
+  wasShortened(log: PartitionLog): boolean {
+    return this.#shortened.has(log)
+  }
+
+  /** Turns a stray directory of the partition back into its log, in place of a missing or empty one. */
+  restoreStray(topic: string, partition: number, topicId: string): void {
+    const current = this.log(topic, partition)
+    if (current !== null && current.logEndOffset > 0) return
+    const stray = this.#strays.take(topicId, partition)
+    if (stray === null) return
+    if (current !== null) this.takeAway(current, 'stray')
+    const { directory, path } = stray
+    const folder = joinPath(directory.path, folderName(topic, partition))
+    directory.tryIo(() => {
+      this.#world.disk.rename(path, folder)
+      this.#world.disk.syncDirectorySync(directory.path)
+      const log = openLog(
+        directory.environment,
+        { topic, partition, folder },
+        this.#options.configOf(topic),
+        UNCHECKPOINTED,
+      )
+      if (log !== null) this.#add(directory, log)
+      this.#world.log.warn(`Restored partition ${topic}-${partition} from ${path}`, { topic, partition })
+    })
   }
 
   #add(directory: LogDirectory, log: Log): void {
@@ -259,7 +248,13 @@ export class LogManager {
     return this.#isRunning
   }
 
+  /** The directories of `log.dirs`. */
   get directories(): readonly LogDirectory[] {
+    return this.#directories.slice(0, this.#options.directories.length)
+  }
+
+  /** `directories` and a separate metadata directory. */
+  get allDirectories(): readonly LogDirectory[] {
     return this.#directories
   }
 
@@ -300,6 +295,9 @@ export class LogManager {
     const identity = { topic, partition, folder: joinPath(directory.path, folderName(topic, partition)) }
     let made: string | null = null
     try {
+      const { disk } = this.#world
+      if (disk.status(identity.folder)?.kind === 'directory' && isForeignDirectory(disk, identity.folder))
+        return { ok: false, reason: 'exists', message: `${identity.folder} holds other files; move it away` }
       clearTheWay(this.#world, directory.path, topic, partition)
       made = identity.folder
       const hasNamesake = directory.staleLines.has(folderName(topic, partition))
@@ -324,7 +322,7 @@ export class LogManager {
 
   #choose(directoryId: string | null): LogDirectory | null {
     let best: LogDirectory | null = null
-    for (const directory of this.#directories) {
+    for (const directory of directoryId === null ? this.directories : this.#directories) {
       if (directory.isOffline || directory.properties === null) continue
       if (directoryId !== null) {
         if (directory.properties.directoryId === directoryId) return directory
@@ -453,7 +451,7 @@ export class LogManager {
 
   /** For DescribeLogDirs. */
   describe(): DirectoryDescription[] {
-    return this.#directories.map((directory) =>
+    return this.directories.map((directory) =>
       describeDirectory(this.#world.disk, directory, (log) => this.#lagOf(log)),
     )
   }

@@ -1,16 +1,21 @@
 /**
- * The text of `meta.properties`: which node and cluster a log directory belongs to (version 1, KIP-631, KIP-858).
+ * Encodes `meta.properties`, which ties a log directory to a node and a cluster (version 1, KIP-631, KIP-858).
  *
- * Java properties, as far as Kafka uses them: comment lines, `key=value`, any order. Keys we do not know are
- * kept out of the way, never refused.
+ * Unknown keys are ignored. Kafka and Sluice 0.1.0 therefore still open a directory that has the `sluice.` keys.
  */
 import { isUuid } from '../../protocol/uuid.ts'
+
+export const META_PROPERTIES_FILE = 'meta.properties'
 
 export interface MetaProperties {
   readonly nodeId: number
   readonly clusterId: string
   /** base64url, like a topic id. */
   readonly directoryId: string
+  /** The encoded cluster history that the data belongs to. Absent until the node has joined a quorum. */
+  readonly history?: string
+  /** The ids of all directories that the node used at its last start. */
+  readonly nodeDirectoryIds?: readonly string[]
 }
 
 export function encodeMetaProperties(properties: MetaProperties): Buffer {
@@ -21,6 +26,9 @@ export function encodeMetaProperties(properties: MetaProperties): Buffer {
     `directory.id=${properties.directoryId}`,
     `node.id=${properties.nodeId}`,
   ]
+  if (properties.history !== undefined) lines.push(`sluice.history=${properties.history}`)
+  if (properties.nodeDirectoryIds !== undefined)
+    lines.push(`sluice.directory.ids=${properties.nodeDirectoryIds.join(',')}`)
   return Buffer.from(`${lines.join('\n')}\n`)
 }
 
@@ -42,7 +50,7 @@ function parseProperties(text: string): Map<string, string> {
   return properties
 }
 
-/** null when the file is torn or of another version. */
+/** Returns null if the file is incomplete or has another version. */
 export function decodeMetaProperties(content: Buffer): MetaProperties | null {
   const properties = parseProperties(content.toString('utf8'))
   const nodeId = properties.get('node.id')
@@ -51,5 +59,13 @@ export function decodeMetaProperties(content: Buffer): MetaProperties | null {
   if (properties.get('version') !== '1' || nodeId === undefined || !/^\d{1,10}$/.test(nodeId)) return null
   if (clusterId === undefined || clusterId === '' || directoryId === undefined || !isUuid(directoryId))
     return null
-  return { nodeId: Number(nodeId), clusterId, directoryId }
+  const history = properties.get('sluice.history')
+  const directoryIds = properties.get('sluice.directory.ids')
+  return {
+    nodeId: Number(nodeId),
+    clusterId,
+    directoryId,
+    ...(history && { history }),
+    ...(directoryIds && { nodeDirectoryIds: directoryIds.split(',') }),
+  }
 }

@@ -119,7 +119,9 @@ it('is nowhere yet where it was assigned to other brokers before, so no director
       return null
     },
     delete() {},
-    hasFailed: true,
+    setAside() {},
+lostRecords: () => false,
+hasFailed: true,
   }
   const settings = { number: () => 0, logConfig: () => defaultLogConfig, leaderSettings: () => SETTINGS }
   const registry = new PartitionRegistry(2, store, settings, new TestClock(), new MetricsRegistry())

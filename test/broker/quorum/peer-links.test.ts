@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
+import type { PeerGate } from '../../../src/broker/quorum/transport/peer-frames.ts'
 import { PeerLinks } from '../../../src/broker/quorum/transport/peer-links.ts'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -19,6 +20,11 @@ class Nodes {
     const roll = dice(id)
     const told: string[] = []
     const peers = this.network.peersOf(`node-${id}`)
+    const gate: PeerGate = {
+      claim: { history: null, isCommitted: false, hasLeader: false },
+      review: (hello) => (hello.clusterId === clusterId ? null : 'another cluster'),
+      admits: () => true,
+    }
     const links = new PeerLinks(
       {
         clock: this.world.clock,
@@ -27,7 +33,7 @@ class Nodes {
         log: silentLog,
         peers,
       },
-      { hello: { clusterId, sender: { id, directoryId } }, codec: peerCodec, tls: null },
+      { hello: { clusterId, sender: { id, directoryId } }, codec: peerCodec, tls: null, gate },
       {
         received: (from, message) => told.push(`${from.id}: ${message.type} ${message.epoch}`),
         connected: (peer) => told.push(`connected ${peer}`),

@@ -97,6 +97,8 @@ export class ReplicaNode {
         return made.ok ? made.log : null
       },
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
+      setAside: (topic: string, index: number) => storage.manager.delete(topic, index),
+      lostRecords: () => false,
       hasFailed: false,
     }
     const replication = { controller, following: this.fetchers }

@@ -5,14 +5,16 @@
  * their files are all that is left of them; Kafka 4.3.1 therefore keeps the files of both for ever.
  */
 import type { Log } from '../../../runtime/log.ts'
-import type { BrokerStorage } from '../../node/broker-storage.ts'
+import type { LogManager } from '../../../storage/directories/log-manager.ts'
+import type { PartitionLog } from '../../../storage/partition-log.ts'
 import type { ClusterQuorum } from '../metadata-quorum.ts'
 import { metadataRecordsOf } from './metadata-batches.ts'
 import { metadataLogPieces } from './metadata-log-reader.ts'
 
 /** Of the topics that have a log here, once this node has caught up; without those whose deletion the log reaches back to no more. */
 export async function deletedMeanwhile(
-  { manager, metadataLog }: Pick<BrokerStorage, 'manager' | 'metadataLog'>,
+  manager: LogManager,
+  metadataLog: PartitionLog,
   { image, appliedOffset }: Pick<ClusterQuorum, 'image' | 'appliedOffset'>,
   log: Log,
 ): Promise<ReadonlySet<string>> {

@@ -4,6 +4,7 @@
  * Records of one decision go into one batch, so that they are there together or not at all. Everything is in Kafka's
  * formats (KIP-595, KIP-631, KIP-853). It touches no log.
  */
+import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import type { MetadataRecord } from '../../../coordination/metadata/record.ts'
 import type { EntrySpan, Voter } from '../../../coordination/raft/message.ts'
 import {
@@ -28,7 +29,13 @@ import {
 } from '../../../protocol/records/control.ts'
 import { type BatchedRecord, decodeRecords } from '../../../protocol/records/record.ts'
 import { decodeMetadataRecord, encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
-import { isRenewal, leaderChangeRecord, votersOfRecord, votersRecords } from '../voters/voter-records.ts'
+import {
+  historyOfRecord,
+  isRenewal,
+  leaderChangeRecord,
+  votersOfRecord,
+  votersRecords,
+} from '../voters/voter-records.ts'
 
 /** A set of voters and the base offset of the batch that holds it. */
 export interface VotersAt {
@@ -36,6 +43,7 @@ export interface VotersAt {
   readonly voters: readonly Voter[]
   /** Who is not in it any more lost its disk, and shall come back with another. */
   readonly isRenewal?: boolean
+  readonly history?: ClusterHistory | null
 }
 
 /** The batch of one decision; `records` must not be empty. The log sets offset and epoch. */
@@ -51,14 +59,20 @@ export function leaderChangeBatch(
   voters: readonly Voter[],
   named: readonly Voter[],
   timestampMs: number,
+  history: ClusterHistory | null = null,
 ): Buffer {
-  const records = named.length === 0 ? [] : votersRecords(named)
+  const records = named.length === 0 ? [] : votersRecords(named, false, history)
   return controlBatch([leaderChangeRecord(leaderId, voters), ...records], timestampMs)
 }
 
 /** From its append on the quorum has these voters. */
-export function votersBatch(voters: readonly Voter[], isRenewal: boolean, timestampMs: number): Buffer {
-  return controlBatch(votersRecords(voters, isRenewal), timestampMs)
+export function votersBatch(
+  voters: readonly Voter[],
+  isRenewal: boolean,
+  timestampMs: number,
+  history: ClusterHistory | null = null,
+): Buffer {
+  return controlBatch(votersRecords(voters, isRenewal, history), timestampMs)
 }
 
 function controlBatch(records: readonly ControlRecordInput[], timestampMs: number): Buffer {
@@ -152,6 +166,7 @@ export function votersIn(batches: Buffer): VotersAt[] {
         offset: baseOffset(batches, at),
         voters: votersOfRecord(set),
         isRenewal: isRenewal(set),
+        history: historyOfRecord(set),
       })
     }
   }

@@ -13,7 +13,7 @@ import { AtomicFile, readSmallFile } from '../../../storage/atomic-file.ts'
 import { isPassing } from '../../../storage/disk-failures.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
-const FILE = 'quorum-state'
+export const QUORUM_STATE_FILE = 'quorum-state'
 const DATA_VERSION = 1
 const NOBODY = -1
 
@@ -69,13 +69,13 @@ export function readQuorumState(
   logEpoch: number,
   isOnlyVoter: boolean,
 ): DurableState {
-  const content = readSmallFile(disk, joinPath(folder, FILE))
+  const content = readSmallFile(disk, joinPath(folder, QUORUM_STATE_FILE))
   const state = content === null ? null : decodeQuorumState(content)
   if (state !== null) return state.epoch >= logEpoch ? state : { ...firstState, epoch: logEpoch }
   if (content === null && logEpoch === 0) return firstState
   if (isOnlyVoter) return { ...firstState, epoch: logEpoch }
   throw new Error(
-    `${joinPath(folder, FILE)} ${content === null ? 'is missing' : 'cannot be read'}, so the votes of this node are not known: ` +
+    `${joinPath(folder, QUORUM_STATE_FILE)} ${content === null ? 'is missing' : 'cannot be read'}, so the votes of this node are not known: ` +
       'bring the file back, or remove the whole log directory and let the node join anew',
   )
 }
@@ -92,7 +92,7 @@ export class QuorumStateFile {
 
   /** `failed`: the disk is broken for good. */
   constructor(world: QuorumWorld, folder: string, failed: (error: DiskError) => void) {
-    this.#file = new AtomicFile(world.disk, joinPath(folder, FILE))
+    this.#file = new AtomicFile(world.disk, joinPath(folder, QUORUM_STATE_FILE))
     this.#world = world
     this.#failed = failed
   }

@@ -5,6 +5,7 @@
  * node that is a little behind still finds entries. It never drops from the log what no snapshot on the disk holds, and
  * never a snapshot that was being sent a moment ago (trap 14, KIP-630).
  */
+import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import { apply } from '../../../coordination/metadata/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image.ts'
 import { snapshotRecords } from '../../../coordination/metadata/snapshot.ts'
@@ -13,7 +14,7 @@ import { encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { Snapshot, SnapshotPiece } from '../../../storage/metadata-snapshots.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from '../raft-quorum-options.ts'
-import { votersOfRecord, votersRecords } from '../voters/voter-records.ts'
+import { historyOfRecord, votersOfRecord, votersRecords } from '../voters/voter-records.ts'
 import { metadataRecordOf } from './metadata-batches.ts'
 import type { RaftLog } from './raft-log.ts'
 
@@ -24,17 +25,20 @@ export interface LoadedSnapshot {
   readonly id: SnapshotId
   readonly image: MetadataImage
   readonly voters: readonly Voter[] | null
+  readonly history: ClusterHistory | null
 }
 
 /** What a snapshot of the disk says. Throws when its records cannot be applied. */
 export function loadedSnapshot(snapshot: Snapshot): LoadedSnapshot {
   const result = apply(emptyImage, snapshot.values.map(metadataRecordOf))
   if (!result.ok) throw new Error(`a metadata snapshot cannot be applied: ${JSON.stringify(result.problem)}`)
-  let voters: readonly Voter[] | null = null
-  for (const control of snapshot.controls) {
-    if (control.type === 'kRaftVoters') voters = votersOfRecord(control.value)
+  const record = snapshot.controls.findLast((control) => control.type === 'kRaftVoters')?.value
+  return {
+    id: { endOffset: snapshot.endOffset, epoch: snapshot.epoch },
+    image: result.image,
+    voters: record === undefined ? null : votersOfRecord(record),
+    history: record === undefined ? null : historyOfRecord(record),
   }
-  return { id: { endOffset: snapshot.endOffset, epoch: snapshot.epoch }, image: result.image, voters }
 }
 
 export class SnapshotKeeper {
@@ -86,6 +90,7 @@ export class SnapshotKeeper {
     image: MetadataImage,
     endOffset: number,
     voters: readonly Voter[] | null,
+    history: () => ClusterHistory | null,
   ): Promise<SnapshotId | null> {
     const epoch = this.#log.epochBefore(endOffset)
     if (this.#isWriting || !this.#isDue() || image.openTransaction !== null || epoch < 0) return null
@@ -94,7 +99,7 @@ export class SnapshotKeeper {
     this.#bytesSince = 0
     this.#newestMs = this.#world.clock.wallMs()
     try {
-      const leading = voters === null ? [] : votersRecords(voters)
+      const leading = voters === null ? [] : votersRecords(voters, false, history())
       const { snapshots } = this.#storage
       await snapshots.write(endOffset, epoch, encodedRecords(image), this.#newestMs, leading)
     } catch (error) {

@@ -6,6 +6,7 @@
  * follow each other, is no frame. It knows nothing of streams.
  */
 import protobuf from 'protobufjs/light.js'
+import { decodeHistory, encodeHistory, type HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { LogEnd, RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerAddress } from '../../../runtime/peers.ts'
 import { checkedSpans } from '../log/metadata-batches.ts'
@@ -22,17 +23,10 @@ let root: protobuf.Root | null = null
 /** Those that were looked up: to find one by its path costs as much as to decode a small message. */
 const types = new Map<string, protobuf.Type>()
 
-/** Its encoders are made now, and not when a leader is dead and every millisecond counts. */
-function openedRoot(): protobuf.Root {
-  const opened = protobuf.Root.fromJSON(peerMessages)
-  for (const name of ['VoteRequest', 'VoteResponse']) opened.lookupType(`${PEER_PACKAGE}.${name}`).setup()
-  return opened
-}
-
 function typeOf(name: string): protobuf.Type {
   const known = types.get(name)
   if (known !== undefined) return known
-  root ??= openedRoot()
+  root ??= protobuf.Root.fromJSON(peerMessages)
   const type = root.lookupType(`${PEER_PACKAGE}.${name}`)
   types.set(name, type)
   return type
@@ -70,17 +64,22 @@ function sizeOf(parts: readonly Uint8Array[]): number {
 }
 
 /** A QuorumMessage around a message that is there in parts. */
-function framed(name: string, parts: readonly Uint8Array[]): Buffer {
-  return Buffer.concat([fieldHead(typeOf('QuorumMessage'), name, sizeOf(parts)), ...parts])
+function frame(name: string, parts: readonly Uint8Array[], claim: HistoryClaim | undefined): Buffer {
+  const type = typeOf('QuorumMessage')
+  const fields = claim && {
+    claim: { ...claim, history: claim.history === null ? '' : encodeHistory(claim.history) },
+  }
+  return Buffer.concat([fieldHead(type, name, sizeOf(parts)), ...parts, encodedAs(type, fields ?? {})])
 }
 
 /** The first frame of each side of a stream. */
-function encodeHello(hello: Hello): Buffer {
-  return framed('hello', [encodedAs(typeOf('Hello'), { ...hello })])
+function encodeHello(hello: Hello, claim?: HistoryClaim): Buffer {
+  return frame('hello', [encodedAs(typeOf('Hello'), { ...hello })], claim)
 }
 
 /** One message of Raft. */
-function encodeMessage(message: RaftMessage): Buffer {
+function encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer {
+  const framed = (name: string, parts: readonly Uint8Array[]): Buffer => frame(name, parts, claim)
   switch (message.type) {
     case 'append-request': {
       const type = typeOf('AppendRequest')
@@ -125,9 +124,10 @@ function decodeFrame(bytes: Buffer): PeerFrame | null {
     const name = fields.chosen('message')
     if (name === null) return null
     const inner = fields.message(name)
-    if (name === 'hello') return { type: 'hello', hello: helloOf(inner) }
+    const claim = fields.has('claim') ? { claim: claimOf(fields.message('claim')) } : {}
+    if (name === 'hello') return { type: 'hello', hello: helloOf(inner), ...claim }
     const message = messageOf(name, inner)
-    return message === null ? null : { type: 'raft', message }
+    return message === null ? null : { type: 'raft', message, ...claim }
   })
 }
 
@@ -142,6 +142,15 @@ function attempt<T>(decode: () => T): T | null {
 
 function helloOf(fields: PeerFields): Hello {
   return { clusterId: fields.text('clusterId'), sender: keyOf(fields.message('sender')) }
+}
+
+function claimOf(fields: PeerFields): HistoryClaim {
+  const history = fields.text('history')
+  return {
+    history: history === '' ? null : decodeHistory(history),
+    isCommitted: fields.flag('isCommitted'),
+    hasLeader: fields.flag('hasLeader'),
+  }
 }
 
 function keyOf(fields: PeerFields): ReplicaKey {

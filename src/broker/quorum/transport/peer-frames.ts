@@ -3,6 +3,7 @@
  *
  * The codec is loaded by nodes that have peers: one that is alone never carries what it takes to speak to others.
  */
+import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
 
@@ -12,9 +13,19 @@ export interface Hello {
   readonly sender: ReplicaKey
 }
 
-export type PeerFrame =
+export type PeerFrame = { readonly claim?: HistoryClaim } & (
   | { readonly type: 'hello'; readonly hello: Hello }
   | { readonly type: 'raft'; readonly message: RaftMessage }
+)
+
+/** Decides which peers and messages reach Raft. A null claim comes from Sluice 0.1.0. */
+export interface PeerGate {
+  /** Sent with every frame, because it changes while a stream is open. */
+  readonly claim: HistoryClaim
+  /** Returns the reason to disconnect the peer, or null. */
+  review(hello: Hello, claim: HistoryClaim | null, isDialled: boolean): string | null
+  admits(message: RaftMessage, claim: HistoryClaim | null): boolean
+}
 
 export interface CommandRequest {
   readonly sender: Hello
@@ -30,13 +41,14 @@ export type CommandReply =
 export interface PeerVoice {
   readonly hello: Hello
   readonly codec: PeerCodec
+  readonly gate: PeerGate
   readonly tls: PeerTls | null
 }
 
 /** Bytes that cannot be read, or must not be believed, decode to null. */
 export interface PeerCodec {
-  encodeHello(hello: Hello): Buffer
-  encodeMessage(message: RaftMessage): Buffer
+  encodeHello(hello: Hello, claim?: HistoryClaim): Buffer
+  encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer
   decodeFrame(bytes: Buffer): PeerFrame | null
   encodeCommandRequest(request: CommandRequest): Buffer
   decodeCommandRequest(bytes: Buffer): CommandRequest | null

@@ -85,7 +85,7 @@ export class PeerLinks implements ConversationOwner {
 
   /** Sends a message; to a node without a stream it is lost. */
   send(to: number, message: RaftMessage): void {
-    this.#streams.get(to)?.[0]?.send(this.#voice.codec.encodeMessage(message))
+    this.#streams.get(to)?.[0]?.send(this.#voice.codec.encodeMessage(message, this.#voice.gate.claim))
   }
 
   close(): void {

@@ -62,9 +62,11 @@ const messages = {
       attach: message('Attach', 8),
       leaderHint: message('LeaderHint', 9),
       takeOver: message('TakeOver', 10),
+      claim: message('HistoryClaim', 15),
     },
   },
   Hello: { fields: { clusterId: string(1), sender: message('ReplicaKey', 2) } },
+  HistoryClaim: { fields: { history: string(1), isCommitted: bool(2), hasLeader: bool(3) } },
   ReplicaKey: { fields: { id: int32(1), directoryId: string(2) } },
   LogEnd: { fields: { endOffset: int64(1), epoch: int32(2) } },
   VoteRequest: {

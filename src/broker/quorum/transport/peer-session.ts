@@ -25,7 +25,7 @@ export class PeerConversation implements PeerReceiver {
   readonly #clock: Clock
   readonly #owner: ConversationOwner
   #stream: PeerStream | null = null
-  #peer: ReplicaKey | null = null
+  #hello: Hello | null = null
   #helloTimer: Timer | null = null
   #why: string | null = null
   #isClosed = false
@@ -39,14 +39,14 @@ export class PeerConversation implements PeerReceiver {
 
   /** null until it has said so. */
   get peer(): ReplicaKey | null {
-    return this.#peer
+    return this.#hello?.sender ?? null
   }
 
   /** Names this node on the stream, which the conversation receives from now on. */
   start(stream: PeerStream): void {
     this.#stream = stream
     if (this.#isClosed) return
-    stream.send(this.#voice.codec.encodeHello(this.#voice.hello))
+    stream.send(this.#voice.codec.encodeHello(this.#voice.hello, this.#voice.gate.claim))
     this.#helloTimer = this.#clock.schedule(limits.peerHelloMs, () => this.close('it did not say who it is'))
   }
 
@@ -58,24 +58,30 @@ export class PeerConversation implements PeerReceiver {
   }
 
   received(bytes: Buffer): void {
-    const frame = this.#voice.codec.decodeFrame(bytes)
-    if (frame === null) this.close('it sent what is no message')
-    else if (frame.type === 'hello') this.#greeted(frame.hello)
-    else if (this.#peer === null) this.close('it did not say who it is')
-    else this.#owner.received(this, this.#peer, frame.message)
+    const { codec, gate } = this.#voice
+    const frame = codec.decodeFrame(bytes)
+    const hello = frame?.type === 'hello' ? frame.hello : this.#hello
+    if (frame === null || hello === null) {
+      this.close(frame === null ? 'it sent what is no message' : 'it did not say who it is')
+      return
+    }
+    const claim = frame.claim ?? null
+    const problem =
+      (frame.type === 'hello' ? this.#helloProblem(hello) : null) ??
+      gate.review(hello, claim, this.expectedId !== null)
+    if (problem !== null) this.close(problem)
+    else if (frame.type === 'hello') {
+      this.#helloTimer?.cancel()
+      this.#hello = hello
+      this.#owner.named(this, hello.sender)
+    } else if (gate.admits(frame.message, claim)) this.#owner.received(this, hello.sender, frame.message)
   }
 
-  #greeted({ clusterId, sender }: Hello): void {
-    if (clusterId !== this.#voice.hello.clusterId) this.close(`it belongs to cluster ${clusterId}`)
-    else if (sender.id === this.#voice.hello.sender.id) this.close('it has the id of this node')
-    else if (this.expectedId !== null && sender.id !== this.expectedId)
-      this.close(`it is node ${sender.id} and not ${this.expectedId}`)
-    else if (this.#peer !== null) this.close('it said twice who it is')
-    else {
-      this.#helloTimer?.cancel()
-      this.#peer = sender
-      this.#owner.named(this, sender)
-    }
+  #helloProblem({ sender }: Hello): string | null {
+    if (sender.id === this.#voice.hello.sender.id) return 'it has the id of this node'
+    if (this.expectedId !== null && sender.id !== this.expectedId)
+      return `it is node ${sender.id} and not ${this.expectedId}`
+    return this.#hello === null ? null : 'it said twice who it is'
   }
 
   /** Hangs up. */

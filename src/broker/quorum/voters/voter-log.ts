@@ -4,6 +4,7 @@
  * The Raft node has its own copy; this one says which voters a snapshot of some offset has to name. Bounded by the
  * changes since the snapshot before the last, which only an operator makes.
  */
+import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
 import type { VotersAt } from '../log/metadata-batches.ts'
 
@@ -27,6 +28,11 @@ export class VoterLog {
 
   get current(): readonly Voter[] {
     return this.#before(Number.POSITIVE_INFINITY).voters
+  }
+
+  /** Null if the log is empty, or if Kafka or Sluice 0.1.0 wrote its Voters records. */
+  get history(): ClusterHistory | null {
+    return this.#sets.findLast(({ history }) => history)?.history ?? null
   }
 
   /** Who went for a lost disk and is not back yet, as far as the log tells. */
@@ -60,8 +66,9 @@ export class VoterLog {
   }
 
   /** A snapshot has replaced everything below `endOffset`; null: it names none, so the configuration's count. */
-  reset(endOffset: number, voters: readonly Voter[] | null): void {
-    this.#sets = voters === null ? [this.#configured] : [this.#configured, { offset: endOffset - 1, voters }]
+  reset(endOffset: number, voters: readonly Voter[] | null, history: ClusterHistory | null = null): void {
+    this.#sets =
+      voters === null ? [this.#configured] : [this.#configured, { offset: endOffset - 1, voters, history }]
   }
 
   /** Sets that no offset from `offset` on needs are forgotten. */

@@ -1,24 +1,27 @@
-/**
- * This node's part of the metadata quorum, as its configuration and its disk have it.
- */
+/** Opens this node's part of the metadata quorum from its config and its storage. */
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import { readPeerTls } from '../config/tls-material.ts'
-import type { BrokerStorage } from '../node/broker-storage.ts'
-import type { ClusterQuorum } from './metadata-quorum.ts'
-import { openRaftQuorum } from './open-raft-quorum.ts'
+import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import { openRaftQuorum } from '../quorum/open-raft-quorum.ts'
+import type { RaftQuorumOptions } from '../quorum/raft-quorum-options.ts'
+import type { BrokerStorage } from './broker-storage.ts'
 
-/** Opens the quorum's log and takes part; nobody needs to lead yet. Rejects with an error for people. */
+/** Resolves when the node takes part in the quorum, which may have no leader yet. */
 export async function openNodeQuorum(
   config: BrokerConfig,
   settings: Settings,
   storage: BrokerStorage,
   world: World,
+  isRejoining: boolean,
 ): Promise<ClusterQuorum> {
   const { voters, listener, listenerName, tls } = config.quorum
-  const options = {
+  const unconfiguredSource = isRejoining ? 'peer' : 'local'
+  const options: RaftQuorumOptions = {
     clusterId: storage.clusterId,
+    clusterIdSource: config.clusterId === null ? unconfiguredSource : 'configured',
+    storedHistory: storage.history,
     nodeId: config.nodeId,
     directoryId: storage.metadataDirectoryId,
     voters,
@@ -32,8 +35,7 @@ export async function openNodeQuorum(
     bytesBetweenSnapshots: () => settings.number('metadata.log.max.record.bytes.between.snapshots'),
     snapshotIntervalMs: () => settings.number('metadata.log.max.snapshot.interval.ms'),
   }
-  const { metadataLog: log, metadataSnapshots: snapshots, metadataFolder: folder } = storage
-  const quorum = await openRaftQuorum(options, { log, snapshots, folder }, world)
+  const quorum = await openRaftQuorum(options, storage.metadata, world)
   await quorum.start()
   return quorum
 }

@@ -1,0 +1,160 @@
+/** Opens, creates and removes partition logs as the metadata assigns them to this broker. */
+import { DiskError } from '../../runtime/disk.ts'
+import type { Log as EventLog } from '../../runtime/log.ts'
+import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
+import type { LogManager } from '../../storage/directories/log-manager.ts'
+import { isPassing } from '../../storage/disk-failures.ts'
+import type { Log } from '../../storage/log.ts'
+import type { LogConfig } from '../../storage/log-config.ts'
+import type { PartitionLog } from '../../storage/partition-log.ts'
+import type { LogStore, PartitionRegistry } from '../partitions/partition-registry.ts'
+
+export class PartitionLogStore implements LogStore {
+  readonly #manager: LogManager
+  readonly #events: EventLog
+  readonly #cordonedPaths: () => readonly string[]
+  /** Logs that were created in place of one that should have existed. */
+  readonly #recreated = new WeakSet<PartitionLog>()
+
+  constructor(manager: LogManager, events: EventLog, cordonedPaths: () => readonly string[]) {
+    this.#manager = manager
+    this.#events = events
+    this.#cordonedPaths = cordonedPaths
+  }
+
+  get hasFailed(): boolean {
+    return this.#manager.directories.some(({ isOffline }) => isOffline)
+  }
+
+  open(
+    topic: string,
+    topicId: string,
+    index: number,
+    config: LogConfig,
+    existed: boolean,
+  ): PartitionLog | null {
+    const manager = this.#manager
+    // A log of a deleted topic with the same name makes way. Another directory may hold the right one.
+    for (
+      let log = manager.log(topic, index);
+      log !== null && !this.#belongsTo(log, topicId);
+      log = manager.log(topic, index)
+    )
+      manager.takeAway(log, 'stray')
+    if (existed) manager.restoreStray(topic, index, topicId)
+    const log = manager.log(topic, index)
+    if (log === null) return this.#create(topic, topicId, index, existed)
+    if (log.topicId === null && !this.assignTopicId(log, topicId)) return null
+    log.updateConfig(config)
+    manager.setNamesakesAside(log)
+    return log
+  }
+
+  lostRecords(log: PartitionLog): boolean {
+    return this.#recreated.has(log) || this.#manager.wasShortened(log)
+  }
+
+  delete(topic: string, index: number): void {
+    this.#manager.delete(topic, index)
+  }
+
+  setAside(topic: string, index: number): void {
+    const log = this.#manager.log(topic, index)
+    if (log !== null) this.#manager.takeAway(log, 'stray')
+  }
+
+  /** Deletes what is left of topics that were deleted while this broker was down. */
+  deleteTopics(topicIds: ReadonlySet<string>): void {
+    // The live iterator also visits a duplicate that takes the place of a removed log.
+    for (const log of this.#manager.logs())
+      if (log.topicId !== null && topicIds.has(log.topicId)) this.#deleteUnused(log)
+  }
+
+  /** Deletes logs that were reassigned to other brokers, and renames those of unknown topics to `-stray`. */
+  removeUnassigned(partitions: Pick<PartitionRegistry, 'claims' | 'isElsewhere'>): void {
+    for (const log of this.#manager.logs()) {
+      const { topic, partition, topicId } = log
+      if (topic === METADATA_TOPIC || partitions.claims(topic, partition)) continue
+      if (topicId !== null && partitions.isElsewhere(topicId, partition)) this.#deleteUnused(log)
+      else {
+        this.#events.warn(`Renaming ${topic}-${partition} to -stray: its topic is not in the metadata`, {
+          topic,
+          partition,
+        })
+        this.#manager.takeAway(log, 'stray')
+      }
+    }
+  }
+
+  /** Returns false if the id cannot be written now. */
+  assignTopicId(log: Log, topicId: string): boolean {
+    try {
+      log.assignTopicId(topicId)
+      return true
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      const { topic, partition } = log
+      this.#events.error(`Could not write the topic id of ${topic}-${partition}`, {
+        topic,
+        partition,
+        reason: error.message,
+      })
+      if (!isPassing(error)) this.#manager.directoryOf(log)?.fail(error)
+      return false
+    }
+  }
+
+  /**
+   * A log without a topic id is accepted, unless the shutdown was unclean and none of its records were synced. The first sync
+   * also persists the id, so those records were never acknowledged, and they may belong to an earlier topic of that name.
+   */
+  #belongsTo(log: Log, topicId: string): boolean {
+    if (log.topicId !== null || log.logEndOffset === 0) return (log.topicId ?? topicId) === topicId
+    return log.durableOffset > log.logStartOffset || this.#manager.directoryOf(log)?.wasClean === true
+  }
+
+  #create(topic: string, topicId: string, partition: number, existed: boolean): PartitionLog | null {
+    const offline = `Partition ${topic}-${partition} stays offline`
+    const failed = this.#manager.directories.find(({ isOffline }) => isOffline)
+    if (existed && failed !== undefined) {
+      // An empty log would hide acknowledged records, and conflict with the real one when the directory returns.
+      this.#events.error(`${offline}: its log may be in the failed directory ${failed.path}`, {
+        topic,
+        partition,
+      })
+      return null
+    }
+    const created = this.#manager.create(topic, partition, topicId, this.#chooseDirectory())
+    if (!created.ok) {
+      this.#events.error(`${offline}: its log cannot be created`, {
+        topic,
+        partition,
+        reason: created.message,
+      })
+      return null
+    }
+    if (existed) this.#recreated.add(created.log)
+    return created.log
+  }
+
+  /** The id of the uncordoned directory with the fewest logs, or null to leave the choice to the log manager. */
+  #chooseDirectory(): string | null {
+    const cordoned = this.#cordonedPaths()
+    if (cordoned.length === 0) return null
+    const [emptiest] = this.#manager.directories
+      .filter(
+        ({ path, isOffline, properties }) => !isOffline && properties !== null && !cordoned.includes(path),
+      )
+      .sort((a, b) => a.logs.size - b.logs.size)
+    return emptiest?.properties?.directoryId ?? null
+  }
+
+  #deleteUnused(log: Log): void {
+    const { topic, partition } = log
+    this.#events.info(`Deleting ${topic}-${partition}: it is no longer assigned to this broker`, {
+      topic,
+      partition,
+    })
+    this.#manager.takeAway(log, 'delete')
+  }
+}

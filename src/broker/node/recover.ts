@@ -1,0 +1,208 @@
+/**
+ * `sluice recover`: makes a stopped voter the only voter of a new history that continues its own.
+ *
+ * The only write is one metadata snapshot beyond the end of the log, so the recovery is atomic. At its next start the node
+ * replaces its log with that snapshot. The other configured voters join as they catch up.
+ */
+import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
+import { apply } from '../../coordination/metadata/apply.ts'
+import { emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
+import {
+  type PartitionOutcome,
+  partitionOutcome,
+  recoveryRecords,
+} from '../../coordination/metadata/recovery-plan.ts'
+import type { Voter } from '../../coordination/raft/message.ts'
+import { batchSizeBytes, lastOffset, leaderEpoch } from '../../protocol/records/batch.ts'
+import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
+import { type DirectoryLock, type Disk, joinPath } from '../../runtime/disk.ts'
+import { randomUuid } from '../../runtime/random.ts'
+import type { World } from '../../runtime/world.ts'
+import {
+  type DirectoryContents,
+  inspectDirectory,
+  METADATA_LOG_NAME,
+} from '../../storage/directories/directory-inspection.ts'
+import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
+import { OfflineLogReader } from '../../storage/directories/offline-log-reader.ts'
+import { MetadataSnapshots } from '../../storage/metadata-snapshots.ts'
+import { metadataRecordsOf, votersIn } from '../quorum/log/metadata-batches.ts'
+import { readQuorumState } from '../quorum/log/quorum-state-file.ts'
+import { loadedSnapshot } from '../quorum/log/snapshot-manager.ts'
+import { votersRecords } from '../quorum/voters/voter-records.ts'
+
+export interface RecoverOptions {
+  /** All log directories of the survivor, and its metadata directory. */
+  readonly directories: readonly string[]
+  /** Other voters whose data survived too. */
+  readonly keep: readonly number[]
+  readonly execute: boolean
+}
+
+export interface RecoveredPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly replicas: readonly number[]
+  /** Null if this node has no log of the partition. */
+  readonly startOffset: number | null
+  readonly endOffset: number | null
+  readonly outcome: PartitionOutcome
+}
+
+export interface RecoveryReport {
+  readonly nodeId: number
+  readonly clusterId: string
+  readonly lostNodes: readonly number[]
+  /** When the last metadata record on this node was written. Null if only a snapshot is left. */
+  readonly lastMetadataMs: number | null
+  readonly partitions: readonly RecoveredPartition[]
+  /** A recovery was executed, now or earlier, and the node has not started since. */
+  readonly isRecovered: boolean
+}
+
+interface StoredMetadata {
+  image: MetadataImage
+  voters: readonly Voter[] | null
+  history: ClusterHistory | null
+  endOffset: number
+  epoch: number
+  lastRecordMs: number | null
+}
+
+type RecoverWorld = Pick<World, 'disk' | 'random'> & { readonly clock: Pick<World['clock'], 'wallMs'> }
+
+export async function recover(world: RecoverWorld, options: RecoverOptions): Promise<RecoveryReport> {
+  const { disk } = world
+  const locks: DirectoryLock[] = []
+  try {
+    const directories = options.directories.map((path) => {
+      const contents = inspectDirectory(disk, path)
+      if (typeof contents.properties === 'string')
+        throw new Error(
+          `${path} is not a node's data directory: it has no valid meta.properties. With --nodes, pass the directory of one node.`,
+        )
+      const lock = disk.lock(path)
+      if (lock === null) throw new Error(`${path} is in use. Stop the node first.`)
+      locks.push(lock)
+      return { ...contents, properties: contents.properties }
+    })
+    const [holder, ...others] = directories.filter(({ metadataLog }) => metadataLog === 'present')
+    if (holder === undefined || others.length > 0)
+      throw new Error(
+        'Exactly one --data-dir must hold the metadata log. Pass every directory of one node that has its data.',
+      )
+    const unlisted = holder.properties.nodeDirectoryIds?.find(
+      (id) => !directories.some(({ properties }) => properties.directoryId === id),
+    )
+    if (unlisted !== undefined)
+      throw new Error(
+        `The node also uses a directory with id ${unlisted}. Pass each of its directories with --data-dir.`,
+      )
+    return await recoverNode(world, options, holder.path, holder.properties, directories)
+  } finally {
+    for (const lock of locks) lock.release()
+  }
+}
+
+async function recoverNode(
+  { disk, random, clock }: RecoverWorld,
+  { keep, execute }: RecoverOptions,
+  metadataDirectory: string,
+  { nodeId, clusterId, directoryId, history: boundHistory }: MetaProperties,
+  directories: readonly DirectoryContents[],
+): Promise<RecoveryReport> {
+  const path = joinPath(metadataDirectory, METADATA_LOG_NAME)
+  const snapshots = new MetadataSnapshots(disk, path, () => clock.wallMs())
+  const stored = readMetadata(disk, path, snapshots)
+  const self = stored.voters?.find(({ id }) => id === nodeId)
+  if (stored.voters === null || self === undefined)
+    throw new Error(`The metadata log does not list node ${nodeId} as a voter. Run the recovery on a voter.`)
+  const bound = boundHistory === undefined ? LEGACY_HISTORY : decodeHistory(boundHistory)
+  const previous = stored.history ?? bound
+  // The start after a recovery binds the directories to the new history.
+  const pending = previous.id === bound.id ? null : previous.recovery
+  const otherVoters = stored.voters.map(({ id }) => id).filter((id) => id !== nodeId)
+  const unknown = keep.find((id) => !otherVoters.includes(id))
+  if (pending === null && unknown !== undefined)
+    throw new Error(`--keep ${unknown}: the other voters are ${otherVoters.join(', ') || 'none'}`)
+  const lostNodes = pending?.lostNodes ?? otherVoters.filter((id) => !keep.includes(id))
+  const partitions = describePartitions(disk, directories, stored.image, nodeId, lostNodes)
+  if (execute && pending === null) {
+    const history = { id: randomUuid(random), recovery: { previousId: previous.id, lostNodes } }
+    await snapshots.write(
+      stored.endOffset + 1,
+      readQuorumState(disk, path, stored.epoch, true).epoch + 1,
+      recoveryRecords(stored.image, nodeId, lostNodes).map((record) => encodeMetadataRecord(record)),
+      clock.wallMs(),
+      votersRecords([{ ...self, directoryId }], false, history),
+    )
+  }
+  return {
+    nodeId,
+    clusterId,
+    lostNodes,
+    lastMetadataMs: stored.lastRecordMs,
+    partitions,
+    isRecovered: execute || pending !== null,
+  }
+}
+
+/** Includes uncommitted entries: the lost voters may have committed them. */
+function readMetadata(disk: Disk, path: string, snapshots: MetadataSnapshots): StoredMetadata {
+  const newest = snapshots.latest()
+  const snapshot = newest === null ? null : loadedSnapshot(newest)
+  const stored: StoredMetadata = {
+    image: snapshot?.image ?? emptyImage,
+    voters: snapshot?.voters ?? null,
+    history: snapshot?.history ?? null,
+    endOffset: snapshot?.id.endOffset ?? 0,
+    epoch: snapshot?.id.epoch ?? 0,
+    lastRecordMs: null,
+  }
+  new OfflineLogReader(disk, path).forEachBatch((info, chunk, at) => {
+    const batch = chunk.subarray(at, at + batchSizeBytes(chunk, at))
+    stored.lastRecordMs = info.maxTimestampMs
+    if (lastOffset(batch, 0) < stored.endOffset) return true
+    const applied = apply(stored.image, metadataRecordsOf(batch, stored.endOffset))
+    if (info.baseOffset > stored.endOffset || !applied.ok)
+      throw new Error(`The metadata log in ${path} cannot be applied from offset ${stored.endOffset} on`)
+    stored.image = applied.image
+    stored.endOffset = lastOffset(batch, 0) + 1
+    stored.epoch = leaderEpoch(batch, 0)
+    for (const { voters, history } of votersIn(batch)) {
+      stored.voters = voters
+      stored.history = history ?? stored.history
+    }
+    return true
+  })
+  return stored
+}
+
+function describePartitions(
+  disk: Disk,
+  directories: readonly DirectoryContents[],
+  image: MetadataImage,
+  nodeId: number,
+  lostNodes: readonly number[],
+): RecoveredPartition[] {
+  const paths = new Map(
+    directories.flatMap(({ path, partitions }) =>
+      partitions.map((name) => [name, joinPath(path, name)] as const),
+    ),
+  )
+  const topics = [...image.topics.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+  return topics.flatMap(({ name: topic, partitions }) =>
+    [...partitions].map(([partition, assigned]) => {
+      const path = paths.get(`${topic}-${partition}`)
+      const log = path === undefined ? null : new OfflineLogReader(disk, path)
+      return {
+        topic,
+        partition,
+        replicas: assigned.replicas,
+        startOffset: log?.startOffset ?? null,
+        endOffset: log?.endOffset() ?? null,
+        outcome: partitionOutcome(assigned, log === null ? [...lostNodes, nodeId] : lostNodes),
+      }
+    }),
+  )
+}

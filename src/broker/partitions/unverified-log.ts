@@ -1,0 +1,69 @@
+/** Runs the verification of one partition's log (`log-verification.ts`) and reports its outcome to the operator. */
+import {
+  type LogSummary,
+  LogVerification,
+  type Verdict,
+  type VerificationFacts,
+} from '../../coordination/replication/log-verification.ts'
+import type { Log } from '../../runtime/log.ts'
+import type { PartitionLog } from '../../storage/partition-log.ts'
+
+export class UnverifiedLog {
+  readonly #nodeId: number
+  readonly #lostRecords: boolean
+  readonly #events: Log
+  #verification: LogVerification | null = null
+  #lastVerdict: Verdict['kind'] | null = null
+
+  constructor(nodeId: number, lostRecords: boolean, events: Log) {
+    this.#nodeId = nodeId
+    this.#lostRecords = lostRecords
+    this.#events = events
+  }
+
+  /** Reports of an earlier leader epoch no longer count. */
+  onNewEpoch(): void {
+    this.#verification = null
+  }
+
+  onSummary(replica: number, brokerEpoch: bigint, summary: LogSummary, nowMs: number): void {
+    this.#verification?.onSummary(replica, brokerEpoch, summary, nowMs)
+  }
+
+  /** Called only while this broker is the elected leader. */
+  decide(log: PartitionLog, facts: VerificationFacts): Verdict {
+    const { logEndOffset: endOffset } = log
+    this.#verification ??= new LogVerification(
+      this.#nodeId,
+      {
+        endOffset,
+        lastEpoch: endOffset > log.logStartOffset ? log.leaderEpochOf(endOffset - 1) : log.latestLeaderEpoch,
+      },
+      this.#lostRecords,
+      facts.nowMs,
+    )
+    // Once this leader has committed records of its own, no other log can replace it.
+    if (log.highWatermark > this.#verification.end.endOffset) return { kind: 'lead', isVerified: true }
+    const verdict = this.#verification.decide(facts)
+    if (verdict.kind !== this.#lastVerdict) this.#report(log, verdict, facts.partition.replicas.length)
+    this.#lastVerdict = verdict.kind
+    return verdict
+  }
+
+  #report({ topic, partition, logEndOffset }: PartitionLog, verdict: Verdict, replicaCount: number): void {
+    const name = `Partition ${topic}-${partition}`
+    const fields = { topic, partition, logEndOffset }
+    if (verdict.kind === 'transfer')
+      this.#events.warn(`${name}: another replica may hold more records; transferring leadership`, fields)
+    else if (this.#lostRecords && verdict.kind === 'wait')
+      this.#events.warn(
+        `${name} is missing data on this broker and waits for another replica. To accept the loss, set unclean.leader.election.enable=true on the topic.`,
+        fields,
+      )
+    else if (this.#lostRecords && replicaCount === 1)
+      this.#events.error(
+        `${name} lost data on its only replica and continues at offset ${logEndOffset}`,
+        fields,
+      )
+  }
+}

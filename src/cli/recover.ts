@@ -1,0 +1,87 @@
+/** `sluice recover`: continues a cluster from one surviving voter. The entry point supplies the offline work. */
+import type { Command } from 'commander'
+import { type CliContext, gatherText, outputOption, wholeNumber } from './context.ts'
+import { type OutputFormat, printRows } from './output.ts'
+
+export type Recover = (options: {
+  readonly directories: readonly string[]
+  readonly keep: readonly number[]
+  readonly execute: boolean
+}) => Promise<Report>
+
+interface Report {
+  readonly nodeId: number
+  readonly clusterId: string
+  readonly lostNodes: readonly number[]
+  readonly lastMetadataMs: number | null
+  readonly isRecovered: boolean
+  readonly partitions: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly replicas: readonly number[]
+    readonly startOffset: number | null
+    readonly endOffset: number | null
+    readonly outcome: string
+  }[]
+}
+
+interface Flags {
+  readonly dataDir: string[]
+  readonly keep?: number[]
+  readonly execute?: boolean
+  readonly output: OutputFormat
+}
+
+function summaryOf({
+  nodeId,
+  clusterId,
+  lostNodes,
+  lastMetadataMs,
+  partitions,
+  isRecovered,
+}: Report): string {
+  const count = (outcome: string): number =>
+    partitions.filter((partition) => partition.outcome === outcome).length
+  const lastChange =
+    lastMetadataMs === null
+      ? ''
+      : ` Its last metadata change is from ${new Date(lastMetadataMs).toISOString()}.`
+  return [
+    `Node ${nodeId} of cluster ${clusterId}. Lost voters: ${lostNodes.join(', ') || 'none'}.${lastChange}`,
+    `${count('in-sync')} partitions were in sync, ${count('out-of-sync')} may lack acknowledged records, and ${count('lost')} have no surviving replica.`,
+    'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
+    isRecovered
+      ? `Recovered. Start all nodes with their usual options; the others copy from node ${nodeId}.`
+      : 'Nothing was changed. To continue the cluster from this node, repeat the command with --execute.',
+    '',
+  ].join('\n')
+}
+
+export function addRecoverCommand(program: Command, { terminal }: CliContext, recover: Recover): void {
+  program
+    .command('recover')
+    .description('continue a cluster from one stopped voter after the majority of voters is lost')
+    .requiredOption(
+      '--data-dir <dir>',
+      "the survivor's data directory; repeat it for each of its directories",
+      gatherText,
+    )
+    .option('--keep <ids>', 'other voters whose data survived, separated by commas', (text) =>
+      text.split(',').map(wholeNumber),
+    )
+    .option('--execute', 'recover; without it, only show what the node holds')
+    .addOption(outputOption())
+    .action(async ({ dataDir, keep = [], execute = false, output }: Flags) => {
+      const report = await recover({ directories: dataDir, keep, execute })
+      const rows = report.partitions.map((row) => ({ ...row, replicas: row.replicas.join(',') }))
+      await printRows(terminal, output, rows, [
+        'topic',
+        'partition',
+        'replicas',
+        'startOffset',
+        'endOffset',
+        'outcome',
+      ])
+      terminal.writeError(summaryOf(report))
+    })
+}

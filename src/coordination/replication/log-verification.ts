@@ -1,0 +1,107 @@
+/**
+ * Decides whether a replica that was elected with an unverified log may lead.
+ *
+ * The controller assumes that a restarted broker still has everything it acknowledged. An operator may have removed files
+ * or restored an old disk in the meantime:
+ *
+ * 1. All three replicas hold 100 committed records and shut down.
+ * 2. The partition's directory on broker 1 is removed.
+ * 3. Broker 1 is elected, and the followers truncate to its empty log.
+ *
+ * So a log counts as unverified from startup until it has been compared with another replica. If such a replica is elected,
+ * it first waits for the followers' log summaries, and transfers leadership to a follower that has more.
+ */
+import { replicationLimits } from './limits.ts'
+import { type LeaderPartition, mayBeElected } from './partition-leader.ts'
+
+/** What a follower reports until its first successful fetch in a leader epoch. */
+export interface LogSummary {
+  readonly endOffset: number
+  readonly persistedOffset: number
+  readonly highWatermark: number
+  /** The newest epochs that have records, oldest first. */
+  readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[]
+}
+
+/** Where the elected replica's log ended when its leader epoch began. */
+export interface LogEnd {
+  readonly endOffset: number
+  /** Epoch of the last record, or -1. */
+  readonly lastEpoch: number
+}
+
+export interface VerificationFacts {
+  readonly partition: LeaderPartition
+  /** Epochs of the active brokers. */
+  readonly brokerEpochs: ReadonlyMap<number, bigint>
+  /** `unclean.leader.election.enable` */
+  readonly allowsUnclean: boolean
+  readonly nowMs: number
+}
+
+export type Verdict =
+  /** `isVerified` is false if some followers have not reported in time. */
+  | { readonly kind: 'lead'; readonly isVerified: boolean }
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'transfer'; readonly isr: readonly number[] }
+
+const WAIT: Verdict = { kind: 'wait' }
+
+/** Whether the follower has more than `own`, and every committed record of `own`. */
+export function isFuller(follower: LogSummary, own: LogEnd): boolean {
+  if (follower.endOffset <= own.endOffset) return false
+  const epochAtOwnEnd = follower.epochs.findLast(({ startOffset }) => startOffset < own.endOffset)?.epoch
+  // Two logs with a record of the same epoch at the same offset are equal up to that record.
+  if (own.endOffset === 0 || epochAtOwnEnd === own.lastEpoch) return true
+  // After an unclean election, an old replica has a higher watermark too, but older epochs.
+  return follower.highWatermark > own.endOffset && (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
+}
+
+/** The verification of one replica in one leader epoch. */
+export class LogVerification {
+  readonly end: LogEnd
+  readonly #nodeId: number
+  readonly #lostRecords: boolean
+  readonly #reports = new Map<number, { readonly summary: LogSummary; readonly brokerEpoch: bigint }>()
+  #deadlineMs: number
+
+  /** `lostRecords`: the broker's own files show that the log was longer once. */
+  constructor(nodeId: number, end: LogEnd, lostRecords: boolean, nowMs: number) {
+    this.end = end
+    this.#nodeId = nodeId
+    this.#lostRecords = lostRecords
+    this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+  }
+
+  onSummary(replica: number, brokerEpoch: bigint, summary: LogSummary, nowMs: number): void {
+    this.#reports.set(replica, { summary, brokerEpoch })
+    // The follower may still be fenced, or syncing its log. It reports again with each retry.
+    if (isFuller(summary, this.end)) this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+  }
+
+  decide({ partition, brokerEpochs, allowsUnclean, nowMs }: VerificationFacts): Verdict {
+    const others = partition.replicas.filter((id) => id !== this.#nodeId)
+    const electable = others.filter((id) => mayBeElected(partition, id))
+    const acceptsLoss = allowsUnclean || partition.leaderRecoveryState === 1
+    const needsElectable = this.#lostRecords && electable.length > 0 && !acceptsLoss
+    const fuller = [...this.#reports]
+      .filter(([id, { summary }]) => others.includes(id) && isFuller(summary, this.end))
+      .sort(([, a], [, b]) => b.summary.endOffset - a.summary.endOffset)
+    // An electable replica has every committed record. Another one only has more than this replica.
+    const successor = needsElectable
+      ? electable.find((id) => brokerEpochs.has(id))
+      : fuller.find(
+          ([id, { summary, brokerEpoch }]) =>
+            brokerEpochs.get(id) === brokerEpoch && summary.persistedOffset >= this.end.endOffset,
+        )?.[0]
+    if (successor !== undefined) {
+      const inSync = partition.isr.filter((id) => id !== this.#nodeId && brokerEpochs.has(id))
+      return { kind: 'transfer', isr: inSync.length > 0 ? inSync : [successor] }
+    }
+    if (needsElectable) return WAIT
+    if (fuller.length === 0 && others.every((id) => this.#reports.has(id)))
+      return { kind: 'lead', isVerified: true }
+    const needsReport = this.#lostRecords && !acceptsLoss && (this.#reports.size === 0 || fuller.length > 0)
+    return needsReport || nowMs < this.#deadlineMs ? WAIT : { kind: 'lead', isVerified: false }
+  }
+}

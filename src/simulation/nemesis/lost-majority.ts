@@ -1,0 +1,55 @@
+/**
+ * Two of three nodes lose their disks, and the operator runs `sluice recover` on the survivor.
+ *
+ * This starts a new Raft history, which the invariants cannot follow. It therefore runs after they have been checked, on the
+ * stopped cluster, and has checks of its own.
+ */
+import { recover } from '../../broker/node/recover.ts'
+import { DATA, type SimulatedNode } from '../simulated-node.ts'
+import type { Simulation } from '../simulation.ts'
+
+export const LOST_MAJORITY = 'lost majority'
+
+const CONFUSION_MS_MAX = 4_000
+const COPY_MS_MAX = 30_000
+const POLL_MS = 250
+
+type Place = { readonly topic: string; readonly partition: number }
+
+/** `places` are partitions without retention that all three nodes hold in full. Returns the violations. */
+export async function loseMajority(simulation: Simulation, places: readonly Place[]): Promise<string[]> {
+  const random = simulation.random.stream(LOST_MAJORITY)
+  const survivor = random.pick(simulation.nodes)
+  const lost = simulation.nodes.filter((node) => node !== survivor)
+  const expected = places.map(({ topic, partition }) => survivor.segmentBytes(topic, partition))
+  const holdsAll = (node: SimulatedNode): boolean =>
+    places.every(
+      ({ topic, partition }, index) =>
+        node.disk.status(`${DATA}/${topic}-${partition}`) !== null &&
+        expected[index]?.equals(node.segmentBytes(topic, partition)),
+    )
+
+  for (const node of lost) node.wipe()
+  for (const node of lost) void node.start()
+  // With enough time, the two form an empty cluster before the survivor returns.
+  await simulation.pass(random.between(0, CONFUSION_MS_MAX))
+  let hasJoined = false
+  void survivor.start().then(() => {
+    hasJoined = survivor.isRunning
+  })
+  await simulation.pass(random.between(0, CONFUSION_MS_MAX))
+  if (hasJoined) return [`${survivor.host} joined a quorum without its history`]
+  if (!holdsAll(survivor)) return [`${survivor.host} lost records before the recovery`]
+
+  survivor.kill()
+  for (const node of lost) if (random.chance(0.5)) node.kill()
+  await simulation.settled(survivor.offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })))
+  for (const node of simulation.nodes) if (!node.isRunning) void node.start()
+  for (let waitedMs = 0; waitedMs < COPY_MS_MAX; waitedMs += POLL_MS) {
+    await simulation.pass(POLL_MS)
+    if (simulation.nodes.every((node) => node.isRunning && holdsAll(node))) return []
+  }
+  return simulation.nodes
+    .filter((node) => !node.isRunning || !holdsAll(node))
+    .map(({ host }) => `${host} does not serve all records after the recovery`)
+}

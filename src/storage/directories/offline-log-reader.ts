@@ -1,0 +1,61 @@
+/** Reads the log of a stopped broker without recovering or changing it. */
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { BufferPool } from '../buffer-pool.ts'
+import { OpenFiles, PooledFile } from '../open-files.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment-names.ts'
+import { type ScanOptions, type ScanResult, scanSegment } from '../segment-scan.ts'
+
+export class OfflineLogReader {
+  readonly #disk: Disk
+  readonly #path: string
+  readonly #baseOffsets: readonly number[]
+
+  /** `path` is the partition's directory. All methods throw `DiskError`. */
+  constructor(disk: Disk, path: string) {
+    this.#disk = disk
+    this.#path = path
+    this.#baseOffsets = disk
+      .list(path)
+      .flatMap(({ name }) => {
+        const file = parseSegmentFileName(name)
+        return file?.role === 'log' && file.stage === 'live' ? [file.offset] : []
+      })
+      .sort((a, b) => a - b)
+  }
+
+  get startOffset(): number {
+    return this.#baseOffsets[0] ?? 0
+  }
+
+  /** The offset after the last valid batch of the last segment. */
+  endOffset(): number {
+    const last = this.#baseOffsets.at(-1)
+    return last === undefined ? 0 : this.#scan(last, () => true).nextOffset
+  }
+
+  /** Visits every valid batch. Only the last segment may end in a torn write. */
+  forEachBatch(visit: ScanOptions['visit']): void {
+    for (const baseOffset of this.#baseOffsets) {
+      const { fault, nextOffset } = this.#scan(baseOffset, visit)
+      if (fault !== null && baseOffset !== this.#baseOffsets.at(-1))
+        throw new Error(`The log in ${this.#path} is corrupt at offset ${nextOffset}: ${fault}`)
+    }
+  }
+
+  #scan(baseOffset: number, visit: ScanOptions['visit']): ScanResult {
+    const path = joinPath(this.#path, segmentFileName(baseOffset, 'log'))
+    const file = new PooledFile(new OpenFiles(this.#disk, 1), path)
+    const endPosition = this.#disk.status(path)?.sizeBytes ?? 0
+    try {
+      return scanSegment(file, new BufferPool(), {
+        startPosition: 0,
+        endPosition,
+        verifyFromPosition: 0,
+        offsetMin: baseOffset,
+        visit,
+      })
+    } finally {
+      file.close()
+    }
+  }
+}
