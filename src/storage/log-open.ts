@@ -180,12 +180,12 @@ function newState(
   }
 }
 
-function listFiles(environment: LogEnvironment, folder: string): FileInfo[] {
+function listFiles(environment: LogEnvironment, dir: string): FileInfo[] {
   const files: FileInfo[] = []
-  for (const { name, kind } of environment.disk.list(folder)) {
+  for (const { name, kind } of environment.disk.list(dir)) {
     if (kind !== 'file') continue
     const needsStatus = name.endsWith('.log') || name.endsWith('.log.swap')
-    const status = needsStatus ? environment.disk.status(joinPath(folder, name)) : null
+    const status = needsStatus ? environment.disk.status(joinPath(dir, name)) : null
     files.push({ name, sizeBytes: status?.sizeBytes ?? 0, modifiedMs: status?.modifiedMs ?? 0 })
   }
   return files
@@ -193,27 +193,27 @@ function listFiles(environment: LogEnvironment, folder: string): FileInfo[] {
 
 /** Finishes interrupted deletions and swaps, and lists the remaining files. */
 function resolveLeftoverFiles(environment: LogEnvironment, identity: LogIdentity): FileInfo[] {
-  const { folder } = identity
-  const files = listFiles(environment, folder)
-  const swapEnds = completeSwaps(files).map((offset) => swapEnd(environment, folder, files, offset))
+  const dir = identity.folder
+  const files = listFiles(environment, dir)
+  const swapEnds = completeSwaps(files).map((offset) => swapEnd(environment, dir, files, offset))
   const { steps } = planLeftoverFiles(files, swapEnds)
   if (steps.length === 0) return files
   for (const step of steps) {
-    if (step.kind === 'remove') environment.disk.remove(joinPath(folder, step.name))
-    else environment.disk.rename(joinPath(folder, step.from), joinPath(folder, step.to))
+    if (step.kind === 'remove') environment.disk.remove(joinPath(dir, step.name))
+    else environment.disk.rename(joinPath(dir, step.from), joinPath(dir, step.to))
   }
-  environment.disk.syncDirectorySync(folder)
-  return listFiles(environment, folder)
+  environment.disk.syncDirectorySync(dir)
+  return listFiles(environment, dir)
 }
 
 function swapEnd(
   environment: LogEnvironment,
-  folder: string,
+  dir: string,
   files: readonly FileInfo[],
   baseOffset: number,
 ): SwapEnd {
   const name = `${segmentFileName(baseOffset, 'log')}.swap`
-  const file = new PooledFile(environment.files, joinPath(folder, name))
+  const file = new PooledFile(environment.files, joinPath(dir, name))
   const { nextOffset } = scanSegment(file, environment.buffers, {
     startPosition: 0,
     endPosition: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
