@@ -93,7 +93,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   const stop = (signal: string): void => {
     const nowMs = world.clock.monotonicMs()
     if (stoppingSinceMs !== null) {
-      if (nowMs - stoppingSinceMs > limits.signalEchoMs) terminal.exit(130)
+      if (nowMs - stoppingSinceMs > limits.duplicateSignalMs) terminal.exit(130)
       return
     }
     stoppingSinceMs = nowMs

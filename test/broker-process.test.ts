@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { startBrokerProcess } from '../src/broker-process.ts'
-import { temporaryFolder } from '../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../src/runtime/node/temporary-folder.ts'
 import type { Signal, Terminal } from '../src/runtime/terminal.ts'
 
 async function* nothing(): AsyncGenerator<Buffer> {}
@@ -40,9 +40,9 @@ async function startBroker(dataDirectory: string) {
   return { signal: (signal: Signal) => onSignal.get(signal)?.(), exitCodes, hasEnded: hasEnded.promise }
 }
 
-let folder: ReturnType<typeof temporaryFolder>
+let folder: ReturnType<typeof temporaryDirectory>
 beforeEach(() => {
-  folder = temporaryFolder('sluice-process-')
+  folder = temporaryDirectory('sluice-process-')
 })
 afterEach(() => {
   vi.restoreAllMocks()

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryFolder } from '../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../src/runtime/node/temporary-folder.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 
@@ -40,7 +40,7 @@ describe('the lock file', () => {
 
 describe('the launcher', () => {
   function scratchDirectory(): string {
-    const folder = temporaryFolder('sluice-launcher-')
+    const folder = temporaryDirectory('sluice-launcher-')
     onTestFinished(folder.remove)
     return folder.path
   }

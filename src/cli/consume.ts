@@ -199,7 +199,7 @@ async function consume(
     fromBeginning: flags.fromBeginning ?? isFromPast,
     readCommitted: flags.readCommitted ?? false,
     ...(flags.max === undefined ? {} : { recordsMax: flags.max }),
-    ...(flags.follow === true ? {} : { patienceMs: PATIENCE_MS }),
+    ...(flags.follow === true ? {} : { retryTimeoutMs: PATIENCE_MS }),
   })
   context.terminal.onSignal('SIGINT', () => consumer.stop())
   context.terminal.onSignal('SIGTERM', () => consumer.stop())

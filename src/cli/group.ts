@@ -1,6 +1,6 @@
 /** `sluice group …`: list, describe with lag, move offsets, delete. */
 import { type Command, Option } from 'commander'
-import { deleteGroup, describeGroup, listAllGroups, moveOffsets } from '../client/admin-groups.ts'
+import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin-groups.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
 import {
@@ -54,7 +54,7 @@ async function reset(
   const offsets = []
   for (const partition of wanted.sort((a, b) => a - b))
     offsets.push({ topic: flags.topic, partition, offset: await targetOffset(cluster, flags, partition) })
-  if (flags.dryRun !== true) await moveOffsets(cluster, groupId, offsets)
+  if (flags.dryRun !== true) await resetOffsets(cluster, groupId, offsets)
   await printRows(context.terminal, flags.output, offsets, ['topic', 'partition', 'offset'])
 }
 

@@ -51,12 +51,12 @@ function addDrain(parent: Command, context: CliContext): void {
         if (!(await describeBrokers(cluster)).some(({ brokerId }) => brokerId === node))
           throw new Error(`there is no broker ${node}`)
         if (flags.undo === true) {
-          if ((await cordon(cluster, node, false)) !== 'told')
+          if ((await cordon(cluster, node, false)) !== 'applied')
             throw new Error(`broker ${node} is away and cannot be told; ask again when it is back`)
           await context.terminal.write(`new replicas may come to broker ${node} again\n`)
           return
         }
-        if (flags.execute === true && (await cordon(cluster, node, true)) !== 'told')
+        if (flags.execute === true && (await cordon(cluster, node, true)) !== 'applied')
           context.terminal.writeError(
             `broker ${node} is away: should it return, new replicas may come to it\n`,
           )

@@ -1,6 +1,6 @@
 /** `sluice partition …`: where replicas lie and who leads: reassign, list-reassignments, cancel, elect-leader. */
 import type { Command } from 'commander'
-import { elect, movesUnderWay, reassign } from '../client/admin-cluster.ts'
+import { elect, listReassignments, reassign } from '../client/admin-cluster.ts'
 import { describeTopics } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type PartitionMove, placesOf, planMoves } from '../client/reassignment-plan.ts'
@@ -54,7 +54,7 @@ function addList(parent: Command, context: CliContext): void {
   withClusterFlags(parent.command('list-reassignments').description('moves under way'), context).action(
     (flags: ClusterFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const rows = (await movesUnderWay(cluster)).flatMap(({ name, partitions }) =>
+        const rows = (await listReassignments(cluster)).flatMap(({ name, partitions }) =>
           partitions.map((one) => ({
             topic: name,
             partition: one.partitionIndex,
@@ -80,7 +80,7 @@ function addCancel(parent: Command, context: CliContext): void {
     context,
   ).action((topics: string[], flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const moves = (await movesUnderWay(cluster))
+      const moves = (await listReassignments(cluster))
         .filter(({ name }) => topics.length === 0 || topics.includes(name))
         .flatMap(({ name, partitions }) =>
           partitions.map(({ partitionIndex }) => ({

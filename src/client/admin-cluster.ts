@@ -17,7 +17,7 @@ import {
 } from '../protocol/messages/list-partition-reassignments.ts'
 import { removeRaftVoter } from '../protocol/messages/remove-raft-voter.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
-import { answeredError } from './client-error.ts'
+import { brokerError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import type { PartitionMove } from './reassignment-plan.ts'
 
@@ -35,7 +35,7 @@ export async function describeBrokers(cluster: Cluster): Promise<DescribeCluster
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     })
-    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the cluster', response.errorMessage)
+    if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
     return response.brokers
   })
 }
@@ -50,7 +50,7 @@ export async function quorumOf(
     const quorum = response.topics[0]?.partitions[0]
     const code =
       response.errorCode !== 0 ? response.errorCode : (quorum?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR)
-    if (code !== 0 || quorum === undefined) throw answeredError(code, 'the quorum', response.errorMessage)
+    if (code !== 0 || quorum === undefined) throw brokerError(code, 'the quorum', response.errorMessage)
     return { quorum, nodes: response.nodes }
   })
 }
@@ -76,21 +76,23 @@ export async function reassign(
     timeoutMs: TIMEOUT_MS,
     topics,
   })
-  if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the reassignments', response.errorMessage)
+  if (response.errorCode !== 0)
+    throw brokerError(response.errorCode, 'the reassignments', response.errorMessage)
   for (const { name, partitions } of response.responses)
     for (const { partitionIndex, errorCode: code, errorMessage } of partitions) {
       if (ignoreDeleted && code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
-      if (code !== 0) throw answeredError(code, `${name}-${partitionIndex}`, errorMessage)
+      if (code !== 0) throw brokerError(code, `${name}-${partitionIndex}`, errorMessage)
     }
 }
 
-export async function movesUnderWay(cluster: Cluster): Promise<OngoingReassignments> {
+export async function listReassignments(cluster: Cluster): Promise<OngoingReassignments> {
   return cluster.retrying(async () => {
     const response = await cluster.request(null, listPartitionReassignments, {
       timeoutMs: TIMEOUT_MS,
       topics: null,
     })
-    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the reassignments', response.errorMessage)
+    if (response.errorCode !== 0)
+      throw brokerError(response.errorCode, 'the reassignments', response.errorMessage)
     return response.topics
   })
 }
@@ -101,7 +103,7 @@ export async function unfinished(
   moves: readonly PartitionMove[],
 ): Promise<PartitionMove[]> {
   const inProgress = new Set<string>()
-  for (const { name, partitions } of await movesUnderWay(cluster))
+  for (const { name, partitions } of await listReassignments(cluster))
     for (const { partitionIndex } of partitions) inProgress.add(`${name}\0${partitionIndex}`)
   return moves.filter(({ topic, partition }) => inProgress.has(`${topic}\0${partition}`))
 }
@@ -124,7 +126,7 @@ export async function elect(
     topicPartitions: partitions,
     timeoutMs: TIMEOUT_MS,
   })
-  if (response.errorCode !== 0) throw answeredError(response.errorCode, 'the election')
+  if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the election')
   return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map(({ partitionId, ...result }) => ({ topic, partition: partitionId, ...result })),
   )
@@ -142,7 +144,8 @@ export async function addVoter(
     voterDirectoryId: voter.directoryId,
     listeners: [{ name: 'CONTROLLER', host: voter.host, port: voter.port }],
   })
-  if (response.errorCode !== 0) throw answeredError(response.errorCode, `node ${voter.id}`, response.errorMessage)
+  if (response.errorCode !== 0)
+    throw brokerError(response.errorCode, `node ${voter.id}`, response.errorMessage)
 }
 
 export async function removeVoter(cluster: Cluster, id: number, directoryId: string): Promise<void> {
@@ -151,13 +154,14 @@ export async function removeVoter(cluster: Cluster, id: number, directoryId: str
     voterId: id,
     voterDirectoryId: directoryId,
   })
-  if (response.errorCode !== 0) throw answeredError(response.errorCode, `node ${id}`, response.errorMessage)
+  if (response.errorCode !== 0) throw brokerError(response.errorCode, `node ${id}`, response.errorMessage)
 }
 
 /** Removes the registration of a decommissioned broker. */
 export async function unregister(cluster: Cluster, brokerId: number): Promise<void> {
   const response = await cluster.request(null, unregisterBroker, { brokerId })
-  if (response.errorCode !== 0) throw answeredError(response.errorCode, `broker ${brokerId}`, response.errorMessage)
+  if (response.errorCode !== 0)
+    throw brokerError(response.errorCode, `broker ${brokerId}`, response.errorMessage)
 }
 
 /** True if every online log directory of the broker is cordoned, so that it receives no new replicas. */

@@ -1,7 +1,7 @@
 /** Admin operations on configs: describe them with their sources, and alter them incrementally. */
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 
 export const resourceTypes = { topic: 2, broker: 4, group: 32 } as const
@@ -33,7 +33,7 @@ const OPERATIONS = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 /** A broker's own configs must be requested from that broker. Null means any broker. */
 function nodeFor(kind: ResourceKind, name: string): number | null {
   if (kind !== 'broker' || name === '') return null
-  if (!/^\d+$/.test(name)) throw new ClientError('UNSUPPORTED', `"${name}" is not the id of a broker`, false)
+  if (!/^\d+$/.test(name)) throw new ClientError('UNSUPPORTED', `"${name}" is not a broker id`, false)
   return Number(name)
 }
 
@@ -47,7 +47,7 @@ export async function readConfigs(
   })
   const [result] = response.results
   if (result === undefined) return []
-  if (result.errorCode !== 0) throw answeredError(result.errorCode, `${kind} ${name}`, result.errorMessage)
+  if (result.errorCode !== 0) throw brokerError(result.errorCode, `${kind} ${name}`, result.errorMessage)
   return result.configs
     .map((config) => ({
       name: config.name,
@@ -80,5 +80,5 @@ export async function changeConfigs(
   })
   const [result] = response.responses
   if (result !== undefined && result.errorCode !== 0)
-    throw answeredError(result.errorCode, `${kind} ${name}`, result.errorMessage)
+    throw brokerError(result.errorCode, `${kind} ${name}`, result.errorMessage)
 }

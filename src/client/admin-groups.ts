@@ -10,7 +10,7 @@ import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { describeGroups } from '../protocol/messages/describe-groups.ts'
 import { listGroups } from '../protocol/messages/list-groups.ts'
 import { offsetCommit } from '../protocol/messages/offset-commit.ts'
-import { answeredError, ClientError, type ClientErrorCode } from './client-error.ts'
+import { brokerError, ClientError, type ClientErrorCode } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import { committedOffsets } from './consumer.ts'
 import { LATEST, lookUpOffset } from './fetcher.ts'
@@ -56,7 +56,7 @@ async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
   await cluster.refresh([])
   const perNode = cluster.nodes.map(async (node) => {
     const response = await cluster.request(node.nodeId, listGroups, {})
-    if (response.errorCode !== 0) throw answeredError(response.errorCode, `groups of broker ${node.nodeId}`)
+    if (response.errorCode !== 0) throw brokerError(response.errorCode, `groups of broker ${node.nodeId}`)
     return response.groups.map((group) => ({
       groupId: group.groupId,
       protocolType: group.protocolType,
@@ -101,9 +101,10 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       { versionMax: DESCRIBE_VERSION_CLASSIC },
     )
     const [described] = response.groups
-    if (described === undefined) throw new ClientError('BAD_ANSWER', 'the DescribeGroups response contains no group', false)
+    if (described === undefined)
+      throw new ClientError('BAD_ANSWER', 'the DescribeGroups response contains no group', false)
     if (described.errorCode !== 0)
-      throw answeredError(described.errorCode, `group ${groupId}`, described.errorMessage)
+      throw brokerError(described.errorCode, `group ${groupId}`, described.errorMessage)
     return described
   })
   if (group.groupState === 'Dead')
@@ -161,7 +162,7 @@ async function offsetsWithLag(
 }
 
 /** Commits offsets for a group without members. */
-export async function moveOffsets(
+export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
   offsets: readonly { topic: string; partition: number; offset: number }[],
@@ -176,7 +177,7 @@ export async function moveOffsets(
     const failed = response.topics
       .flatMap((topic) => topic.partitions)
       .find((partition) => partition.errorCode !== 0)
-    if (failed !== undefined) throw answeredError(failed.errorCode, `group ${groupId}`)
+    if (failed !== undefined) throw brokerError(failed.errorCode, `group ${groupId}`)
   })
 }
 
@@ -191,6 +192,6 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
       })
     const code = results[0]?.errorCode ?? 0
     if (code === 0 || (mayBeDone && code === errorCode.GROUP_ID_NOT_FOUND)) return
-    throw answeredError(code, `group ${groupId}`, results[0]?.errorMessage)
+    throw brokerError(code, `group ${groupId}`, results[0]?.errorMessage)
   })
 }

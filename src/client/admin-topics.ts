@@ -13,7 +13,7 @@ import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
 } from '../protocol/messages/describe-topic-partitions.ts'
-import { answeredError } from './client-error.ts'
+import { brokerError } from './client-error.ts'
 import type { Cluster, TopicMetadata } from './cluster.ts'
 
 export interface NewTopic {
@@ -33,7 +33,7 @@ export async function describeTopics(
 ): Promise<TopicMetadata[]> {
   const response = await cluster.retrying(() => cluster.refresh(names))
   const failed = response.topics.find((topic) => topic.errorCode !== 0)
-  if (names !== null && failed !== undefined) throw answeredError(failed.errorCode, `topic ${failed.name}`)
+  if (names !== null && failed !== undefined) throw brokerError(failed.errorCode, `topic ${failed.name}`)
   return response.topics
     .filter((topic) => topic.name !== null)
     .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
@@ -55,7 +55,7 @@ export async function describePartitions(cluster: Cluster, name: string): Promis
     })
     const [topic] = response.topics
     if (topic === undefined || topic.errorCode !== 0)
-      throw answeredError(topic?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR, `topic ${name}`)
+      throw brokerError(topic?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR, `topic ${name}`)
     found.push(...topic.partitions)
     cursor = response.nextCursor
   } while (cursor !== null)
@@ -85,7 +85,7 @@ export async function createTopic(
   })
   const [result] = response.topics
   if (result !== undefined && result.errorCode !== 0)
-    throw answeredError(result.errorCode, `topic ${topic.name}`, result.errorMessage)
+    throw brokerError(result.errorCode, `topic ${topic.name}`, result.errorMessage)
   return { partitions: result?.numPartitions ?? -1, replicationFactor: result?.replicationFactor ?? -1 }
 }
 
@@ -102,7 +102,7 @@ export async function deleteTopic(cluster: Cluster, name: string): Promise<void>
   const [result] = response.responses
   cluster.forget(name)
   if (result !== undefined && result.errorCode !== 0)
-    throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
+    throw brokerError(result.errorCode, `topic ${name}`, result.errorMessage)
 }
 
 /** `count` is the new total. */
@@ -115,7 +115,7 @@ export async function addPartitions(cluster: Cluster, name: string, count: numbe
   const [result] = response.results
   cluster.forget(name)
   if (result !== undefined && result.errorCode !== 0)
-    throw answeredError(result.errorCode, `topic ${name}`, result.errorMessage)
+    throw brokerError(result.errorCode, `topic ${name}`, result.errorMessage)
 }
 
 /** Returns the partition's new low watermark. */
@@ -132,7 +132,7 @@ export async function deleteRecordsBefore(
     })
     const result = response.topics[0]?.partitions[0]
     if (result !== undefined && result.errorCode !== 0)
-      throw answeredError(result.errorCode, `${topic}-${partition}`)
+      throw brokerError(result.errorCode, `${topic}-${partition}`)
     return Number(result?.lowWatermark ?? -1)
   }
   return cluster.retrying(() => cluster.atLeader(topic, partition, send))

@@ -38,12 +38,12 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   MESSAGE_TOO_LARGE: 'the batch is larger than max.message.bytes of the topic',
   KAFKA_STORAGE_ERROR: "the broker's disk failed or is full",
   NOT_ENOUGH_REPLICAS: 'too few replicas are in sync',
-  TOPIC_AUTHORIZATION_FAILED: 'not allowed on that topic',
+  TOPIC_AUTHORIZATION_FAILED: 'not authorized to access the topic',
   INVALID_REPLICATION_FACTOR: 'the replication factor is larger than the number of brokers',
 }
 
 /** Converts a broker's error code about `subject`. The broker's message takes precedence over the hint. */
-export function answeredError(code: number, subject: string, message?: string | null): ClientError {
+export function brokerError(code: number, subject: string, message?: string | null): ClientError {
   const name = errorName(code)
   const text = message === null || message === undefined || message === '' ? (HINTS[name] ?? name) : message
   return new ClientError(name, `${subject}: ${text}`, isRetriable(code))

@@ -15,7 +15,7 @@ import type { Clock } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import { BrokerConnection } from './connection.ts'
 
 export interface ClientWorld {
@@ -209,10 +209,10 @@ export class Cluster {
     if (known !== undefined) return known
     return this.retrying(async () => {
       const topic = await this.#find(name, create)
-      if (topic === undefined) throw answeredError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
+      if (topic === undefined) throw brokerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
       if (topic.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION)
         throw new ClientError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`, false)
-      if (topic.errorCode !== 0) throw answeredError(topic.errorCode, `topic ${name}`)
+      if (topic.errorCode !== 0) throw brokerError(topic.errorCode, `topic ${name}`)
       return this.#topics.get(name) ?? topic
     })
   }
@@ -261,7 +261,7 @@ export class Cluster {
         )
       if (found.leaderId < 0) {
         this.forget(topic)
-        throw answeredError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${partition}`)
+        throw brokerError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${partition}`)
       }
       return found
     })
@@ -299,7 +299,8 @@ export class Cluster {
         { key: group, keyType: GROUP },
         { versionMax: 3 },
       )
-      if (response.errorCode !== 0) throw answeredError(response.errorCode, `group ${group}`, response.errorMessage)
+      if (response.errorCode !== 0)
+        throw brokerError(response.errorCode, `group ${group}`, response.errorMessage)
       this.#nodes.set(response.nodeId, {
         nodeId: response.nodeId,
         host: response.host,

@@ -5,7 +5,7 @@
  * are committed after the handler returns, which gives at-least-once delivery.
  */
 import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import {
   EARLIEST,
@@ -29,7 +29,7 @@ export interface ConsumerOptions {
   /** Stops after this many records. Later records are neither handled nor committed. */
   readonly recordsMax?: number
   /** Throws after this long with only retriable errors. The default is to retry forever. */
-  readonly patienceMs?: number
+  readonly retryTimeoutMs?: number
 }
 
 interface Position extends AssignedPartition {
@@ -56,7 +56,7 @@ function fetcherOptions(options: ConsumerOptions): FetcherOptions {
     maxBytesPerPartition: 4 * 1024 * 1024,
     readCommitted: options.readCommitted ?? false,
     resetTo: options.fromBeginning === true ? EARLIEST : LATEST,
-    ...(options.patienceMs === undefined ? {} : { retryTimeoutMs: options.patienceMs }),
+    ...(options.retryTimeoutMs === undefined ? {} : { retryTimeoutMs: options.retryTimeoutMs }),
   }
 }
 
@@ -81,7 +81,7 @@ export async function committedOffsets(
     // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
     const failed = response.topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
     const code = response.errorCode !== 0 ? response.errorCode : (failed?.errorCode ?? 0)
-    if (code !== 0) throw answeredError(code, `group ${groupId}`)
+    if (code !== 0) throw brokerError(code, `group ${groupId}`)
     return response.topics.flatMap((topic) =>
       topic.partitions.map((part) => ({
         topic: topic.name,
@@ -146,7 +146,8 @@ export class Consumer {
     })
     try {
       let shouldContinue = true
-      while (shouldContinue && !this.#stopped) shouldContinue = await this.#generation(groupId, member, handle, idle)
+      while (shouldContinue && !this.#stopped)
+        shouldContinue = await this.#generation(groupId, member, handle, idle)
     } catch (error) {
       // After `stop`, do not wait for an unavailable broker. Uncommitted records will be delivered again.
       if (!this.#stopped || !(error instanceof ClientError) || !error.retriable) throw error
@@ -164,7 +165,10 @@ export class Consumer {
   ): Promise<boolean> {
     const assignment = await this.#retrying(() => member.join())
     const fetcher = new Fetcher(this.#cluster, fetcherOptions(this.#options))
-    const { committed, initial } = await this.#withHeartbeats(member, this.#startPositions(groupId, assignment))
+    const { committed, initial } = await this.#withHeartbeats(
+      member,
+      this.#startPositions(groupId, assignment),
+    )
     // Commit the initial offsets before consuming. Otherwise a later generation would reset to the end again
     // and skip records.
     if (!(await this.#retrying(() => member.commit(initial.filter(isResolved))))) return true
@@ -204,7 +208,7 @@ export class Consumer {
   /** Retries retriable errors until the retry timeout elapses or the consumer stops. */
   async #retrying<T>(send: () => Promise<T>): Promise<T> {
     const { clock } = this.#cluster.world
-    const deadlineMs = clock.monotonicMs() + (this.#options.patienceMs ?? Number.POSITIVE_INFINITY)
+    const deadlineMs = clock.monotonicMs() + (this.#options.retryTimeoutMs ?? Number.POSITIVE_INFINITY)
     for (;;) {
       try {
         return await send()

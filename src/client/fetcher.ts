@@ -8,7 +8,7 @@
 import { errorCode } from '../protocol/errors.ts'
 import { type FetchRequestInput, type FetchResponse, fetch } from '../protocol/messages/fetch.ts'
 import { listOffsets } from '../protocol/messages/list-offsets.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import type { Cluster, Leadership } from './cluster.ts'
 import { decodeRecordSet, type ReceivedRecord } from './record-set.ts'
 
@@ -79,8 +79,9 @@ export async function lookUpOffset(
         topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
       })
       const found = response.topics[0]?.partitions[0]
-      if (found === undefined) throw new ClientError('BAD_ANSWER', 'the ListOffsets response contains no partition', false)
-      if (found.errorCode !== 0) throw answeredError(found.errorCode, `${topic}-${partition}`)
+      if (found === undefined)
+        throw new ClientError('BAD_ANSWER', 'the ListOffsets response contains no partition', false)
+      if (found.errorCode !== 0) throw brokerError(found.errorCode, `${topic}-${partition}`)
       return Number(found.offset)
     }),
   )
@@ -136,7 +137,8 @@ export class Fetcher {
       return
     }
     this.#failingSinceMs ??= nowMs
-    if (nowMs - this.#failingSinceMs >= (this.#options.retryTimeoutMs ?? Number.POSITIVE_INFINITY)) throw failure
+    if (nowMs - this.#failingSinceMs >= (this.#options.retryTimeoutMs ?? Number.POSITIVE_INFINITY))
+      throw failure
   }
 
   async #fetchOnce(): Promise<FetchedPartition[]> {
@@ -172,7 +174,7 @@ export class Fetcher {
       let noLeaderError: ClientError | null = null
       for (const [position, { leaderId, leaderEpoch }] of await this.#leadersOf(topic, positions)) {
         if (leaderId < 0) {
-          noLeaderError = answeredError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${position.partition}`)
+          noLeaderError = brokerError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${position.partition}`)
           continue
         }
         const targets = byLeader.get(leaderId) ?? []
@@ -220,13 +222,13 @@ export class Fetcher {
       versionMax: VERSION_BY_NAME,
       timeoutMs: maxWaitMs + RESPONSE_MARGIN_MS,
     })
-    if (response.errorCode !== 0) throw answeredError(response.errorCode, 'fetch')
+    if (response.errorCode !== 0) throw brokerError(response.errorCode, 'fetch')
     const fetched: FetchedPartition[] = []
     let partitionError: ClientError | null = null
     for (const topic of response.responses) {
       for (const part of topic.partitions) {
         if (part.errorCode !== 0)
-          partitionError = answeredError(part.errorCode, `${topic.topic}-${part.partitionIndex}`)
+          partitionError = brokerError(part.errorCode, `${topic.topic}-${part.partitionIndex}`)
         const read = await this.#readPartition(topic.topic, part)
         if (read !== null) fetched.push(read)
       }
@@ -273,7 +275,7 @@ export class Fetcher {
   async #handlePartitionError(position: Position, code: number): Promise<void> {
     const subject = `${position.topic}-${position.partition}`
     if (code === errorCode.OFFSET_OUT_OF_RANGE) {
-      if (this.#options.resetTo === null) throw answeredError(code, `${subject} at offset ${position.offset}`)
+      if (this.#options.resetTo === null) throw brokerError(code, `${subject} at offset ${position.offset}`)
       position.offset = await lookUpOffset(
         this.#cluster,
         position.topic,
@@ -283,7 +285,7 @@ export class Fetcher {
       )
       return
     }
-    const error = answeredError(code, subject)
+    const error = brokerError(code, subject)
     if (!error.retriable) throw error
     this.#cluster.forget(position.topic)
   }

@@ -12,7 +12,7 @@ import { type JoinGroupResponse, joinGroup } from '../protocol/messages/join-gro
 import { leaveGroup } from '../protocol/messages/leave-group.ts'
 import { offsetCommit } from '../protocol/messages/offset-commit.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import { assignRanges } from './range-assignor.ts'
 
@@ -99,7 +99,9 @@ export class GroupMember {
   async hasNewPartitions(): Promise<boolean> {
     if (this.#assignedCounts === null) return false
     const { topics } = await this.#cluster.refresh([...this.#assignedCounts.keys()])
-    return topics.some(({ name, partitions }) => partitions.length > (this.#assignedCounts?.get(name ?? '') ?? 0))
+    return topics.some(
+      ({ name, partitions }) => partitions.length > (this.#assignedCounts?.get(name ?? '') ?? 0),
+    )
   }
 
   /** Commits the offsets of the next records to read. Returns false if the member must rejoin. */
@@ -151,7 +153,7 @@ export class GroupMember {
     if (code === 0) return true
     if (code === errorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
     if (REBALANCING.includes(code)) return false
-    throw answeredError(code, `group ${this.#options.groupId}`)
+    throw brokerError(code, `group ${this.#options.groupId}`)
   }
 
   #rebalanceError(): ClientError {
@@ -194,7 +196,7 @@ export class GroupMember {
     if (response.errorCode === errorCode.REBALANCE_IN_PROGRESS) throw this.#rebalanceError()
     if (response.errorCode !== 0) {
       this.#cluster.forgetCoordinator(groupId)
-      throw answeredError(response.errorCode, `group ${groupId}`)
+      throw brokerError(response.errorCode, `group ${groupId}`)
     }
     this.#memberId = response.memberId
     this.#generationId = response.generationId

@@ -8,7 +8,7 @@ import {
   addVoter,
   describeBrokers,
   isCordoned,
-  movesUnderWay,
+  listReassignments,
   quorumOf,
   removeVoter,
   unregister,
@@ -42,7 +42,7 @@ export async function cordon(
   cluster: Cluster,
   node: number,
   wanted: boolean,
-): Promise<'told' | 'away' | 'unknown'> {
+): Promise<'applied' | 'away' | 'unknown'> {
   const broker = (await describeBrokers(cluster)).find(({ brokerId }) => brokerId === node)
   if (broker === undefined) return 'unknown'
   if (broker.isFenced) return 'away'
@@ -50,7 +50,7 @@ export async function cordon(
   const change: ConfigChange = wanted ? { kind: 'set', name, value: '*' } : { kind: 'delete', name }
   await changeConfigs(cluster, 'broker', String(node), [change])
   while ((await isCordoned(cluster, node)) !== wanted) await cluster.pause(POLL_MS)
-  return 'told'
+  return 'applied'
 }
 
 /**
@@ -72,7 +72,7 @@ async function targetPlacements(cluster: Cluster): Promise<PlacedPartition[]> {
   // List reassignments first. If one completes in between, its removed replicas are already gone from the
   // metadata.
   const removing = new Map<string, readonly number[]>()
-  for (const { name, partitions } of await movesUnderWay(cluster))
+  for (const { name, partitions } of await listReassignments(cluster))
     for (const { partitionIndex, removingReplicas } of partitions)
       removing.set(`${name}\0${partitionIndex}`, removingReplicas)
   return placesOf(await describeTopics(cluster, null)).map((place) => {

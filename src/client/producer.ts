@@ -11,7 +11,7 @@ import { initProducerId } from '../protocol/messages/init-producer-id.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import { buildBatch, type NewRecord } from '../protocol/records/builder.ts'
 import type { CompressionCodec } from '../protocol/records/compression.ts'
-import { answeredError, ClientError } from './client-error.ts'
+import { brokerError, ClientError } from './client-error.ts'
 import type { Cluster, TopicMetadata } from './cluster.ts'
 import { partitionOfKey } from './partitioner.ts'
 
@@ -214,7 +214,7 @@ export class Producer {
       const details = result.recordErrors
         .map((error) => error.batchIndexErrorMessage)
         .filter((text) => text !== null)
-      throw answeredError(
+      throw brokerError(
         result.errorCode,
         `${topic}-${partition}`,
         details.length > 0 ? details.join('; ') : result.errorMessage,
@@ -230,7 +230,7 @@ export class Producer {
         transactionalId: null,
         transactionTimeoutMs: 0,
       })
-      if (response.errorCode !== 0) throw answeredError(response.errorCode, 'producer id')
+      if (response.errorCode !== 0) throw brokerError(response.errorCode, 'producer id')
       const { producerId, producerEpoch } = response
       return { producerId, producerEpoch, sequences: new Map() }
     })

@@ -10,7 +10,7 @@ import { createNodeDisk } from '../runtime/node/disk.ts'
 import { hostTurn } from '../runtime/node/host-turn.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
-import { temporaryFolder } from '../runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../runtime/node/temporary-folder.ts'
 import { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import { VirtualLinks } from '../simulation/virtual-links.ts'
@@ -26,7 +26,7 @@ import {
   type TestClusterOptions,
 } from './cluster-options.ts'
 import { type ClusterWorld, PASSING_MS_MAX } from './controlled-cluster.ts'
-import { type NodeEnvironment, EmbeddedNode } from './embedded-node.ts'
+import { EmbeddedNode, type NodeEnvironment } from './embedded-node.ts'
 import { FaultRules } from './fault-rules.ts'
 import { faultyHandlers } from './faulty-handlers.ts'
 import { hasInitialData, makeInitialData } from './initial-data.ts'
@@ -51,7 +51,7 @@ export class RealWorld implements ClusterWorld {
   readonly #startedMs = this.#clock.monotonicMs()
   readonly #calendar = new Calendar(this.#clock, () => this.#settle())
   readonly #network: VirtualNetwork
-  readonly #directory: ReturnType<typeof temporaryFolder> | null
+  readonly #directory: ReturnType<typeof temporaryDirectory> | null
 
   constructor(options: TestClusterOptions, storage: StorageKind) {
     const settings = brokerConfigs(options)
@@ -62,7 +62,7 @@ export class RealWorld implements ClusterWorld {
     this.links.delays = delaysOf(options)
     this.#network = new VirtualNetwork(this.links, random.stream('network'))
     const voters = Array.from({ length: nodeCount(options) }, (_, index) => index + 1)
-    this.#directory = storage === 'folder' ? temporaryFolder('sluice-testing-') : null
+    this.#directory = storage === 'folder' ? temporaryDirectory('sluice-testing-') : null
     const environment = this.#environment(random)
     this.nodes = voters.map(
       (id) =>

@@ -10,9 +10,9 @@ import { joinGroupError, syncGroupError } from '../coordination/groups/answers.t
 import { offsetCommitError } from '../coordination/groups/decide/offset-commit.ts'
 import { describeGroupError } from '../coordination/groups/describe/describe-groups.ts'
 import {
-  requestedGroups,
-  offsetFetchResponse,
   fetchOffsetsError,
+  offsetFetchResponse,
+  requestedGroups,
 } from '../coordination/groups/describe/offset-fetch.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
 import { alterConfigs } from '../protocol/messages/alter-configs.ts'
@@ -82,7 +82,8 @@ function commandResponder<Q extends Fields, R extends Fields>(api: Api<Q, R>): E
   if (command === undefined) throw new Error(`${api.name} is not a controller command`)
   return {
     api: api as unknown as Api,
-    respond: (request, { code, message }) => command.refuse(request as StructValue<Fields>, code, message),
+    respond: (request, { code, message }) =>
+      command.errorResponse(request as StructValue<Fields>, code, message),
   }
 }
 
@@ -143,7 +144,10 @@ export const errorResponders = {
   FindCoordinator: responder(findCoordinator, (request, { code, apiVersion, message }) => {
     const noCoordinator = { errorCode: code, errorMessage: message, nodeId: -1, host: '', port: -1 }
     if (apiVersion < FIRST_FIND_COORDINATOR_WITH_LIST) return { throttleTimeMs: 0, ...noCoordinator }
-    return { throttleTimeMs: 0, coordinators: request.coordinatorKeys.map((key) => ({ key, ...noCoordinator })) }
+    return {
+      throttleTimeMs: 0,
+      coordinators: request.coordinatorKeys.map((key) => ({ key, ...noCoordinator })),
+    }
   }),
   JoinGroup: responder(joinGroup, ({ memberId }, { code, apiVersion }) =>
     joinGroupError(code, apiVersion, memberId),
@@ -182,16 +186,19 @@ export const errorResponders = {
       partitions: partitions.map(({ partition }) => ({ partition, errorCode })),
     })),
   })),
-  DescribeConfigs: responder(describeConfigs, ({ resources }, { code: errorCode, message: errorMessage }) => ({
-    throttleTimeMs: 0,
-    results: resources.map(({ resourceType, resourceName }) => ({
-      errorCode,
-      errorMessage,
-      resourceType,
-      resourceName,
-      configs: [],
-    })),
-  })),
+  DescribeConfigs: responder(
+    describeConfigs,
+    ({ resources }, { code: errorCode, message: errorMessage }) => ({
+      throttleTimeMs: 0,
+      results: resources.map(({ resourceType, resourceName }) => ({
+        errorCode,
+        errorMessage,
+        resourceType,
+        resourceName,
+        configs: [],
+      })),
+    }),
+  ),
   AlterConfigs: responder(alterConfigs, (request, { code, message }) =>
     alterConfigsErrorResponse(request, code, message),
   ),

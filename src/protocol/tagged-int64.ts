@@ -7,14 +7,14 @@ import type { UnknownTaggedField } from './schema/field.ts'
 const TAG = 10_001
 const SIZE_BYTES = 8
 
-export function tellInt64(value: number): readonly UnknownTaggedField[] {
+export function writeTaggedInt64(value: number): readonly UnknownTaggedField[] {
   const data = Buffer.allocUnsafe(SIZE_BYTES)
   data.writeBigInt64BE(BigInt(value), 0)
   return [{ tag: TAG, data }]
 }
 
 /** Returns null if the field is absent or has the wrong size. */
-export function toldInt64(fields: readonly UnknownTaggedField[] | undefined): bigint | null {
+export function readTaggedInt64(fields: readonly UnknownTaggedField[] | undefined): bigint | null {
   const field = fields?.find(({ tag, data }) => tag === TAG && data.length === SIZE_BYTES)
   return field === undefined ? null : field.data.readBigInt64BE(0)
 }

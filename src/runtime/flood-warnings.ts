@@ -9,7 +9,7 @@ import type { Log, LogFields } from './log.ts'
 
 const SECOND_MS = 1_000
 
-export class FloodWarnings {
+export class RateLimitedWarning {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #log: Log
   readonly #event: string
@@ -23,13 +23,13 @@ export class FloodWarnings {
     this.#event = event
   }
 
-  tell(fields: LogFields): void {
+  warn(fields: LogFields): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#windowStartMs >= SECOND_MS) {
       this.#windowStartMs = nowMs
       this.#linesInWindow = 0
     }
-    if (this.#linesInWindow >= limits.floodWarningsPerSecondMax) {
+    if (this.#linesInWindow >= limits.warningsPerSecondMax) {
       this.#suppressed++
       return
     }

@@ -49,7 +49,7 @@ export const limits = {
   requestSliceMs: 2,
   requestsPerSliceMin: 16,
   /** Lines per second of one rate-limited warning. */
-  floodWarningsPerSecondMax: 5,
+  warningsPerSecondMax: 5,
   /** Buffer size of one socket read. */
   readWindowBytes: 256 * KiB,
   /** Initial size of a connection's receive slab. */
@@ -99,7 +99,7 @@ export const limits = {
   /** Log loading yields to the event loop after this time. */
   loadSliceMs: 50,
   /** Logs that are opened, checkpointed or closed concurrently. */
-  logsWorkedOnAtOnceMax: 32,
+  concurrentLogOperationsMax: 32,
   /** Producer state changes that a truncation can undo without replaying the log. */
   producerChangesPerLogMax: 500,
   /**
@@ -110,11 +110,11 @@ export const limits = {
   /** Back-off of a move between log directories after a full disk. */
   replicaMoveRetryMs: 1_000,
   /** Back-off for renaming a deleted partition's directory after a full disk. */
-  folderRetryMs: 1_000,
+  directoryRenameRetryMs: 1_000,
   /** Back-off of a coordinator that failed to read its log. */
-  groupLoadRetryMs: 1_000,
+  coordinatorLoadRetryMs: 1_000,
   /** Back-off for a group timer whose records could not be written. */
-  groupTimerRetryMs: 1_000,
+  coordinatorTimerRetryMs: 1_000,
   /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
   /** Back-off of a sync that failed for lack of file descriptors. */
@@ -131,7 +131,7 @@ export const limits = {
   /** A peer that has not responded for this long no longer delays large entries for the others. */
   quorumSilentMs: 500,
   /** Size of one snapshot chunk. */
-  quorumSnapshotPieceBytesMax: 512 * KiB,
+  quorumSnapshotChunkBytesMax: 512 * KiB,
   /** Size of one message between nodes. */
   peerMessageBytesMax: 32 * MiB,
   /** Records of one controller decision. They must fit into one message together with its header. */
@@ -139,7 +139,7 @@ export const limits = {
   /** A peer stream with more unsent bytes is closed. */
   peerUnsentBytesMax: 64 * MiB,
   /** Inbound streams that have not completed the handshake. Further ones are refused. */
-  peerStreamsUnnamedMax: 64,
+  peerPendingHandshakesMax: 64,
   /** Timeout of the handshake. */
   peerHelloMs: 5_000,
   /** Idle time before a keepalive ping to a peer, and the timeout of that ping. */
@@ -202,11 +202,11 @@ export const limits = {
   /** Decompressed size of a batch that is decoded whole: by the client, the CLI and the readers of internal logs. */
   decompressedBatchBytesMax: 64 * MiB,
   /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
-  fetchLookAgainMs: 10,
+  fetchRecheckMs: 10,
   /** Interval at which leaders check whether to shrink or expand an ISR. */
   isrTickMs: 500,
   /** Back-off of a leader with a corrupt log between attempts to resign. */
-  leadershipGivenUpAgainMs: 5_000,
+  resignRetryMs: 5_000,
   /** How long a follower waits for its own sync before it fetches ahead of it. */
   followerHoldMsMax: 8,
   /**
@@ -225,13 +225,13 @@ export const limits = {
   /** A follower's connect timeout. */
   leaderConnectMs: 1_500,
   /** A follower's timeout for data from its leader. It doubles after each failure. */
-  leaderPatienceMsMin: 1_500,
+  leaderResponseTimeoutMsMin: 1_500,
   /** Partitions for which a client remembers the last leader epoch. */
   leaderEpochsKeptMax: 100_000,
   /** Longest delay of a response that names a leader to which this broker's connection has just broken. */
-  leaderDoubtMs: 500,
+  suspectedLeaderMs: 500,
   /** The same if only a connection from that leader has closed. */
-  leaderDoubtBriefMs: 50,
+  suspectedLeaderBriefMs: 50,
   /** A leader whose followers have not fetched twice within this time may have been deposed. */
   followerContactMs: 1_500,
   /** The lowest bandwidth assumed for a response to a follower. */
@@ -241,13 +241,13 @@ export const limits = {
   /** Time after that timeout in which the leader reads the fetches that have already arrived. */
   followerSilenceGraceMs: 50,
   /** How long a broker in controlled shutdown delays Produce requests while leadership moves. */
-  recordsHeldMs: 100,
+  shutdownProduceDelayMs: 100,
   /** How long it keeps serving requests after leadership has moved. */
-  farewellMs: 100,
+  shutdownLingerMs: 100,
   /**
    * One Ctrl-C may arrive from the terminal, npm and a parent process. Signals within this time count as one.
    */
-  signalEchoMs: 500,
+  duplicateSignalMs: 500,
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

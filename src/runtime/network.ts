@@ -50,7 +50,7 @@ export interface Listener {
   close(): Promise<void>
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number
   readonly contentType: string
   readonly body: string
@@ -61,7 +61,7 @@ export interface Network {
   /** Rejects with an error that has a system `code`, also on timeout. */
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>
   /** Serves GET requests over plain HTTP, for health probes and metrics. */
-  serveHttp(host: string, port: number, handle: (path: string) => HttpAnswer): Promise<Listener>
+  serveHttp(host: string, port: number, handle: (path: string) => HttpResponse): Promise<Listener>
   /** The IP addresses of this machine's interfaces. */
   localAddresses(): string[]
 }

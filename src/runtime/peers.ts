@@ -4,7 +4,7 @@
  * The owner of a stream must close it if `unsentBytes` grows too large. A closed stream never reconnects.
  * Production uses gRPC, and tests and the simulator use memory.
  */
-import type { Presence } from './presence.ts'
+import type { ProbeResult } from './presence.ts'
 
 export interface PeerAddress {
   readonly host: string
@@ -47,7 +47,7 @@ export interface PeerHandlers {
   /** A peer has opened a stream. Frames that arrive before this returns are kept for the receiver. */
   accept(stream: PeerStream): PeerReceiver
   /** Handles a peer's call. A rejection reaches the caller as an error without details. */
-  answer(request: Buffer): Promise<Buffer>
+  onCall(request: Buffer): Promise<Buffer>
 }
 
 export interface PeerServer {
@@ -77,7 +77,7 @@ export interface PeerNetwork {
   /** Rejects with `PeerCallError` if no response arrives within `deadlineMs`. */
   call(address: PeerAddress, tls: PeerTls | null, request: Buffer, deadlineMs: number): Promise<Buffer>
   /** Checks for `limitMs` whether a process accepts connections at the address. A frozen process still does. */
-  probe(address: PeerAddress, limitMs: number): Promise<Presence>
+  probe(address: PeerAddress, limitMs: number): Promise<ProbeResult>
   /** Closes the cached connections. */
   close(): void
 }

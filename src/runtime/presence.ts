@@ -14,7 +14,7 @@ import { systemErrorCode } from './system-error.ts'
  * `refused`: the host is up and the process is gone. `unreachable`: a timeout or another error, which proves
  * nothing.
  */
-export type Presence = 'listening' | 'refused' | 'unreachable'
+export type ProbeResult = 'listening' | 'refused' | 'unreachable'
 
 /** Takes at most `limitMs`, plus the time to observe the last connection. Never rejects. */
 export async function probeAddress(
@@ -22,7 +22,7 @@ export async function probeAddress(
   host: string,
   port: number,
   limitMs: number,
-): Promise<Presence> {
+): Promise<ProbeResult> {
   const deadlineMs = clock.monotonicMs() + limitMs
   for (;;) {
     let connection: Connection

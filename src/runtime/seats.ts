@@ -5,7 +5,7 @@
  * one table is in the old generation, all its successors survive until the next full GC. At 1,000 waits per
  * second that cost 2 MB/s of old-generation memory and a pause every four seconds.
  */
-export class Seats<T extends object> implements Iterable<T> {
+export class SlotSet<T extends object> implements Iterable<T> {
   readonly #members: (T | null)[] = []
   readonly #free: number[] = []
 
@@ -14,14 +14,14 @@ export class Seats<T extends object> implements Iterable<T> {
   }
 
   /** Returns the slot to pass to `delete`. A member may occupy several slots. */
-  take(member: T): number {
+  add(member: T): number {
     const slot = this.#free.pop()
     if (slot === undefined) return this.#members.push(member) - 1
     this.#members[slot] = member
     return slot
   }
 
-  leave(slot: number): void {
+  delete(slot: number): void {
     if ((this.#members[slot] ?? null) === null) throw new Error(`slot ${slot} is empty`)
     this.#members[slot] = null
     this.#free.push(slot)

@@ -14,7 +14,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../runtime/peers.ts'
-import type { Presence } from '../runtime/presence.ts'
+import type { ProbeResult } from '../runtime/presence.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 import type { HostLife } from './virtual-network.ts'
 
@@ -207,7 +207,7 @@ export class VirtualPeers {
           return
         }
         serving.life.source.schedule(0, () => {
-          serving.handlers.answer(Buffer.from(request)).then(
+          serving.handlers.onCall(Buffer.from(request)).then(
             (answer) =>
               back.send(() => {
                 timer.cancel()
@@ -221,7 +221,7 @@ export class VirtualPeers {
   }
 
   /** A frozen process's kernel takes connections still. */
-  #probe(life: HostLife, address: PeerAddress, limitMs: number): Promise<Presence> {
+  #probe(life: HostLife, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
       const timer = life.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
       const there = this.#links.pipe(life.host, address.host, life.source)

@@ -21,7 +21,7 @@ import { codecOfCode } from '../protocol/records/compression.ts'
 import { hasLinkedLz4Blocks } from '../protocol/records/lz4.ts'
 import { limits } from '../runtime/limits.ts'
 import type { InspectedBatches } from './append-outcome.ts'
-import { type AppendFailure, type AppendOrigin, refuse } from './append-outcome.ts'
+import { type AppendFailure, type AppendOrigin, appendFailure } from './append-outcome.ts'
 import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-facts.ts'
 import type { LogConfig } from './log-config.ts'
 
@@ -39,20 +39,20 @@ function structureFault(records: Buffer, position: number): string | null {
 }
 
 /** Splits the records of a client or a coordinator into batches. */
-export function inspectHeaders(
+export function validateHeaders(
   records: Buffer,
   origin: AppendOrigin,
   config: LogConfig,
 ): InspectedBatches | AppendFailure {
   if (records.length === 0)
-    return refuse(errorCode.INVALID_RECORD, 'an append needs at least one record batch')
+    return appendFailure(errorCode.INVALID_RECORD, 'an append needs at least one record batch')
   const batches: BatchInfo[] = []
   let recordsBefore = 0
   for (let position = 0; position < records.length; ) {
     const fault = structureFault(records, position)
-    if (fault !== null) return refuse(errorCode.CORRUPT_MESSAGE, fault)
+    if (fault !== null) return appendFailure(errorCode.CORRUPT_MESSAGE, fault)
     if (magicOf(records, position) !== MAGIC) {
-      return refuse(
+      return appendFailure(
         errorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
         `record batches of magic ${magicOf(records, position)} are not supported`,
       )
@@ -70,7 +70,7 @@ export function inspectHeaders(
 }
 
 function tooLarge(sizeBytes: number, config: LogConfig): AppendFailure {
-  return refuse(
+  return appendFailure(
     errorCode.MESSAGE_TOO_LARGE,
     `The record batch size ${sizeBytes} exceeds the maximum configured value of ${config.maxMessageBytes}.`,
   )
@@ -81,16 +81,22 @@ function validateHeader(records: Buffer, info: BatchInfo, config: LogConfig): Ap
     return tooLarge(info.sizeBytes, config)
   }
   if (!isCrcValid(records, info.position)) {
-    return refuse(errorCode.CORRUPT_MESSAGE, 'Record is corrupt (checksum of the record batch differs).')
+    return appendFailure(
+      errorCode.CORRUPT_MESSAGE,
+      'Record is corrupt (checksum of the record batch differs).',
+    )
   }
   if (info.recordCount <= 0 || info.lastOffsetDelta !== info.recordCount - 1) {
-    return refuse(
+    return appendFailure(
       errorCode.INVALID_RECORD,
       `Batch has an offset range of ${info.lastOffsetDelta + 1} and a record count of ${info.recordCount}.`,
     )
   }
   if (compressionCode(records, info.position) > COMPRESSION_CODE_MAX) {
-    return refuse(errorCode.UNSUPPORTED_COMPRESSION_TYPE, 'Unknown compression type in the record batch.')
+    return appendFailure(
+      errorCode.UNSUPPORTED_COMPRESSION_TYPE,
+      'Unknown compression type in the record batch.',
+    )
   }
   return null
 }
@@ -98,30 +104,30 @@ function validateHeader(records: Buffer, info: BatchInfo, config: LogConfig): Ap
 function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: number): AppendFailure | null {
   const { position } = info
   if (info.isControl) {
-    return refuse(errorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
+    return appendFailure(errorCode.INVALID_RECORD, 'Clients are not allowed to write control records.')
   }
   if (baseOffset(records, position) !== 0) {
-    return refuse(
+    return appendFailure(
       errorCode.INVALID_RECORD,
       `The baseOffset of the record batch should be 0, but it is ${baseOffset(records, position)}.`,
     )
   }
   if (info.hasProducer && (info.baseSequence < 0 || info.producerEpoch < 0)) {
-    return refuse(
+    return appendFailure(
       errorCode.INVALID_RECORD,
       `Invalid sequence number ${info.baseSequence} in a record batch with producerId ${info.producerId}.`,
     )
   }
   if (info.isTransactional && !info.hasProducer) {
-    return refuse(errorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
+    return appendFailure(errorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
   }
   // Only the log cleaner may set the higher attribute bits. A client that set them could hide records from
   // it.
   if ((attributes(records, position) & ~0x1f) !== 0) {
-    return refuse(errorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
+    return appendFailure(errorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
   if (info.recordCount > limits.recordsPerBatchMax) {
-    return refuse(
+    return appendFailure(
       errorCode.INVALID_RECORD,
       `The record count ${info.recordCount} exceeds the limit for one batch.`,
     )
@@ -130,12 +136,14 @@ function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: nu
     codecOfCode(compressionCode(records, position)) === 'lz4' &&
     hasLinkedLz4Blocks(records.subarray(position + BATCH_HEADER_BYTES, position + info.sizeBytes))
   ) {
-    return refuse(errorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
+    return appendFailure(errorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
   }
   if (hasLogAppendTime(records, info.position)) {
-    return refuse(errorCode.INVALID_TIMESTAMP, 'Producer should not set timestamp type to LogAppendTime.', [
-      { batchIndex: recordsBefore, message: 'Invalid timestamp type.' },
-    ])
+    return appendFailure(
+      errorCode.INVALID_TIMESTAMP,
+      'Producer should not set timestamp type to LogAppendTime.',
+      [{ batchIndex: recordsBefore, message: 'Invalid timestamp type.' }],
+    )
   }
   return null
 }
@@ -157,12 +165,12 @@ export function validateReplicaBatches(
     if (remainingBytes < BATCH_HEADER_BYTES || batchSizeBytes(records, position) > remainingBytes) break
     const fault = structureFault(records, position)
     if (fault !== null || magicOf(records, position) !== MAGIC || !isCrcValid(records, position)) {
-      return refuse(errorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
+      return appendFailure(errorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
     }
     const info = readBatchInfo(records, position)
     if (info.leaderEpoch > leaderEpochMax) break
     if (info.baseOffset < expectedMin || info.lastOffsetDelta < 0) {
-      return refuse(
+      return appendFailure(
         errorCode.OFFSET_OUT_OF_RANGE,
         `a fetched record batch starts at offset ${info.baseOffset}, below the log end offset ${expectedMin}`,
       )

@@ -84,7 +84,7 @@ export interface AppendFailure {
 
 export type AppendOutcome = AppendSuccess | AppendFailure
 
-export function refuse(
+export function appendFailure(
   errorCode: number,
   message: string,
   recordErrors: readonly RecordError[] = [],

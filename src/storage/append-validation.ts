@@ -8,9 +8,9 @@ import { errorCode } from '../protocol/errors.ts'
 import { batchSizeBytes } from '../protocol/records/batch.ts'
 import { type CompressionCodec, compress } from '../protocol/records/compression.ts'
 import { limits } from '../runtime/limits.ts'
-import { inspectHeaders } from './append-inspection.ts'
+import { validateHeaders } from './append-inspection.ts'
 import type { InspectedBatches } from './append-outcome.ts'
-import { type AppendFailure, type AppendOptions, refuse } from './append-outcome.ts'
+import { type AppendFailure, type AppendOptions, appendFailure } from './append-outcome.ts'
 import { type BatchInfo, readBatchInfo } from './batch-facts.ts'
 import { codecOf, payloadOf, scanInline, wholeBatch, withPayload } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
@@ -80,12 +80,12 @@ export function validateBlocking(
   { origin, nowMs }: AppendOptions,
   config: LogConfig,
 ): Validation {
-  const headers = inspectHeaders(records, origin, config)
+  const headers = validateHeaders(records, origin, config)
   if (!headers.ok) return headers
   const budget = { bytes: limits.decompressedBatchBytesMax }
   const inspected = origin === 'client' ? validateRecordsInline(headers, config, nowMs, budget) : headers
   if (inspected === null)
-    return refuse(errorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
+    return appendFailure(errorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
   if (!inspected.ok || !needsRecompression(inspected, config)) return inspected
   const parts: Buffer[] = []
   for (const info of inspected.batches) {
@@ -145,7 +145,7 @@ function joinBatches(parts: readonly Buffer[]): InspectedBatches {
 }
 
 function recompressedTooLarge(sizeBytesMax: number): AppendFailure {
-  return refuse(
+  return appendFailure(
     errorCode.MESSAGE_TOO_LARGE,
     `With the topic's compression.type, the record batch exceeds the maximum of ${sizeBytesMax} bytes.`,
   )

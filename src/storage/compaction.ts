@@ -221,12 +221,12 @@ export class Compaction {
   }
 
   #createCleanedSegment(group: readonly Segment[], baseOffset: number): Segment {
-    const { environment, folder } = this.#state
+    const { environment, dir } = this.#state
     const noFiles = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasTransactionIndex: false }
     const modifiedMs = Math.max(...group.map((segment) => segment.modifiedMs))
     const cleaned = new Segment(
       environment.files,
-      folder,
+      dir,
       { baseOffset, sizeBytes: 0, modifiedMs, ...noFiles },
       CLEANED,
     )

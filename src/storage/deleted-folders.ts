@@ -9,9 +9,9 @@ import { type DiskError, joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { World } from '../runtime/world.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
-import { attempt, isPassing, toDiskError } from './disk-failures.ts'
+import { catchDiskError, isTransient, toDiskError } from './disk-failures.ts'
 import { markDeleted } from './disowned-folder.ts'
-import { suffixedFolderName } from './folder-names.ts'
+import { suffixedDirName } from './folder-names.ts'
 import type { Log } from './log.ts'
 import { onDirRenamed } from './log-state.ts'
 
@@ -25,7 +25,7 @@ export interface LogRegistry {
   futureLog(topic: string, partition: number): Log | null
 }
 
-export class DeletedFolders {
+export class PartitionDeleter {
   readonly #world: DeletionWorld
   readonly #logs: LogRegistry
 
@@ -35,20 +35,20 @@ export class DeletedFolders {
   }
 
   /** The log must be retired, so that nothing writes to its directory. */
-  moveAway(directory: LogDirectory, log: Log, kind: 'delete' | 'stray'): void {
+  moveAside(directory: LogDirectory, log: Log, kind: 'delete' | 'stray'): void {
     if (directory.isOffline) return
     const { clock, random } = this.#world
     const uniqueId = random.bytes(16).toString('hex')
-    const target = joinPath(directory.path, suffixedFolderName(log.topic, log.partition, kind, uniqueId))
+    const target = joinPath(directory.path, suffixedDirName(log.topic, log.partition, kind, uniqueId))
     let error = this.#rename(log, target)
-    if (error !== null && isPassing(error) && kind === 'delete') {
+    if (error !== null && isTransient(error) && kind === 'delete') {
       this.#freeSpace(log)
       error = this.#rename(log, target)
     }
     if (error !== null) {
-      if (isPassing(error))
-        clock.schedule(limits.folderRetryMs, () => {
-          if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAway(directory, log, kind)
+      if (isTransient(error))
+        clock.schedule(limits.directoryRenameRetryMs, () => {
+          if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAside(directory, log, kind)
         })
       else directory.fail(error)
       return
@@ -58,8 +58,8 @@ export class DeletedFolders {
   }
 
   #rename(log: Log, target: string): DiskError | null {
-    return attempt(() => {
-      this.#world.disk.rename(log.state.folder, target)
+    return catchDiskError(() => {
+      this.#world.disk.rename(log.state.dir, target)
       onDirRenamed(log.state, target)
     })
   }
@@ -67,8 +67,8 @@ export class DeletedFolders {
   /** Frees disk space for the rename by deleting the segments. Nothing else may ever free any. */
   #freeSpace(log: Log): void {
     log.closeFiles()
-    const { folder } = log.state
-    if (!this.#tryRemove(folder, () => markDeleted(this.#world.disk, folder))) return
+    const { dir } = log.state
+    if (!this.#tryRemove(dir, () => markDeleted(this.#world.disk, dir))) return
     for (const { log: file } of log.state.segments.all)
       this.#tryRemove(file.path, () => this.#world.disk.remove(file.path))
   }
@@ -76,18 +76,18 @@ export class DeletedFolders {
   /** False if a new log of the same partition has already moved the directory aside. */
   #stillOwnsDir({ topic, partition, state }: Log): boolean {
     const others = [this.#logs.log(topic, partition), this.#logs.futureLog(topic, partition)]
-    if (others.some((other) => other?.state.folder === state.folder)) return false
-    return this.#world.disk.status(state.folder) !== null
+    if (others.some((other) => other?.state.dir === state.dir)) return false
+    return this.#world.disk.status(state.dir) !== null
   }
 
-  #removeLater(directory: LogDirectory, log: Log, folder: string): void {
+  #removeLater(directory: LogDirectory, log: Log, dir: string): void {
     this.#world.clock.schedule(log.config.fileDeleteDelayMs, () => {
       log.closeFiles()
       // Sync the rename first, or a power loss could restore part of the log under its old name. If the
       // process exits before the removal, the next startup does it.
-      directory.environment.folderNames.request((error) => {
+      directory.environment.directorySyncer.request((error) => {
         if (error === null && this.#logs.isRunning && !directory.isOffline)
-          this.#tryRemove(folder, () => this.#world.disk.removeDirectory(folder))
+          this.#tryRemove(dir, () => this.#world.disk.removeDirectory(dir))
       })
     })
   }

@@ -2,7 +2,7 @@
 import { DiskError } from '../runtime/disk.ts'
 
 /** Out of disk space or file descriptors. Data that was already written is intact. */
-export function isPassing(error: DiskError): boolean {
+export function isTransient(error: DiskError): boolean {
   switch (error.code) {
     case 'ENOSPC':
     case 'EDQUOT':
@@ -18,7 +18,7 @@ export function isPassing(error: DiskError): boolean {
 /** Combines the errors of related calls, so that a transient error never hides a fatal one. */
 export function worseError(one: DiskError | null, other: DiskError | null): DiskError | null {
   if (one === null || other === null) return one ?? other
-  return isPassing(one) ? other : one
+  return isTransient(one) ? other : one
 }
 
 /**
@@ -35,7 +35,7 @@ export function toDiskError(thrown: unknown): DiskError {
 }
 
 /** Runs `work` and returns its `DiskError`, or null. */
-export function attempt(work: () => void): DiskError | null {
+export function catchDiskError(work: () => void): DiskError | null {
   try {
     work()
     return null
@@ -58,7 +58,7 @@ export function awaitAll(
   let pending = count
   let worst: DiskError | null = null
   return (error) => {
-    if (error !== null && !isPassing(error)) diskFailed(error)
+    if (error !== null && !isTransient(error)) diskFailed(error)
     worst = worseError(worst, error)
     pending--
     if (pending === 0) done(worst)

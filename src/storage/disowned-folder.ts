@@ -7,7 +7,7 @@
  * first file is removed, and is itself removed last. It is a reserved topic id, and needs no extra space.
  */
 import { type Disk, joinPath } from '../runtime/disk.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
 import { encodePartitionMetadata, PARTITION_METADATA_FILE } from './log-files.ts'
 
 /** A well-formed id, so that Kafka (4.3.1) treats the directory as stray instead of failing. */
@@ -36,6 +36,6 @@ export function removeMarkedDir(disk: Disk, dir: string): void {
     disk.syncDirectorySync(dir)
     disk.removeDirectory(dir)
   } catch (error) {
-    if (!isPassing(toDiskError(error))) throw error
+    if (!isTransient(toDiskError(error))) throw error
   }
 }

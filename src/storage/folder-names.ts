@@ -5,7 +5,7 @@
 
 export type PartitionDirKind = 'live' | 'delete' | 'future' | 'stray'
 
-export interface FolderName {
+export interface PartitionDirName {
   readonly topic: string
   readonly partition: number
   readonly kind: PartitionDirKind
@@ -15,12 +15,12 @@ export const DIR_NAME_LENGTH_MAX = 255
 const LIVE = /^([a-zA-Z0-9._-]{1,249})-(\d{1,10})$/
 const SUFFIXED = /^([a-zA-Z0-9._-]*)-(\d{1,10})\.[0-9a-f]{32}-(delete|future|stray)$/
 
-export function folderName(topic: string, partition: number): string {
+export function partitionDirName(topic: string, partition: number): string {
   return `${topic}-${partition}`
 }
 
 /** `uniqueId` has 32 hex digits. The topic is shortened to fit the file system's name limit. */
-export function suffixedFolderName(
+export function suffixedDirName(
   topic: string,
   partition: number,
   kind: Exclude<PartitionDirKind, 'live'>,
@@ -31,7 +31,7 @@ export function suffixedFolderName(
 }
 
 /** Returns null if the name is not that of a partition directory. */
-export function parseFolderName(name: string): FolderName | null {
+export function parsePartitionDirName(name: string): PartitionDirName | null {
   const suffixed = SUFFIXED.exec(name)
   const kind = suffixed?.[3]
   if (suffixed !== null && (kind === 'delete' || kind === 'future' || kind === 'stray')) {

@@ -1,5 +1,5 @@
 /** Runs `work` for every item, at most `concurrencyMax` at a time, for example to open thousands of logs. */
-export function forEachSome<T>(
+export function forEachLimited<T>(
   items: readonly T[],
   concurrencyMax: number,
   work: (item: T, next: () => void) => void,

@@ -8,7 +8,7 @@ import type { Disk, DiskError } from '../runtime/disk.ts'
 
 type Done = (error: DiskError | null) => void
 
-export class GroupSync {
+export class DirectorySyncer {
   readonly #disk: Disk
   readonly #path: string
   #waiting: Done[] = []

@@ -6,7 +6,7 @@
  * doubt.
  */
 import { DiskError } from '../runtime/disk.ts'
-import { isPassing } from './disk-failures.ts'
+import { isTransient } from './disk-failures.ts'
 import type { PooledFile } from './open-files.ts'
 
 /** The buffer is flushed at this size. */
@@ -124,7 +124,7 @@ export class IndexFile {
       file.writeSync([this.#buffer.subarray(0, this.#bufferedBytes)], stored * this.entryBytes)
       this.#storedCount = stored + this.#bufferedBytes / this.entryBytes
     } catch (error) {
-      if (error instanceof DiskError && isPassing(error)) return
+      if (error instanceof DiskError && isTransient(error)) return
       throw error
     }
     this.#buffer = null

@@ -16,11 +16,11 @@ import {
   type AppendOptions,
   type AppendOutcome,
   type AppendSuccess,
-  refuse,
+  appendFailure,
 } from './append-outcome.ts'
 import { validateBlocking } from './append-validation.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-facts.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogWriter } from './log-writer.ts'
 import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
@@ -57,7 +57,10 @@ export class LogAppender {
 
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     if (this.#writer.queuedBytes + records.length > limits.pendingAppendBytesPerLogMax) {
-      return refuse(errorCode.REQUEST_TIMED_OUT, 'too many appends to this log are waiting for the disk')
+      return appendFailure(
+        errorCode.REQUEST_TIMED_OUT,
+        'too many appends to this log are waiting for the disk',
+      )
     }
     return options.origin === 'replica'
       ? this.#appendAsFollower(records, options)
@@ -102,7 +105,7 @@ export class LogAppender {
     for (const batch of batches) {
       const result = this.#state.producers.checkBatch(batch)
       if (!batch.hasProducer || result.kind !== 'duplicate')
-        return refuse(errorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
+        return appendFailure(errorCode.INVALID_RECORD, 'only some of the record batches are duplicates')
       lastOffset = Math.max(lastOffset, result.original.lastOffset)
       baseOffset = Math.min(baseOffset, result.original.lastOffset - result.original.offsetDelta)
     }
@@ -126,14 +129,14 @@ export class LogAppender {
       const marker = readTransactionMarker(records, batch.position)
       if (marker === null) return null
       const result = producers.checkMarker(marker, options.transactionVersion ?? 0)
-      if (result.kind === 'reject') return refuse(result.errorCode, result.message)
+      if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
       changes.push(producers.applyMarker(marker, offset))
       this.#verifications.end(marker.producerId)
       return null
     }
     if (options.origin === 'client') {
       const result = producers.checkBatch(batch)
-      if (result.kind === 'reject') return refuse(result.errorCode, result.message)
+      if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
       if (result.kind === 'duplicate') {
         const { original } = result
         return {
@@ -160,7 +163,7 @@ export class LogAppender {
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
     if (this.#state.producers.hasOpenTransaction(batch.producerId, batch.producerEpoch)) return null
     const fault = this.#verifications.check(batch, options.verificationGuard ?? null)
-    if (fault !== null) return refuse(fault.errorCode, fault.message)
+    if (fault !== null) return appendFailure(fault.errorCode, fault.message)
     this.#verifications.end(batch.producerId)
     return null
   }
@@ -253,8 +256,8 @@ export class LogAppender {
   /** Reverts the producer changes, so that a retry is not mistaken for a duplicate. */
   #onRollFailed(error: DiskError, changes: readonly ProducerChange[]): AppendFailure {
     for (const change of changes.toReversed()) this.#state.producers.undo(change)
-    if (!isPassing(error)) this.#state.environment.directoryFailed(error)
-    return refuse(errorCode.KAFKA_STORAGE_ERROR, error.message)
+    if (!isTransient(error)) this.#state.environment.directoryFailed(error)
+    return appendFailure(errorCode.KAFKA_STORAGE_ERROR, error.message)
   }
 
   /** Returns the segment for this append, rolling first if necessary. Throws `DiskError`. */
@@ -301,9 +304,9 @@ export class LogAppender {
   }
 
   roll(baseOffset: number, nowMs: number, changes: readonly ProducerChange[]): void {
-    const { segments, environment, folder } = this.#state
+    const { segments, environment, dir } = this.#state
     const sealed = segments.active
-    segments.add(Segment.fresh(environment.files, folder, baseOffset, nowMs))
+    segments.add(Segment.fresh(environment.files, dir, baseOffset, nowMs))
     this.#rollListener.onRolled(sealed, baseOffset, changes)
   }
 }

@@ -8,7 +8,7 @@
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { BatchInfo } from './batch-facts.ts'
-import { attempt, awaitAll, isPassing, toDiskError, worseError } from './disk-failures.ts'
+import { awaitAll, catchDiskError, isTransient, toDiskError, worseError } from './disk-failures.ts'
 import type { RollListener } from './log-appender.ts'
 import { saveEpochs, snapshotProducers, writeSnapshot } from './log-files.ts'
 import type { LogState } from './log-state.ts'
@@ -194,7 +194,7 @@ export class RecoveryPointTracker implements RollListener {
     else finish(null)
     for (const segment of unsynced) this.#syncIndexes(segment, finish)
     // New index files need a directory sync. Recovery cannot detect a missing transaction index.
-    if (unsynced.length > 0) this.#state.environment.disk.syncDirectory(this.#state.folder, finish)
+    if (unsynced.length > 0) this.#state.environment.disk.syncDirectory(this.#state.dir, finish)
     else finish(null)
   }
 
@@ -258,7 +258,7 @@ export class RecoveryPointTracker implements RollListener {
    * succeeds.
    */
   runTruncation(truncate: () => void): DiskError | null {
-    const failure = attempt(truncate)
+    const failure = catchDiskError(truncate)
     this.#isTruncating = failure !== null
     return failure
   }
@@ -281,12 +281,12 @@ export class RecoveryPointTracker implements RollListener {
 
   /** Writes derived data. Returns any error, but fails the log directory only if the error is fatal. */
   #tryIndexWrite(work: () => void): DiskError | null {
-    const failure = attempt(work)
+    const failure = catchDiskError(work)
     if (failure !== null) this.#onIndexError(failure)
     return failure
   }
 
   #onIndexError(failure: DiskError): void {
-    if (!isPassing(failure)) this.#diskFailed(failure)
+    if (!isTransient(failure)) this.#diskFailed(failure)
   }
 }

@@ -1,28 +1,28 @@
 /** The resources and callbacks that all logs of one log directory share. */
 import type { Clock } from '../runtime/clock.ts'
 import type { Disk, DiskError } from '../runtime/disk.ts'
-import type { FloodWarnings } from '../runtime/flood-warnings.ts'
+import type { RateLimitedWarning } from '../runtime/flood-warnings.ts'
 import type { Log } from '../runtime/log.ts'
 import type { BufferPool } from './buffer-pool.ts'
-import type { GroupSync } from './group-sync.ts'
+import type { DirectorySyncer } from './group-sync.ts'
 import type { OpenFiles } from './open-files.ts'
 import type { PayloadStreams } from './payload-streams.ts'
 import type { RecentAppends } from './recent-appends.ts'
-import type { SyncSlots } from './sync-slots.ts'
+import type { Semaphore } from './sync-slots.ts'
 
 export interface LogEnvironment {
   readonly clock: Clock
   readonly disk: Disk
-  readonly events: Log
+  readonly logger: Log
   readonly files: OpenFiles
   readonly buffers: BufferPool
   readonly recentAppends: RecentAppends
   readonly payloads: PayloadStreams
-  readonly syncs: SyncSlots
+  readonly syncs: Semaphore
   /** Rate-limited, because a full disk rolls back every append. */
-  readonly appendsTakenBack: FloodWarnings
+  readonly rollbackWarnings: RateLimitedWarning
   /** Syncs the log directory, which makes new partition directories durable. */
-  readonly folderNames: GroupSync
+  readonly directorySyncer: DirectorySyncer
   /** The `log.dirs` entry. */
   readonly directoryPath: string
   /** Takes the whole log directory offline after a fatal disk error. */
@@ -44,7 +44,7 @@ export interface LogEnvironment {
    */
   saveLogStarts(done: () => void): void
   /** Reports a truncation, so that the records appended from `offset` on count as dirty. */
-  logCut(topic: string, partition: number, offset: number): void
+  onTruncated(topic: string, partition: number, offset: number): void
   /** Schedules a rewrite of the checkpoint files. */
   checkpointsChanged(): void
 }

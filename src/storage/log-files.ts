@@ -10,7 +10,7 @@ import { isUuid } from '../protocol/uuid.ts'
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../runtime/disk.ts'
 import { readSmallFile, replaceFileSync } from './atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from './checkpoint.ts'
-import { asSyncFailure, isPassing, toDiskError } from './disk-failures.ts'
+import { asSyncFailure, isTransient, toDiskError } from './disk-failures.ts'
 import { type LogState, pathIn } from './log-state.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
@@ -88,17 +88,17 @@ export function syncOrDropEpochs(state: LogState): boolean {
   try {
     return syncEpochs(state)
   } catch (error) {
-    if (!isPassing(toDiskError(error))) throw error
+    if (!isTransient(toDiskError(error))) throw error
     const { disk } = state.environment
     disk.remove(state.epochFile.path)
-    disk.syncDirectorySync(state.folder)
+    disk.syncDirectorySync(state.dir)
     return true
   }
 }
 
 /** Returns null if the directory has no valid topic id. */
-export function readTopicId(disk: Disk, folder: string): string | null {
-  const content = readSmallFile(disk, joinPath(folder, PARTITION_METADATA_FILE))
+export function readTopicId(disk: Disk, dir: string): string | null {
+  const content = readSmallFile(disk, joinPath(dir, PARTITION_METADATA_FILE))
   return content === null ? null : decodePartitionMetadata(content)
 }
 
@@ -115,11 +115,11 @@ export function writeTopicId(state: LogState, topicId: string, isNew: boolean): 
  * Rewrites the topic id and the producer snapshots in place. A failed sync may have dropped their pages,
  * which the next sync would skip. The other files are renamed into place only after a successful sync.
  */
-export function rewriteSmallFiles({ environment, folder }: LogState): void {
+export function rewriteSmallFiles({ environment, dir }: LogState): void {
   const { disk } = environment
-  for (const { name } of disk.list(folder)) {
+  for (const { name } of disk.list(dir)) {
     if (name !== PARTITION_METADATA_FILE && parseSegmentFileName(name)?.role !== 'snapshot') continue
-    const path = joinPath(folder, name)
+    const path = joinPath(dir, name)
     const content = readSmallFile(disk, path)
     if (content === null) continue
     const file = disk.open(path, 'read-write')

@@ -15,7 +15,7 @@ export interface LogListener {
   offline(reason: string): void
 }
 
-export const deafListener: LogListener = {
+export const noopListener: LogListener = {
   written() {},
   durable() {},
   failed() {},

@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../runtime/clock.ts'
 import type { Log as EventLog } from '../runtime/log.ts'
 import type { CleaningPlan } from './compaction-plan.ts'
 import type { LogManager } from './directories/log-manager.ts'
-import { folderName } from './folder-names.ts'
+import { partitionDirName } from './folder-names.ts'
 import type { Log } from './log.ts'
 import { TimeSlicer } from './segment-stream.ts'
 
@@ -28,7 +28,7 @@ interface DueLog {
   readonly plan: CleaningPlan
 }
 
-export class LogMaintenance {
+export class CleanupScheduler {
   readonly #manager: LogManager
   readonly #clock: Clock
   readonly #logger: EventLog
@@ -102,7 +102,7 @@ export class LogMaintenance {
   async applyRetention(): Promise<number> {
     let freedBytes = 0
     await this.#forEachLog((log) => {
-      freedBytes += log.upkeep.applyRetention(this.#clock.wallMs())
+      freedBytes += log.cleanup.applyRetention(this.#clock.wallMs())
     })
     return freedBytes
   }
@@ -135,20 +135,24 @@ export class LogMaintenance {
     let best: DueLog | null = null
     await this.#forEachLog((log) => {
       if (tried.has(log)) return
-      const plan = log.upkeep.planCleaning(this.#cleanedOffset(log))
+      const plan = log.cleanup.planCleaning(this.#cleanedOffset(log))
       if (plan?.isDue === true && plan.dirtyRatio > (best?.plan.dirtyRatio ?? -1)) best = { log, plan }
     })
     return best
   }
 
   #cleanedOffset(log: Log): number | null {
-    return this.#manager.directoryOf(log)?.cleanerOffsets.get(folderName(log.topic, log.partition)) ?? null
+    return (
+      this.#manager.directoryOf(log)?.cleanerOffsets.get(partitionDirName(log.topic, log.partition)) ?? null
+    )
   }
 
   async #cleanLog({ log, plan }: DueLog): Promise<boolean> {
-    const result = await log.upkeep.clean(plan)
+    const result = await log.cleanup.clean(plan)
     if (result === null || result.cleanedOffset === null) return false
-    this.#manager.directoryOf(log)?.cleanerMoved(folderName(log.topic, log.partition), result.cleanedOffset)
+    this.#manager
+      .directoryOf(log)
+      ?.cleanerMoved(partitionDirName(log.topic, log.partition), result.cleanedOffset)
     this.#logger.info('Compacted log', {
       topic: log.topic,
       partition: log.partition,

@@ -39,7 +39,7 @@ export interface LogIdentity {
 }
 
 /** The log's entries in the checkpoint files. */
-export interface OpenFacts extends RecoveryInput {
+export interface LogCheckpoints extends RecoveryInput {
   /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
   /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
@@ -70,7 +70,7 @@ export function createLog(
   state.logEndOffset = startOffset
   state.writtenOffset = startOffset
   state.highWatermark = startOffset
-  state.isNew = hasStaleCheckpoints
+  state.hasNewMarker = hasStaleCheckpoints
   if (topicId !== null) writeTopicId(state, topicId, true)
   return new Log({
     state,
@@ -78,7 +78,7 @@ export function createLog(
     durableOffset: 0,
     recoveryPoint: 0,
     isDirNew: true,
-    damage: null,
+    corruption: null,
     topicId,
   })
 }
@@ -98,7 +98,7 @@ export function openLog(
   environment: LogEnvironment,
   identity: LogIdentity,
   config: LogConfig,
-  checkpointed: OpenFacts,
+  checkpointed: LogCheckpoints,
 ): Log | null {
   const files = resolveLeftoverFiles(environment, identity)
   const has = (name: string): boolean => files.some((file) => file.name === name)
@@ -124,18 +124,18 @@ export function openLog(
   const state = newState(environment, identity, config, segments)
   // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
   // crash.
-  state.isNew = isMarked
+  state.hasNewMarker = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
   const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
   state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
-  const damage = earliestCorruption(recovered.damage, repairFirstEpoch(state))
+  const corruption = earliestCorruption(recovered.corruption, repairFirstEpoch(state))
   state.epochs.truncateFromStart(state.logStartOffset)
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
-  if (checkpoints.rewritesTail && damage === null) rewriteTail(state, durableOffset)
+  if (checkpoints.rewritesTail && corruption === null) rewriteTail(state, durableOffset)
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
@@ -146,9 +146,9 @@ export function openLog(
     durableOffset,
     // Do not lower the recovery point of a corrupt log: the next startup would truncate the corruption as a
     // torn tail.
-    recoveryPoint: damage === null ? durableOffset : (checkpoints.recoveryPoint ?? durableOffset),
+    recoveryPoint: corruption === null ? durableOffset : (checkpoints.recoveryPoint ?? durableOffset),
     isDirNew: segmentFiles.length === 0,
-    damage,
+    corruption,
     topicId,
   })
 }
@@ -163,7 +163,7 @@ function newState(
     environment,
     topic: identity.topic,
     partition: identity.partition,
-    folder: identity.folder,
+    dir: identity.folder,
     config,
     segments: new SegmentList(segments),
     epochs: new LeaderEpochCache(),
@@ -174,7 +174,7 @@ function newState(
     writtenOffset: 0,
     highWatermark: 0,
     snapshotOffset: -1,
-    isNew: false,
+    hasNewMarker: false,
     hasTailReader: false,
     truncationCount: 0,
   }

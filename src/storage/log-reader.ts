@@ -10,7 +10,7 @@ import { BATCH_HEADER_BYTES, baseOffset } from '../protocol/records/batch.ts'
 import { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { type ChunkEnd, selectBatches } from './batch-walk.ts'
-import { isPassing } from './disk-failures.ts'
+import { isTransient } from './disk-failures.ts'
 import type { LogState } from './log-state.ts'
 import type { LogCorruption } from './partition-log.ts'
 import {
@@ -29,7 +29,7 @@ export interface ReaderOwner {
   diskFailed(error: DiskError): void
   /** Returns false if the indexes cannot be rebuilt. */
   rebuildIndexes(segment: Segment): boolean
-  readonly log: { readonly damage: LogCorruption | null; readonly isOffline: boolean }
+  readonly log: { readonly corruption: LogCorruption | null; readonly isOffline: boolean }
 }
 
 type ReadDone = (outcome: ReadOutcome) => void
@@ -58,8 +58,8 @@ export class LogReader {
 
   read(fromOffset: number, options: ReadOptions, done: ReadDone): void {
     const { state } = this
-    const { isOffline, damage } = this.owner.log
-    const corruptFrom = damage?.offset ?? Number.POSITIVE_INFINITY
+    const { isOffline, corruption } = this.owner.log
+    const corruptFrom = corruption?.offset ?? Number.POSITIVE_INFINITY
     if (isOffline) {
       done(readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
       return
@@ -331,7 +331,7 @@ class ReadJob {
       this.#reader.read(this.#fromOffset, this.#options, this.#done)
       return
     }
-    if (!isPassing(error)) this.#reader.owner.diskFailed(error)
+    if (!isTransient(error)) this.#reader.owner.diskFailed(error)
     this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, error.message))
   }
 }

@@ -29,7 +29,7 @@ export interface RecoveryInput extends ShutdownState {
 
 export interface RecoveredLog {
   readonly endOffset: number
-  readonly damage: LogCorruption | null
+  readonly corruption: LogCorruption | null
 }
 
 /** Returns the corruption with the lower offset, because nothing after it is served. */
@@ -38,7 +38,10 @@ export function earliestCorruption(
   other: LogCorruption | null,
 ): LogCorruption | null {
   if (one === null || other === null) return one ?? other
-  return { ...(other.offset < one.offset ? other : one), hidesEnd: one.hidesEnd || other.hidesEnd }
+  return {
+    ...(other.offset < one.offset ? other : one),
+    isEndUnknown: one.isEndUnknown || other.isEndUnknown,
+  }
 }
 
 /**
@@ -53,31 +56,31 @@ export function recoverLog(
   snapshots: readonly number[],
 ): RecoveredLog {
   const checkedFrom = recoveryStartOffset(shutdown, state.segments.first.baseOffset)
-  let damage: LogCorruption | null = null
+  let corruption: LogCorruption | null = null
   if (checkedFrom !== null) {
     const savedEpochs = new LeaderEpochCache(epochsKnown ? state.epochs.entries : [])
-    damage = recoverTail(state, shutdown, checkedFrom, savedEpochs)
+    corruption = recoverTail(state, shutdown, checkedFrom, savedEpochs)
   }
   rebuildMissingIndexes(state)
   const end = findEnd(state)
-  damage ??= end.damage
+  corruption ??= end.corruption
   const recoveryPoint = shutdown.wasClean ? null : shutdown.recoveryPoint
-  if (damage === null && recoveryPoint !== null && end.offset < recoveryPoint) {
-    damage = {
+  if (corruption === null && recoveryPoint !== null && end.offset < recoveryPoint) {
+    corruption = {
       offset: validPrefixEnd(state.segments.active, state.environment.buffers),
       reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
-      hidesEnd: true,
+      isEndUnknown: true,
     }
   }
-  if (damage !== null && end.damage !== null) damage = { ...damage, hidesEnd: true }
+  if (corruption !== null && end.corruption !== null) corruption = { ...corruption, isEndUnknown: true }
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
-  damage = earliestCorruption(damage, recoverEpochs(state, end, epochsKnown))
+  corruption = earliestCorruption(corruption, recoverEpochs(state, end, epochsKnown))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)
-  damage = earliestCorruption(damage, recoverProducers(state, snapshots, end.offset, checkedFrom))
-  return { endOffset: end.offset, damage }
+  corruption = earliestCorruption(corruption, recoverProducers(state, snapshots, end.offset, checkedFrom))
+  return { endOffset: end.offset, corruption }
 }
 
 /**
@@ -101,7 +104,7 @@ function removeSnapshotsAbove(state: LogState, snapshots: readonly number[], end
   const lost = snapshots.filter((offset) => offset > endOffset)
   if (lost.length === 0) return
   removeSnapshots(state, lost)
-  state.environment.disk.syncDirectorySync(state.folder)
+  state.environment.disk.syncDirectorySync(state.dir)
 }
 
 /**
@@ -278,7 +281,7 @@ function truncateTornTail(state: LogState, index: number, scanned: ScanResult): 
   const { segments, environment } = state
   const segment = segments.at(index)
   if (segment === undefined) return
-  environment.events.warn('Truncated a torn log tail after an unclean shutdown', {
+  environment.logger.warn('Truncated a torn log tail after an unclean shutdown', {
     topic: state.topic,
     partition: state.partition,
     offset: scanned.nextOffset,
@@ -300,14 +303,14 @@ function truncateTornTail(state: LogState, index: number, scanned: ScanResult): 
   // Keep the snapshot at the new log end. After retention, it may be the only record of the producers.
   state.snapshotOffset = scanned.nextOffset
   deleteSegmentFiles(state, later)
-  environment.disk.syncDirectorySync(state.folder)
+  environment.disk.syncDirectorySync(state.dir)
 }
 
 interface LogEnd {
   readonly offset: number
   /** The epoch of the last batch, or -1 if the active segment is empty. */
   readonly lastEpoch: number
-  readonly damage: LogCorruption | null
+  readonly corruption: LogCorruption | null
 }
 
 /** A crash between the renames of a swap can leave a segment without indexes. */
@@ -323,7 +326,7 @@ function rebuildMissingIndexes(state: LogState): void {
 /** Finds the log end by scanning the active segment from its last index entry. */
 function findEnd(state: LogState): LogEnd {
   const { active } = state.segments
-  if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, damage: null }
+  if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, corruption: null }
   const last = active.offsetIndex.last
   const isPlausible = last !== null && last.position > 0 && last.position < active.writtenBytes
   let lastEpoch = -1
@@ -338,9 +341,9 @@ function findEnd(state: LogState): LogEnd {
     scanned = scanHeaders(active, buffers, 0, recordEpoch)
   }
   const { nextOffset: offset, fault: reason } = scanned
-  if (reason === null) return { offset, lastEpoch, damage: null }
-  const damage = { offset: validPrefixEnd(active, buffers), reason, hidesEnd: true }
-  return { offset, lastEpoch, damage }
+  if (reason === null) return { offset, lastEpoch, corruption: null }
+  const corruption = { offset: validPrefixEnd(active, buffers), reason, isEndUnknown: true }
+  return { offset, lastEpoch, corruption }
 }
 
 /**
@@ -373,13 +376,13 @@ export function repairFirstEpoch(state: LogState): LogCorruption | null {
 /** Rebuilds the epochs from the batches, from the log start offset on. Returns any corruption found. */
 function replayEpochs(state: LogState): LogCorruption | null {
   const { segments, environment, logStartOffset } = state
-  let damage: LogCorruption | null = null
+  let corruption: LogCorruption | null = null
   for (const segment of segments.from(logStartOffset)) {
     const scanned = scanHeaders(segment, environment.buffers, 0, (info) => {
       recoverEpoch(state, info)
       return true
     })
-    damage ??= corruptionFoundBy(scanned, segment, environment.buffers)
+    corruption ??= corruptionFoundBy(scanned, segment, environment.buffers)
   }
-  return damage
+  return corruption
 }

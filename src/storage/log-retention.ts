@@ -15,7 +15,7 @@ export interface RetainedLog {
   readonly state: LogState
   readonly syncer: LogSyncer
   /** Null unless the log is corrupt. */
-  readonly damage: unknown
+  readonly corruption: unknown
   roll(nowMs: number): void
 }
 
@@ -51,10 +51,10 @@ function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): Reten
 
 /** Returns the number of bytes freed. Throws `DiskError`. */
 export function applyRetention(log: RetainedLog, nowMs: number): number {
-  const { state, syncer, damage } = log
+  const { state, syncer, corruption } = log
   // Skip this round while appends are queued.
   if (state.writtenOffset !== state.logEndOffset) return 0
-  const plan = verifiedPlan(state, damage !== null, nowMs)
+  const plan = verifiedPlan(state, corruption !== null, nowMs)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
   if (plan.rollsFirst) log.roll(nowMs)
   const { segments, environment } = state
@@ -63,7 +63,7 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
     // The name of the active segment preserves the log end offset, so it must be durable before the others
     // are deleted.
     active.createFile()
-    environment.disk.syncDirectorySync(state.folder)
+    environment.disk.syncDirectorySync(state.dir)
   }
   syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
   const deleted = segments.all.slice(0, plan.deleteCount)
@@ -78,7 +78,7 @@ export function applyRetention(log: RetainedLog, nowMs: number): number {
   syncer.markDirChanged()
   deleteSegmentFiles(state, deleted)
   environment.checkpointsChanged()
-  environment.events.info('Deleted segments past retention', {
+  environment.logger.info('Deleted segments past retention', {
     topic: state.topic,
     partition: state.partition,
     segments: deleted.length,

@@ -12,7 +12,7 @@ export interface LogState {
   readonly topic: string
   readonly partition: number
   /** The path of the partition directory. It changes when the log is deleted or a future log is promoted. */
-  folder: string
+  dir: string
   config: LogConfig
   readonly segments: SegmentList
   readonly epochs: LeaderEpochCache
@@ -25,7 +25,7 @@ export interface LogState {
   /** The offset of the newest producer snapshot, or -1. */
   snapshotOffset: number
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
-  isNew: boolean
+  hasNewMarker: boolean
   /** A reader recently reached the log end, so new appends are worth caching. */
   hasTailReader: boolean
   /** Counts truncations, so that asynchronous work can detect that its view is stale. */
@@ -33,19 +33,19 @@ export interface LogState {
 }
 
 export function pathIn(state: LogState, name: string): string {
-  return joinPath(state.folder, name)
+  return joinPath(state.dir, name)
 }
 
 /**
  * Updates all paths after the partition directory was renamed. Pending work must use the new path, because a
  * new log may take the old one. Open files stay open.
  */
-export function onDirRenamed(state: LogState, folder: string): void {
-  const renamed = (path: string): string => folder + path.slice(state.folder.length)
+export function onDirRenamed(state: LogState, dir: string): void {
+  const renamed = (path: string): string => dir + path.slice(state.dir.length)
   for (const segment of state.segments.all)
     for (const file of segment.pooledFiles()) file.onRenamed(renamed(file.path))
   state.epochFile.onRenamed(renamed(state.epochFile.path))
-  state.folder = folder
+  state.dir = dir
 }
 
 /** Offsets are int64 on the wire and numbers here. A value beyond 2^53 comes from a bug or an attack. */

@@ -8,7 +8,7 @@
 import type { Timer } from '../runtime/clock.ts'
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
-import { awaitAll, isPassing } from './disk-failures.ts'
+import { awaitAll, isTransient } from './disk-failures.ts'
 import { syncTopicId } from './log-files.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
@@ -150,10 +150,10 @@ export class LogSyncer {
   }
 
   #jobs({ segments, dirEntries, parentDir, topicId }: SyncWork): Job[] {
-    const { disk, folderNames } = this.#state.environment
+    const { disk, directorySyncer } = this.#state.environment
     const jobs: Job[] = segments.map((segment) => (done) => this.#syncSegment(segment, done))
-    if (dirEntries) jobs.push((done) => disk.syncDirectory(this.#state.folder, done))
-    if (parentDir) jobs.push((done) => folderNames.request(done))
+    if (dirEntries) jobs.push((done) => disk.syncDirectory(this.#state.dir, done))
+    if (parentDir) jobs.push((done) => directorySyncer.request(done))
     if (topicId) jobs.push((done) => syncTopicId(this.#state, done))
     if (jobs.length === 0) jobs.push((done) => done(null))
     return jobs
@@ -171,7 +171,7 @@ export class LogSyncer {
     this.#state.environment.syncs.release()
     this.#isSyncing = false
     if (error === null) this.#onSyncSucceeded(target)
-    else if (isPassing(error)) this.#retryLater(work)
+    else if (isTransient(error)) this.#retryLater(work)
     else this.stop()
     this.#runIdleWaiters()
   }

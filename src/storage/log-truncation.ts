@@ -11,7 +11,7 @@
 import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import { nextOffsetOf } from './batch-facts.ts'
-import { awaitAll, isPassing, toDiskError } from './disk-failures.ts'
+import { awaitAll, isTransient, toDiskError } from './disk-failures.ts'
 import type { RecoveryPointTracker } from './log-checkpointing.ts'
 import { saveEpochs } from './log-files.ts'
 import { assertOffset, type LogState } from './log-state.ts'
@@ -26,10 +26,10 @@ import { corruptionFoundBy, type ScanResult, scanHeaders } from './segment-scan.
 export interface TruncatedLog {
   readonly state: LogState
   readonly syncer: LogSyncer
-  readonly checkpointing: RecoveryPointTracker
+  readonly recoveryTracker: RecoveryPointTracker
   readonly isOffline: boolean
   readonly isClosing: boolean
-  readonly damage: LogCorruption | null
+  readonly corruption: LogCorruption | null
 }
 
 export interface TruncatorOwner {
@@ -72,8 +72,8 @@ export class LogTruncator {
   }
 
   #begin(offset: number, done: (isTruncated: boolean) => void): void {
-    const { state, syncer, isOffline, isClosing, damage } = this.#log
-    const isAbove = offset >= state.logEndOffset && damage === null
+    const { state, syncer, isOffline, isClosing, corruption } = this.#log
+    const isAbove = offset >= state.logEndOffset && corruption === null
     // Remove epochs that start at or above the offset, even if no record is removed (KAFKA-10706).
     if (isAbove) state.epochs.truncateFromEnd(offset)
     if (isAbove || isOffline || isClosing) {
@@ -82,13 +82,13 @@ export class LogTruncator {
     }
     let plan: TruncationPlan | RejectedTruncation
     try {
-      plan = planTruncation(state, offset, damage !== null)
+      plan = planTruncation(state, offset, corruption !== null)
     } catch (error) {
       this.#retryOrFail(toDiskError(error), () => this.#begin(offset, done), done)
       return
     }
     if (plan.type === 'rejected') {
-      this.#owner.onCorruption(plan.damage.offset, plan.damage.reason)
+      this.#owner.onCorruption(plan.corruption.offset, plan.corruption.reason)
       this.#end(() => done(false))
       return
     }
@@ -115,9 +115,9 @@ export class LogTruncator {
 
   /** `found` is the corruption that the truncation itself detected. */
   #updateCorruption(found: LogCorruption | null): void {
-    const { state, damage } = this.#log
+    const { state, corruption } = this.#log
     // Corruption below the new log end offset remains.
-    if (damage !== null && damage.offset >= state.logEndOffset) this.#owner.clearCorruption()
+    if (corruption !== null && corruption.offset >= state.logEndOffset) this.#owner.clearCorruption()
     if (found !== null) this.#owner.onCorruption(found.offset, found.reason)
   }
 
@@ -128,13 +128,13 @@ export class LogTruncator {
 
   #execute(job: TruncationJob, done: (isTruncated: boolean) => void): void {
     const { recoveryPoint, removesFiles, truncate } = job
-    const { state, checkpointing } = this.#log
+    const { state, recoveryTracker } = this.#log
     const startBefore = state.logStartOffset
-    checkpointing.lowerRecoveryPoint(recoveryPoint, () => {
+    recoveryTracker.lowerRecoveryPoint(recoveryPoint, () => {
       if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
       state.truncationCount++
       this.#owner.clearReadCursors()
-      const failure = checkpointing.runTruncation(truncate)
+      const failure = recoveryTracker.runTruncation(truncate)
       // The steps are idempotent, so a retry repeats all of them.
       if (failure !== null) return this.#retryOrFail(failure, () => this.#execute(job, done), done)
       if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
@@ -148,7 +148,7 @@ export class LogTruncator {
   }
 
   #retryOrFail(failure: DiskError, retry: () => void, done: (isTruncated: boolean) => void): void {
-    if (isPassing(failure)) {
+    if (isTransient(failure)) {
       this.#log.state.environment.clock.schedule(limits.syncRetryMs, retry)
       return
     }
@@ -186,7 +186,7 @@ type TruncationPlan = Restart | Shortening
  */
 interface RejectedTruncation {
   readonly type: 'rejected'
-  readonly damage: LogCorruption
+  readonly corruption: LogCorruption
 }
 
 interface LargestTimestamp {
@@ -218,8 +218,8 @@ function planTruncation(
   // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
   // committed offsets, which this replica would assign again as leader.
   if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
-  const damage = corruptionFoundBy(retained, last, environment.buffers)
-  return damage === null ? plan : { type: 'rejected', damage }
+  const corruption = corruptionFoundBy(retained, last, environment.buffers)
+  return corruption === null ? plan : { type: 'rejected', corruption }
 }
 
 /** The segment that becomes active. */
@@ -289,7 +289,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
   const { segments, environment, topic, partition, highWatermark } = state
   const { last, endOffset } = plan
   if (endOffset < highWatermark)
-    environment.events.warn('Truncating the log below its high watermark', {
+    environment.logger.warn('Truncating the log below its high watermark', {
       topic,
       partition,
       offset: endOffset,
@@ -321,7 +321,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
   // whole log.
   const isUndone = !plan.removesFiles && state.producers.truncateTo(endOffset)
   const found = isUndone ? null : replayProducers(state, loadSnapshot(state, snapshots, endOffset))
-  environment.logCut(topic, partition, endOffset)
+  environment.onTruncated(topic, partition, endOffset)
   return found
 }
 
@@ -344,11 +344,11 @@ function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
   removeSnapshots(state, snapshotOffsets(state))
   const old = [...segments.all]
   for (const segment of old) syncer.forget(segment)
-  const fresh = Segment.fresh(environment.files, state.folder, offset, environment.clock.wallMs())
+  const fresh = Segment.fresh(environment.files, state.dir, offset, environment.clock.wallMs())
   deleteSegmentFiles(state, old)
   segments.resetTo(fresh)
   fresh.createFile()
-  environment.disk.syncDirectorySync(state.folder)
+  environment.disk.syncDirectorySync(state.dir)
   state.epochs.clear()
   state.producers.clear()
   state.snapshotOffset = -1
@@ -357,7 +357,7 @@ function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
   state.writtenOffset = offset
   state.highWatermark = offset
   syncer.restartAt(offset)
-  environment.logCut(state.topic, state.partition, offset)
+  environment.onTruncated(state.topic, state.partition, offset)
 }
 
 /**
@@ -387,8 +387,8 @@ function syncTruncation(
 /** Retries while no file descriptor is available. */
 function syncDir(state: LogState, done: (error: DiskError | null) => void): void {
   const { disk, clock } = state.environment
-  disk.syncDirectory(state.folder, (error) => {
-    if (error !== null && isPassing(error)) clock.schedule(limits.syncRetryMs, () => syncDir(state, done))
+  disk.syncDirectory(state.dir, (error) => {
+    if (error !== null && isTransient(error)) clock.schedule(limits.syncRetryMs, () => syncDir(state, done))
     else done(error)
   })
 }

@@ -2,7 +2,7 @@
 import type { DiskError } from '../runtime/disk.ts'
 import { Compaction, type CompactionResult, cleanableSegments, MalformedBatchError } from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
 import { syncEpochs } from './log-files.ts'
 import { applyRetention } from './log-retention.ts'
 import type { LogState } from './log-state.ts'
@@ -17,7 +17,7 @@ export interface CleanedLog {
   readonly isClosing: boolean
   /** A truncation is pending, and the checkpoints may already be lowered. */
   readonly isTruncating: boolean
-  readonly damage: unknown
+  readonly corruption: unknown
   readonly lastStableOffset: number
   readonly durableOffset: number
   roll(nowMs: number): void
@@ -51,7 +51,7 @@ export class LogCleanup {
   }
 
   #onDiskError(error: DiskError): void {
-    if (!isPassing(error)) this.#owner.diskFailed(error)
+    if (!isTransient(error)) this.#owner.diskFailed(error)
   }
 
   /** Returns the number of bytes freed. */
@@ -65,8 +65,8 @@ export class LogCleanup {
 
   /** Returns null if the log is not compacted, or cannot be compacted now. */
   planCleaning(cleanedOffset: number | null): CleaningPlan | null {
-    const { state, damage, lastStableOffset, durableOffset } = this.#log
-    if (!state.config.compacts || damage !== null) return null
+    const { state, corruption, lastStableOffset, durableOffset } = this.#log
+    if (!state.config.compacts || corruption !== null) return null
     if (this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({
@@ -105,7 +105,7 @@ export class LogCleanup {
   #suspendCompaction({ offset, message: reason }: MalformedBatchError): void {
     const { topic, partition, environment } = this.#log.state
     this.#malformedOffset = offset
-    environment.events.error('Suspended compaction: the log has a batch with malformed records', {
+    environment.logger.error('Suspended compaction: the log has a batch with malformed records', {
       topic,
       partition,
       offset,

@@ -9,7 +9,7 @@ import type { DiskError } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { RecordsMemory } from './append-outcome.ts'
 import type { BatchInfo } from './batch-facts.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
 import type { LogEnvironment } from './log-environment.ts'
 import type { ProducerChange } from './producer-state.ts'
 import type { Segment } from './segment.ts'
@@ -145,7 +145,7 @@ export class LogWriter {
   #fail(run: QueuedAppend[], error: DiskError): void {
     const segment = run[0]?.segment
     let cause = error
-    if (isPassing(error) && segment !== undefined) {
+    if (isTransient(error) && segment !== undefined) {
       try {
         // Remove what a short write left, or it would corrupt the segment. If the file could not be opened,
         // nothing was written, and there is no descriptor to check with.

@@ -7,12 +7,12 @@
 
 import { errorCode } from '../protocol/errors.ts'
 import { DiskError } from '../runtime/disk.ts'
-import { type AppendOptions, type AppendOutcome, refuse } from './append-outcome.ts'
+import { type AppendOptions, type AppendOutcome, appendFailure } from './append-outcome.ts'
 import { LogAppender } from './log-appender.ts'
 import { RecoveryPointTracker } from './log-checkpointing.ts'
 import type { LogConfig } from './log-config.ts'
 import { writeTopicId } from './log-files.ts'
-import { deafListener, type LogListener } from './log-listener.ts'
+import { type LogListener, noopListener } from './log-listener.ts'
 import { LogReader } from './log-reader.ts'
 import { advanceLogStart, type LogState, onDirRenamed } from './log-state.ts'
 import { LogSyncer } from './log-syncer.ts'
@@ -42,14 +42,14 @@ export interface OpenedState {
   /** The value to keep in the checkpoint file. */
   readonly recoveryPoint: number
   readonly isDirNew: boolean
-  readonly damage: LogCorruption | null
+  readonly corruption: LogCorruption | null
   readonly topicId: string | null
 }
 
 export class Log implements PartitionLog {
   readonly state: LogState
   #topicId: string | null
-  #listener: LogListener = deafListener
+  #listener: LogListener = noopListener
   #corruption: LogCorruption | null
   #isOffline = false
   #isRetired = false
@@ -60,8 +60,8 @@ export class Log implements PartitionLog {
   readonly syncer: LogSyncer
   readonly #appender: LogAppender
   readonly #reader: LogReader
-  readonly checkpointing: RecoveryPointTracker
-  readonly upkeep: LogCleanup
+  readonly recoveryTracker: RecoveryPointTracker
+  readonly cleanup: LogCleanup
   readonly #truncator: LogTruncator
   readonly #verifications = new TransactionVerifications()
   #durableWaiters: Array<{ offset: number; done: (durable: boolean) => void }> = []
@@ -70,7 +70,7 @@ export class Log implements PartitionLog {
     const { state } = opened
     this.state = state
     this.#topicId = opened.topicId
-    this.#corruption = opened.damage
+    this.#corruption = opened.corruption
     this.#writer = new LogWriter(state.environment, {
       written: (appends) => this.#onWritten(appends),
       rolledBack: (appends, error) => this.#onRolledBack(appends, error),
@@ -85,7 +85,7 @@ export class Log implements PartitionLog {
       for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onWritten(segment)
       this.syncer.markDirChanged()
     }
-    this.checkpointing = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, (error) =>
+    this.recoveryTracker = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, (error) =>
       this.#onDiskFailed(error),
     )
     const owner: CleanupOwner = {
@@ -93,7 +93,7 @@ export class Log implements PartitionLog {
       onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
       logStartMoved: () => this.#listener.logStartOffsetMoved(state.logStartOffset),
     }
-    this.upkeep = new LogCleanup(this, owner)
+    this.cleanup = new LogCleanup(this, owner)
     this.#truncator = new LogTruncator(this, {
       ...owner,
       whenIdle: (callback) => this.#whenIdle(callback),
@@ -102,7 +102,7 @@ export class Log implements PartitionLog {
         this.#corruption = null
       },
     })
-    this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.checkpointing)
+    this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.recoveryTracker)
     this.#reader = new LogReader(state, {
       log: this,
       onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
@@ -169,7 +169,7 @@ export class Log implements PartitionLog {
   get isOffline(): boolean {
     return this.#isOffline
   }
-  get damage(): LogCorruption | null {
+  get corruption(): LogCorruption | null {
     return this.#corruption
   }
   get isTruncating(): boolean {
@@ -194,9 +194,11 @@ export class Log implements PartitionLog {
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     const before = this.state.logEndOffset
     try {
-      if (this.isTruncating) throw new Error(`append to ${this.state.folder} during a truncation`)
-      if (this.#isOffline || this.isClosing) return refuse(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
-      if (this.#corruption !== null) return refuse(errorCode.KAFKA_STORAGE_ERROR, this.#corruption.reason)
+      if (this.isTruncating) throw new Error(`append to ${this.state.dir} during a truncation`)
+      if (this.#isOffline || this.isClosing)
+        return appendFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
+      if (this.#corruption !== null)
+        return appendFailure(errorCode.KAFKA_STORAGE_ERROR, this.#corruption.reason)
       return this.#appender.append(records, options)
     } finally {
       if (this.state.logEndOffset === before) options.released?.()
@@ -207,12 +209,12 @@ export class Log implements PartitionLog {
     const { state } = this
     this.#persistedBeforeWrite = this.persistedOffset
     for (const append of appends) {
-      this.checkpointing.onWritten(append)
+      this.recoveryTracker.onWritten(append)
       state.writtenOffset = append.endOffset
     }
     const last = appends.at(-1)
     if (last !== undefined) this.syncer.onWritten(last.segment)
-    this.checkpointing.afterWrite()
+    this.recoveryTracker.afterWrite()
     for (const append of appends) {
       state.environment.recentAppends.add(state, append)
       append.released?.()
@@ -239,17 +241,17 @@ export class Log implements PartitionLog {
     state.logStartOffset = Math.min(state.logStartOffset, state.logEndOffset)
     this.setHighWatermark(state.highWatermark)
     state.epochs.truncateFromEnd(first.baseOffset)
-    this.checkpointing.onRolledBack(first.baseOffset)
+    this.recoveryTracker.onRolledBack(first.baseOffset)
     for (const append of appends) append.released?.()
     const { topic, partition, environment } = state
     const { code } = error
-    environment.appendsTakenBack.tell({ topic, partition, fromOffset: first.baseOffset, code })
+    environment.rollbackWarnings.warn({ topic, partition, fromOffset: first.baseOffset, code })
     this.#failDurableWaiters(first.baseOffset)
     this.#listener.failed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
   }
 
   #onDurable(offset: number): void {
-    this.checkpointing.onDurable()
+    this.recoveryTracker.onDurable()
     this.#listener.durable(offset)
     if (this.#durableWaiters.length === 0) return
     const ready = this.#durableWaiters.filter((waiter) => waiter.offset <= offset)
@@ -284,9 +286,9 @@ export class Log implements PartitionLog {
    */
   retire(): void {
     this.#isRetired = true
-    this.#listener = deafListener
+    this.#listener = noopListener
     this.state.epochFile.abandon()
-    this.goOffline(new DiskError('ENOENT', this.state.folder, 'the partition is deleted'))
+    this.goOffline(new DiskError('ENOENT', this.state.dir, 'the partition is deleted'))
   }
 
   /**
@@ -296,15 +298,15 @@ export class Log implements PartitionLog {
   renameDir(dir: string): boolean {
     const { state } = this
     if (state.epochFile.isWriting || this.syncer.isSyncing) return false
-    state.environment.disk.rename(state.folder, dir)
+    state.environment.disk.rename(state.dir, dir)
     onDirRenamed(state, dir)
     return true
   }
 
   #onCorruption(offset: number, reason: string): void {
     if (this.#corruption !== null && this.#corruption.offset <= offset) return
-    this.#corruption = { offset, reason, hidesEnd: this.#corruption?.hidesEnd === true }
-    this.state.environment.events.error('log is damaged', {
+    this.#corruption = { offset, reason, isEndUnknown: this.#corruption?.isEndUnknown === true }
+    this.state.environment.logger.error('Log is corrupt: appends fail, and so do reads from this offset on', {
       topic: this.topic,
       partition: this.partition,
       offset,
@@ -429,7 +431,7 @@ export class Log implements PartitionLog {
   roll(nowMs: number): void {
     if (this.state.segments.active.sizeBytes === 0) return
     this.#appender.roll(this.state.logEndOffset, nowMs, [])
-    this.checkpointing.afterWrite()
+    this.recoveryTracker.afterWrite()
   }
 
   /** Syncs the log, writes its indexes, producer snapshot and epochs, and closes its files. */
@@ -447,7 +449,7 @@ export class Log implements PartitionLog {
         done()
       }
       const finish = (): void => {
-        if (this.#corruption === null) this.checkpointing.finish(end)
+        if (this.#corruption === null) this.recoveryTracker.finish(end)
         else end()
       }
       // A log that never had a record has nothing to lose, unless it starts above 0. Any other log must sync

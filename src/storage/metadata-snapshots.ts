@@ -45,7 +45,7 @@ export interface SnapshotContent {
 
 export interface Snapshot extends SnapshotId, SnapshotContent {}
 
-export interface SnapshotPiece {
+export interface SnapshotChunk {
   readonly bytes: Buffer
   readonly isLast: boolean
 }
@@ -180,7 +180,7 @@ export class MetadataSnapshots {
   }
 
   /** Reads a chunk for FetchSnapshot. Returns null if it cannot be read. */
-  readPiece(id: SnapshotId, position: number, sizeBytesMax: number): Promise<SnapshotPiece | null> {
+  readChunk(id: SnapshotId, position: number, sizeBytesMax: number): Promise<SnapshotChunk | null> {
     return new Promise((resolve) => {
       let file: DiskFile
       try {
@@ -202,7 +202,7 @@ export class MetadataSnapshots {
   }
 
   /** Writes a fetched chunk to a temporary file. Position 0 restarts the file. Rejects with a `DiskError`. */
-  keepPiece(id: SnapshotId, position: number, bytes: Buffer): Promise<void> {
+  writeFetchedChunk(id: SnapshotId, position: number, bytes: Buffer): Promise<void> {
     return new Promise((resolve, reject) => {
       const file = this.#disk.open(this.#fetchedTempPath(id), 'create')
       if (position === 0) file.truncateSync(0)
@@ -221,7 +221,7 @@ export class MetadataSnapshots {
    * Validates the fetched snapshot and gives it its final name. If it is invalid, removes it and returns
    * null.
    */
-  async installKept(id: SnapshotId): Promise<Snapshot | null> {
+  async installFetched(id: SnapshotId): Promise<Snapshot | null> {
     const tempPath = this.#fetchedTempPath(id)
     const bytes = readSmallFile(this.#disk, tempPath)
     const content = bytes === null ? null : decodeSnapshot(bytes)

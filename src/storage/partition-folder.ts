@@ -2,8 +2,13 @@
 import { type Disk, joinPath } from '../runtime/disk.ts'
 import type { Random } from '../runtime/random.ts'
 import type { LogDirectory } from './directories/log-directory.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
-import { DIR_NAME_LENGTH_MAX, type FolderName, folderName, suffixedFolderName } from './folder-names.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
+import {
+  DIR_NAME_LENGTH_MAX,
+  type PartitionDirName,
+  partitionDirName,
+  suffixedDirName,
+} from './folder-names.ts'
 import type { Log } from './log.ts'
 import { readTopicId } from './log-files.ts'
 import { removeNewMarker } from './stale-lines.ts'
@@ -17,15 +22,15 @@ interface DirWorld {
  * Renames an unknown directory that has the partition's name to `-stray`, so that a new log never writes into
  * it. Throws `DiskError`.
  */
-export function clearTheWay(
+export function moveStrayDirAside(
   { disk, random }: DirWorld,
   directoryPath: string,
   topic: string,
   partition: number,
 ): void {
-  const dir = joinPath(directoryPath, folderName(topic, partition))
+  const dir = joinPath(directoryPath, partitionDirName(topic, partition))
   if (disk.status(dir) === null) return
-  const aside = suffixedFolderName(topic, partition, 'stray', random.bytes(16).toString('hex'))
+  const aside = suffixedDirName(topic, partition, 'stray', random.bytes(16).toString('hex'))
   disk.rename(dir, joinPath(directoryPath, aside))
 }
 
@@ -33,13 +38,13 @@ export function clearTheWay(
  * Renames a future log to the partition's directory. Returns false if the caller must retry, for example
  * while the checkpoint files have entries of an earlier log, or if the log directory has failed.
  */
-export function nameCopy(world: DirWorld, directory: LogDirectory, future: Log): boolean {
+export function renameFutureDir(world: DirWorld, directory: LogDirectory, future: Log): boolean {
   const { topic, partition, state } = future
-  const name = folderName(topic, partition)
+  const name = partitionDirName(topic, partition)
   const dir = joinPath(directory.path, name)
   try {
     // After a failed sync, the directory already has its new name.
-    if (state.folder !== dir) {
+    if (state.dir !== dir) {
       if (directory.staleLines.has(name)) {
         // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
         directory.environment.checkpointsChanged()
@@ -48,14 +53,14 @@ export function nameCopy(world: DirWorld, directory: LogDirectory, future: Log):
       }
       // For the same reason, remove a marker that startup added when it found the directory empty.
       removeNewMarker(world.disk, state)
-      clearTheWay(world, directory.path, topic, partition)
+      moveStrayDirAside(world, directory.path, topic, partition)
       if (!future.renameDir(dir)) return false
     }
     world.disk.syncDirectorySync(directory.path)
     return true
   } catch (thrown) {
     const error = toDiskError(thrown)
-    if (!isPassing(error)) directory.fail(error)
+    if (!isTransient(error)) directory.fail(error)
     return false
   }
 }
@@ -64,10 +69,10 @@ export function nameCopy(world: DirWorld, directory: LogDirectory, future: Log):
  * Returns the full topic name of a directory. The name of a future directory may hold only a prefix of a long
  * topic name. The current log with the same topic id has the rest. Throws `DiskError`.
  */
-export function wholeTopicOf(
+export function fullTopicName(
   disk: Disk,
   dir: string,
-  { topic, partition, kind }: FolderName,
+  { topic, partition, kind }: PartitionDirName,
   currentLogs: Iterable<Log>,
 ): string {
   const name = dir.slice(dir.lastIndexOf('/') + 1)

@@ -24,7 +24,7 @@ export interface LogCorruption {
   readonly offset: number
   readonly reason: string
   /** The log may have been longer than its log end offset now shows. */
-  readonly hidesEnd: boolean
+  readonly isEndUnknown: boolean
 }
 
 /** An active producer, for DescribeProducers. */
@@ -70,7 +70,7 @@ export interface PartitionLog {
   readonly sizeBytes: number
   readonly segmentCount: number
   readonly isOffline: boolean
-  readonly damage: LogCorruption | null
+  readonly corruption: LogCorruption | null
 
   /** Replaces the previous listener. */
   setListener(listener: LogListener): void

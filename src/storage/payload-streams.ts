@@ -20,7 +20,7 @@ import {
   withPayload,
 } from './batch-records.ts'
 import { collectChunks, decodeChunks, encodeChunks } from './payload-codecs.ts'
-import { SyncSlots } from './sync-slots.ts'
+import { Semaphore } from './sync-slots.ts'
 
 export interface Rewrite extends EncodeOptions {
   readonly codec: CompressionCodec
@@ -32,7 +32,7 @@ export interface Rewrite extends EncodeOptions {
 
 export class PayloadStreams {
   readonly #pool: CodecPool | undefined
-  readonly #slots = new SyncSlots(limits.payloadStreamsMax)
+  readonly #slots = new Semaphore(limits.payloadStreamsMax)
   readonly #clock: Clock
   /** When the first stream ran in this turn of the event loop. */
   #sliceStartMs: number | null = null

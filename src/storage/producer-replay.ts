@@ -12,7 +12,7 @@ import { readTransactionMarker } from './transaction-marker-record.ts'
 /** The offsets of the producer snapshots among `files`, newest first. */
 export function snapshotOffsets(
   state: LogState,
-  files: readonly { readonly name: string }[] = state.environment.disk.list(state.folder),
+  files: readonly { readonly name: string }[] = state.environment.disk.list(state.dir),
 ): number[] {
   const offsets: number[] = []
   for (const file of files) {
@@ -136,8 +136,8 @@ export function replayProducers(
         return true
       },
     })
-    const damage = corruptionFoundBy(scanned, segment, environment.buffers)
-    if (damage !== null) return damage
+    const corruption = corruptionFoundBy(scanned, segment, environment.buffers)
+    if (corruption !== null) return corruption
   }
   state.producers.onHighWatermark(state.highWatermark)
   return null

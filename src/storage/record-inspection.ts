@@ -8,7 +8,7 @@ import { errorCode } from '../protocol/errors.ts'
 import { BatchField, NO_TIMESTAMP, refreshCrc } from '../protocol/records/batch.ts'
 import type { RecordVisitor, ScannedRecord } from '../protocol/records/record-scanner.ts'
 import { limits } from '../runtime/limits.ts'
-import { type AppendFailure, type RecordError, refuse } from './append-outcome.ts'
+import { type AppendFailure, appendFailure, type RecordError } from './append-outcome.ts'
 import type { BatchInfo } from './batch-facts.ts'
 import type { ScanResult } from './batch-records.ts'
 import type { LogConfig } from './log-config.ts'
@@ -58,11 +58,11 @@ export class RecordValidator implements RecordVisitor {
    * retention and time lookups rely on that header field, and some clients leave it at -1.
    */
   finish(scan: ScanResult, batch: Buffer, info: BatchInfo): AppendFailure | null {
-    if (!scan.ok) return refuse(SCAN_ERROR_CODES[scan.failure], scan.reason)
+    if (!scan.ok) return appendFailure(SCAN_ERROR_CODES[scan.failure], scan.reason)
     const [first] = this.#errors
     if (first !== undefined) {
       const code = this.#hasInvalidTimestamp ? errorCode.INVALID_TIMESTAMP : errorCode.INVALID_RECORD
-      return refuse(code, `One or more records have been rejected. ${first.message}`, this.#errors)
+      return appendFailure(code, `One or more records have been rejected. ${first.message}`, this.#errors)
     }
     if (info.maxTimestampMs !== this.#maxTimestampMs) {
       writeTimestamp(batch, this.#maxTimestampMs, BatchField.MAX_TIMESTAMP)

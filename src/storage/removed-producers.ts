@@ -5,7 +5,7 @@
  * possibly unsynced. Without it, a producer that continues would look new or out of order (KIP-98). A log
  * that still has all of its batches needs no such sync.
  */
-import { asSyncFailure, attempt, isPassing, toDiskError } from './disk-failures.ts'
+import { asSyncFailure, catchDiskError, isTransient, toDiskError } from './disk-failures.ts'
 import { readSnapshot, writeSnapshot } from './log-files.ts'
 import { type LogState, pathIn } from './log-state.ts'
 import type { ProducerEntry } from './producer-entry.ts'
@@ -26,7 +26,7 @@ export function syncLogStartSnapshot(state: LogState, offset: number): void {
   try {
     if (saved === null) writeSnapshot(state, offset, encodeProducerSnapshot(entries))
   } catch (error) {
-    if (!isPassing(toDiskError(error))) throw error
+    if (!isTransient(toDiskError(error))) throw error
     return
   }
   syncSnapshot(state, offset)
@@ -35,11 +35,11 @@ export function syncLogStartSnapshot(state: LogState, offset: number): void {
 function syncSnapshot(state: LogState, offset: number): void {
   const { disk } = state.environment
   const file = disk.open(pathIn(state, segmentFileName(offset, 'snapshot')), 'read-write')
-  const failure = attempt(() => file.syncSync())
+  const failure = catchDiskError(() => file.syncSync())
   file.close()
   // Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped.
   if (failure !== null) throw asSyncFailure(failure)
-  disk.syncDirectorySync(state.folder)
+  disk.syncDirectorySync(state.dir)
 }
 
 /**
@@ -65,12 +65,12 @@ export function restoreLogStartSnapshot(state: LogState, later: readonly number[
   const saved = readSnapshot(state, baseOffset)
   const entries = saved ?? deriveEntriesAt(state, baseOffset, later)
   if (entries.length === 0) return
-  const failure = attempt(() => {
+  const failure = catchDiskError(() => {
     if (saved === null) writeSnapshot(state, baseOffset, encodeProducerSnapshot(entries))
     // The process that wrote the snapshot may have died before syncing it.
     syncSnapshot(state, baseOffset)
   })
-  if (failure !== null && !isPassing(failure)) throw failure
+  if (failure !== null && !isTransient(failure)) throw failure
 }
 
 /** Derives the producer state at `offset` from later state, and loads it if no snapshot was loaded. */

@@ -9,7 +9,7 @@
 import type { Clock } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
 import type { LogManager } from './directories/log-manager.ts'
-import { attempt, isPassing } from './disk-failures.ts'
+import { catchDiskError, isTransient } from './disk-failures.ts'
 import type { Log } from './log.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { producersAsOf } from './producer-replay.ts'
@@ -73,7 +73,7 @@ export class ReplicaMove {
     const source = this.#manager.log(this.#topic, this.#partition)
     const future = this.#manager.futureLog(this.#topic, this.#partition)
     const hasBothLogs = source !== null && future !== null && future === this.#future
-    if (!hasBothLogs || source.isOffline || future.isOffline || source.damage !== null) {
+    if (!hasBothLogs || source.isOffline || future.isOffline || source.corruption !== null) {
       this.#end({ kind: 'given-up', reason: 'a log is deleted, offline or corrupt' })
       return
     }
@@ -115,8 +115,8 @@ export class ReplicaMove {
 
   /** Returns whether `work` succeeded. A fatal disk error fails the log's directory. */
   #tryRun(log: Log, work: () => void): boolean {
-    const failure = attempt(work)
-    if (failure !== null && !isPassing(failure)) log.state.environment.directoryFailed(failure)
+    const failure = catchDiskError(work)
+    if (failure !== null && !isTransient(failure)) log.state.environment.directoryFailed(failure)
     return failure === null
   }
 

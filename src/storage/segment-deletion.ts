@@ -3,7 +3,7 @@
  * `file.delete.delay.ms` so that reads in flight can finish.
  */
 import { type Disk, DiskError } from '../runtime/disk.ts'
-import { isPassing, toDiskError } from './disk-failures.ts'
+import { isTransient, toDiskError } from './disk-failures.ts'
 import { type LogState, pathIn } from './log-state.ts'
 import type { PooledFile } from './open-files.ts'
 import type { Segment } from './segment.ts'
@@ -45,16 +45,16 @@ function renameOrRemove(disk: Disk, file: PooledFile): void {
   try {
     disk.rename(file.path, deleted)
   } catch (error) {
-    if (!isPassing(toDiskError(error))) throw error
+    if (!isTransient(toDiskError(error))) throw error
     disk.remove(file.path)
   }
   file.onRenamed(deleted)
 }
 
 function removeLater(state: LogState, segments: readonly Segment[], paths: readonly string[]): void {
-  const { clock, disk, events } = state.environment
+  const { clock, disk, logger } = state.environment
   // The partition directory may be renamed before the timer fires.
-  const names = paths.map((path) => path.slice(state.folder.length + 1))
+  const names = paths.map((path) => path.slice(state.dir.length + 1))
   clock.schedule(state.config.fileDeleteDelayMs, () => {
     for (const segment of segments) segment.closeFiles()
     try {
@@ -62,7 +62,7 @@ function removeLater(state: LogState, segments: readonly Segment[], paths: reado
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       // The files no longer belong to the log, so the log directory stays online.
-      events.warn('Could not remove a deleted segment; the next startup will retry', {
+      logger.warn('Could not remove a deleted segment; the next startup will retry', {
         path: error.path,
         code: error.code,
       })

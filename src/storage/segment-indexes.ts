@@ -73,7 +73,7 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
     if (scanned.fault !== null)
       segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
     if (isSealed) segment.seal()
-    state.environment.events.info('Rebuilt the indexes of a segment', { path: segment.log.path })
+    state.environment.logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return scanned.fault === null
   } catch (error) {
     if (error instanceof DiskError) return false

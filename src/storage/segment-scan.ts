@@ -80,7 +80,7 @@ export function corruptionFoundBy(
   return {
     offset: Math.min(scanned.nextOffset, validPrefixEnd(segment, buffers)),
     reason: `${scanned.fault} (${segment.log.path})`,
-    hidesEnd: false,
+    isEndUnknown: false,
   }
 }
 

@@ -59,7 +59,7 @@ export function finishSwaps(state: LogState): void {
   const unfinished = state.segments.all.filter(({ log }) => log.path.endsWith(SWAP))
   if (unfinished.length === 0) return
   for (const segment of unfinished) renameToLive(state, segment)
-  state.environment.disk.syncDirectorySync(state.folder)
+  state.environment.disk.syncDirectorySync(state.dir)
 }
 
 /**
@@ -79,7 +79,7 @@ export async function swapSegments(
   for (const file of files) rename(state, file, CLEANED, SWAP)
   // Do not yield between the first rename and the last. A restart would complete the swap and undo a
   // truncation that ran in between.
-  state.environment.disk.syncDirectorySync(state.folder)
+  state.environment.disk.syncDirectorySync(state.dir)
   state.segments.replace(replaced, cleaned)
   for (const segment of replaced) syncer.forget(segment)
   cleaned.indexesUnsynced = false

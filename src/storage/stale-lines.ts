@@ -18,10 +18,10 @@ export function markAsNew(disk: Disk, dir: string): void {
 
 /** Call once the checkpoint files describe this log. Throws `DiskError`. */
 export function removeNewMarker(disk: Disk, state: LogState): void {
-  if (!state.isNew) return
-  disk.remove(joinPath(state.folder, NEW_LOG_FILE))
-  disk.syncDirectorySync(state.folder)
-  state.isNew = false
+  if (!state.hasNewMarker) return
+  disk.remove(joinPath(state.dir, NEW_LOG_FILE))
+  disk.syncDirectorySync(state.dir)
+  state.hasNewMarker = false
 }
 
 /**
@@ -34,13 +34,13 @@ export function removeUnfinished(disk: Disk, dir: string): void {
   disk.removeDirectory(dir)
 }
 
-export class StaleLines {
+export class StaleCheckpoints {
   /** The directory names of the logs removed since the last checkpoint write started. */
   #removed = new Set<string>()
   /** The names that the write in flight is clearing. */
   #beingCleared = new Set<string>()
 
-  gone(name: string): void {
+  onLogRemoved(name: string): void {
     this.#removed.add(name)
   }
 
@@ -49,13 +49,13 @@ export class StaleLines {
     return this.#removed.has(name) || this.#beingCleared.has(name)
   }
 
-  writingBegins(): void {
+  onWriteStarted(): void {
     this.#beingCleared = this.#removed
     this.#removed = new Set()
   }
 
   /** `isComplete` is false if any file could not be written. */
-  writingEnds(isComplete: boolean): void {
+  onWriteEnded(isComplete: boolean): void {
     if (!isComplete) for (const name of this.#beingCleared) this.#removed.add(name)
     this.#beingCleared = new Set()
   }

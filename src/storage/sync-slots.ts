@@ -1,7 +1,7 @@
 /**
  * Limits concurrent work, for example so that the syncs of a slow disk do not occupy the whole thread pool.
  */
-export class SyncSlots {
+export class Semaphore {
   readonly #slotsMax: number
   #used = 0
   readonly #waiting: Array<() => void> = []

@@ -3,7 +3,7 @@ import { loadConfig } from '../../src/broker/config/load-config.ts'
 import { createBroker } from '../../src/broker/node/broker.ts'
 import { silentLog } from '../../src/runtime/log.ts'
 import type { Connection } from '../../src/runtime/network.ts'
-import { temporaryFolder } from '../../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-folder.ts'
 import { createNodeWorld } from '../../src/runtime/node/world.ts'
 import { noPeers } from '../../src/runtime/peers.ts'
 import { FakeSocket } from './network/support/fake-socket.ts'
@@ -16,7 +16,7 @@ it.each([
   [100_000, { 'max.connections': '10020' }, 10_020],
   [100_000, { 'max.connections': '20000', 'max.connections.per.ip': '10010' }, 10_010],
 ])('with %i descriptors and %j, accepts %i connections', async (descriptorsMax, configs, expected) => {
-  const folder = temporaryFolder('sluice-connections-')
+  const folder = temporaryDirectory('sluice-connections-')
   onTestFinished(folder.remove)
   const loaded = loadConfig({
     file: null,

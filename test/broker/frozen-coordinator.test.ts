@@ -1,7 +1,7 @@
 /** A broker that coordinates groups and leads the quorum, frozen for longer than its session and cut off from the others. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
-import { answeredError } from '../../src/client/client-error.ts'
+import { brokerError } from '../../src/client/client-error.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { offsetCommit } from '../../src/protocol/messages/offset-commit.ts'
@@ -22,7 +22,7 @@ async function commit(client: Cluster, node: number, groupId: string, offset: bi
   }
   const answer = await client.request(node, offsetCommit, request, { versionMax: GROUP_VERSION_BY_NAME })
   const code = answer.topics[0]?.partitions[0]?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR
-  if (code !== 0) throw answeredError(code, groupId)
+  if (code !== 0) throw brokerError(code, groupId)
 }
 
 /** The offset, or the error code below 0. */

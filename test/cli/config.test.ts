@@ -8,6 +8,6 @@ it.each(['config describe one -t broker', 'config alter one -t broker --set log.
   async (words) => {
     await using world = await startSimulation()
     const { errors, exitCode } = await sluiceIn(world, words)
-    expect([errors, exitCode]).toEqual([expect.stringContaining('"one" is not the id of a broker'), 1])
+    expect([errors, exitCode]).toEqual([expect.stringContaining('"one" is not a broker id'), 1])
   },
 )

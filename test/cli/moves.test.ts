@@ -1,6 +1,6 @@
 /** `sluice partition reassign` with a throttle: it is there for as long as something moves. */
 import { expect, it } from 'vitest'
-import { movesUnderWay } from '../../src/client/admin-cluster.ts'
+import { listReassignments } from '../../src/client/admin-cluster.ts'
 import { readConfigs } from '../../src/client/admin-configs.ts'
 import { createTopic, deleteTopic } from '../../src/client/admin-topics.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
@@ -65,7 +65,7 @@ it('throttles for as long as something moves, though it was told that it does no
     errors: expect.stringContaining('REQUEST_TIMED_OUT'),
     exitCode: 1,
   })
-  expect(await world.settled(movesUnderWay(other))).toEqual([])
+  expect(await world.settled(listReassignments(other))).toEqual([])
   expect(await throttledOf(world, 'orders')).toEqual([])
 })
 

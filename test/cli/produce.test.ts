@@ -17,7 +17,7 @@ it('tells of a refused batch while it waits for more lines', async () => {
   world.fail('Produce', { code: 'TOPIC_AUTHORIZATION_FAILED' })
   const { errors, exitCode } = await sluiceIn(world, 'produce orders', slowly())
   expect(exitCode).toBe(1)
-  expect(errors).toBe('sluice: orders-0: not allowed on that topic (TOPIC_AUTHORIZATION_FAILED)\n')
+  expect(errors).toBe('sluice: orders-0: not authorized to access the topic (TOPIC_AUTHORIZATION_FAILED)\n')
 })
 
 it('sends a line of a program that says nothing more for a while', async () => {

@@ -1,6 +1,6 @@
 /** Group administration under network faults. */
 import { expect, it } from 'vitest'
-import { deleteGroup, moveOffsets } from '../../src/client/admin-groups.ts'
+import { deleteGroup, resetOffsets } from '../../src/client/admin-groups.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
@@ -13,7 +13,7 @@ it('deletes a group even if the first response is lost', async () => {
   await simulation.settled(
     createTopic(admin, { name: 'orders', partitions: 1, replicationFactor: 1, configs: {} }),
   )
-  await simulation.settled(moveOffsets(admin, 'team', [{ topic: 'orders', partition: 0, offset: 7 }]))
+  await simulation.settled(resetOffsets(admin, 'team', [{ topic: 'orders', partition: 0, offset: 7 }]))
   simulation.links.cut('node-1', 'admin')
   const deleting = deleteGroup(admin, 'team')
   await simulation.pass(1_500)

@@ -1,6 +1,6 @@
 /** Group consumers across generations, rebalances and faults. */
 import { expect, it, vi } from 'vitest'
-import { deleteGroup, moveOffsets } from '../../src/client/admin-groups.ts'
+import { deleteGroup, resetOffsets } from '../../src/client/admin-groups.ts'
 import { addPartitions, deleteTopic } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Consumer, type ConsumerOptions, committedOffsets } from '../../src/client/consumer.ts'
@@ -185,7 +185,7 @@ it('survives a session timeout shorter than the default heartbeat interval', asy
 it('resumes at the committed offset after a partition error in OffsetFetch', async () => {
   await using world = await startSimulation({ topics: [TOPIC], records: { [TOPIC]: ['read', 'not read'] } })
   const client = world.client()
-  await world.settled(moveOffsets(client, 'team', [{ topic: TOPIC, partition: 0, offset: 1 }]))
+  await world.settled(resetOffsets(client, 'team', [{ topic: TOPIC, partition: 0, offset: 1 }]))
   const refused = {
     partitionIndex: 0,
     committedOffset: -1n,

@@ -22,7 +22,7 @@ afterAll(async () => {
 
 test('a broker is cordoned when all its online directories are', async () => {
   const cluster = connectTo(broker.bootstrap, 5_000)
-  expect(await cordon(cluster, 1, true)).toBe('told')
-  expect(await cordon(cluster, 1, false)).toBe('told')
+  expect(await cordon(cluster, 1, true)).toBe('applied')
+  expect(await cordon(cluster, 1, false)).toBe('applied')
   await cluster.close()
 }, 10_000)

@@ -1,6 +1,6 @@
 /** Planning a drain while reassignments are in progress. */
 import { expect, test } from 'vitest'
-import { movesUnderWay, reassign } from '../../src/client/admin-cluster.ts'
+import { listReassignments, reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
 import { drainPlan } from '../../src/client/node-changes.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
@@ -19,7 +19,7 @@ test('a repeated drain continues without adding replicas', async () => {
   // Isolate the new replica, so that the reassignment stays in progress.
   await world.partition([taking], staying.concat(leaving))
   await world.settled(reassign(client, [{ topic: TOPIC, partition: 0, replicas: move.target }]))
-  expect(await world.settled(movesUnderWay(client))).toMatchObject([
+  expect(await world.settled(listReassignments(client))).toMatchObject([
     { partitions: [{ addingReplicas: [taking], removingReplicas: [leaving] }] },
   ])
   expect(await world.settled(drainPlan(client, leaving))).toEqual([])

@@ -1,6 +1,6 @@
 /** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
-import { movesUnderWay, reassign } from '../../src/client/admin-cluster.ts'
+import { listReassignments, reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { Consumer } from '../../src/client/consumer.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
@@ -79,7 +79,7 @@ it('finds the new leader with acks=0', async () => {
   await send('first')
   const replicas = [3 - (await world.settled(client.leader('orders', 0)))]
   await world.settled(reassign(admin, [{ topic: 'orders', partition: 0, replicas }]))
-  while ((await world.settled(movesUnderWay(admin))).length > 0) await world.settled(admin.pause(100))
+  while ((await world.settled(listReassignments(admin))).length > 0) await world.settled(admin.pause(100))
   const end = () => world.settled(lookUpOffset(admin, 'orders', 0, LATEST))
   const before = await end()
   await send('refused by the leader that was')

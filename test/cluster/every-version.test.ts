@@ -177,5 +177,5 @@ describe('golden requests', () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -229,5 +229,5 @@ describe('the same shape and codes as Kafka', () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

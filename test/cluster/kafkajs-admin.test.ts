@@ -355,5 +355,5 @@ test('what is not served yet says so, and the client lives on', async () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

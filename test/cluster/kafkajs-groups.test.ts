@@ -163,7 +163,7 @@ describe('a restart of the broker', () => {
       await after.inbox.count(10)
       await Promise.all([after.consumer.disconnect(), writer.disconnect()])
       expect(numbers(after.inbox.all)).toEqual(upTo(20, 10))
-      expect(second.errors()).not.toContain('a request failed by a bug')
+      expect(second.errors()).not.toContain('Request failed with an internal error')
       await second.kill('SIGTERM')
       await first.close()
     },
@@ -393,5 +393,5 @@ test.concurrent('describeGroup tells the members and what they hold', async () =
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -333,5 +333,5 @@ test('transactions are refused in words that kafkajs understands', async () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

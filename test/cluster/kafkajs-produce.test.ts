@@ -327,5 +327,5 @@ test('observed 5, pitfall 8: the first message to a topic that is not there crea
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -258,5 +258,5 @@ test('observed 18: partition.metadata has no final newline, and the clean stop l
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -120,5 +120,5 @@ test('observed 29: each setting tells its source, and its synonyms in order of p
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -418,5 +418,5 @@ describe('observed 25: a fetch at the end of the log', () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -259,7 +259,7 @@ test('groups are listed, described and deleted', async () => {
 })
 
 test('no request failed by a bug', () => {
-  expect(broker.errors()).not.toContain('a request failed by a bug')
+  expect(broker.errors()).not.toContain('Request failed with an internal error')
 })
 
 test('idempotent producers get their own ids, so no record is dropped as a duplicate', async () => {

@@ -49,7 +49,7 @@ test('a node becomes a voter only where it answers', async () => {
   expect(await add(1)).toMatchObject({
     errorCode: INVALID_REQUEST,
     errorMessage:
-      'nothing answers at 127.0.0.1:1; start it with --listen CONTROLLER://127.0.0.1:1, an address that every voter reaches',
+      'cannot connect to 127.0.0.1:1; start it with --listen CONTROLLER://127.0.0.1:1, an address that every voter can reach',
   })
   expect((await quorum()).currentVoters).toHaveLength(1)
   expect(await add(Number(port))).toMatchObject({ errorCode: 0, errorMessage: null })

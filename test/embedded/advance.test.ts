@@ -1,6 +1,6 @@
 /** Advancing time expires data and sessions, and leaves the cluster healthy. */
 import { expect, it } from 'vitest'
-import { moveOffsets } from '../../src/client/admin-groups.ts'
+import { resetOffsets } from '../../src/client/admin-groups.ts'
 import { describePartitions } from '../../src/client/admin-topics.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'
@@ -93,7 +93,7 @@ it('expires the offsets of an abandoned group', async () => {
     configs: { 'offsets.retention.minutes': 60 },
   })
   const client = ownClient(cluster.bootstrap)
-  await moveOffsets(client, 'g', [{ topic: 't', partition: 0, offset: 5 }])
+  await resetOffsets(client, 'g', [{ topic: 't', partition: 0, offset: 5 }])
   const committed = async () =>
     (await committedOffsets(client, 'g', [{ topic: 't', partition: 0 }]))[0]?.offset
   await cluster.advance('50m')

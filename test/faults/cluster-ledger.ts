@@ -4,7 +4,7 @@
  * Loops write records, make and delete topics, commit offsets; each remembers what was acknowledged. `compare`
  * stops them all, reads what the broker has now and tells every promise that it broke.
  */
-import { moveOffsets } from '../../src/client/admin-groups.ts'
+import { resetOffsets } from '../../src/client/admin-groups.ts'
 import { createTopic, deleteTopic, describeTopics } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
@@ -141,7 +141,7 @@ export class ClusterLedger {
   async #commit(group: CommittingGroup): Promise<boolean> {
     const offset = group.sent++
     const done =
-      (await outcomeOf(moveOffsets(this.#hasty, group.name, [{ topic: TOPIC, partition: 0, offset }]))) ===
+      (await outcomeOf(resetOffsets(this.#hasty, group.name, [{ topic: TOPIC, partition: 0, offset }]))) ===
       'OK'
     if (done) group.acknowledged = offset
     else this.#hasty.forgetCoordinator(group.name)

@@ -10,7 +10,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { moveOffsets } from '../../src/client/admin-groups.ts'
+import { resetOffsets } from '../../src/client/admin-groups.ts'
 import { createTopic, describeTopics } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
@@ -194,7 +194,7 @@ class FullDiskRun {
 
   /** A coordinator whose log cannot be written answers NOT_COORDINATOR, as Kafka's does. */
   #commit(offset: number): Promise<string> {
-    return outcomeOf(moveOffsets(this.#hasty, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
+    return outcomeOf(resetOffsets(this.#hasty, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
   }
 
   #committed(offset: number): Promise<true> {
@@ -240,7 +240,7 @@ export async function runFullDisk(kind: 'disk' | 'limit'): Promise<FullDiskRepor
     const first = broker.errors()
     broker = await startBroker({ dataDirectory, port, settings })
     await run.restarted()
-    const bug = first.indexOf('a request failed by a bug')
+    const bug = first.indexOf('Request failed with an internal error')
     if (bug >= 0) run.violations.push(`a bug: ${first.slice(bug, bug + 2_000)}`)
     run.lines.push(`${first.split('\n').length - 1} log lines`)
     return { lines: run.lines, violations: run.violations }

@@ -179,7 +179,7 @@ export async function runHostile(options: HostileOptions): Promise<HostileReport
         violations.push(`${kind}: the broker did not answer as before when it was over`)
     }
     if (broker.process.exitCode !== null) violations.push(`the broker ended: ${broker.errors()}`)
-    const bug = broker.errors().indexOf('a request failed by a bug')
+    const bug = broker.errors().indexOf('Request failed with an internal error')
     if (bug >= 0) violations.push(`a bug: ${broker.errors().slice(bug, bug + 2_000)}`)
     return { phases, violations }
   } finally {

@@ -224,7 +224,7 @@ export async function runMultiDirectory(how: 'disk' | 'rename'): Promise<MultiDi
     const gone = await run.run(() => losable.lose())
     await broker.kill('SIGTERM')
     const said = broker.errors()
-    const bug = said.indexOf('a request failed by a bug')
+    const bug = said.indexOf('Request failed with an internal error')
     if (bug >= 0) run.violations.push(`a bug: ${said.slice(bug, bug + 2_000)}`)
     broker = await startBroker({ ...place, port })
     await run.restartedWithout(gone)

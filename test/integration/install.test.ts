@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { temporaryFolder } from '../../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-folder.ts'
 import { freePort } from '../cluster/free-port.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
@@ -16,7 +16,7 @@ const INSTALL_MB_MAX = 40
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
-const scratch = temporaryFolder('sluice-install-')
+const scratch = temporaryDirectory('sluice-install-')
 const clone = join(scratch.path, 'clone')
 const tools = join(scratch.path, 'tools')
 const oldestNodeBin = join(tools, 'node_modules/oldest-node/bin')

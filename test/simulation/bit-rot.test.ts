@@ -95,7 +95,7 @@ it.each(BITS)(
     await simulation.settled(until(simulation, 'the rotten one leads', leads))
     expect(await simulation.settled(readAll(simulation))).toEqual(sent)
     const { lines } = simulation.transcript
-    expect(lines.some((line) => /log is damaged|Resigning as leader/.test(line))).toBe(true)
+    expect(lines.some((line) => /Log is corrupt|Resigning as leader/.test(line))).toBe(true)
     const other = simulation.nodes.find(({ id }) => id !== node.id)
     const isGood = (): boolean =>
       node.segmentBytes(TOPIC, 0).equals(other?.segmentBytes(TOPIC, 0) ?? Buffer.alloc(0))

@@ -5,7 +5,7 @@ import { Transcript } from '../../src/simulation/transcript.ts'
 function hashOf(folder: string, reason = 'it broke'): string {
   const transcript = new Transcript(() => 7, true)
   const error = `Error: ${reason}\n    at Log.append (${folder}/src/storage/log.ts:1:2)\n    at async ${folder}/bin.ts:3:4`
-  transcript.logOf('node 1').error('a request failed by a bug', { error })
+  transcript.logOf('node 1').error('Request failed with an internal error', { error })
   expect(transcript.lines.join()).toContain(folder)
   return transcript.hash
 }

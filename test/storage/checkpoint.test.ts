@@ -8,7 +8,7 @@ import {
 } from '../../src/storage/checkpoint.ts'
 import { decodeCleanShutdown, encodeCleanShutdown } from '../../src/storage/clean-shutdown.ts'
 import { decodeMetaProperties, encodeMetaProperties } from '../../src/storage/directories/meta-properties.ts'
-import { parseFolderName, suffixedFolderName } from '../../src/storage/folder-names.ts'
+import { parsePartitionDirName, suffixedDirName } from '../../src/storage/folder-names.ts'
 import { decodePartitionMetadata, encodePartitionMetadata } from '../../src/storage/log-files.ts'
 import { TestWorld } from './support/world.ts'
 
@@ -127,15 +127,19 @@ describe('the metadata files of a log directory', () => {
 
   it('parses live, delete, future and stray directory names', () => {
     const id = '0123456789abcdef0123456789abcdef'
-    expect(parseFolderName('my-topic.x_1-12')).toEqual({ topic: 'my-topic.x_1', partition: 12, kind: 'live' })
+    expect(parsePartitionDirName('my-topic.x_1-12')).toEqual({
+      topic: 'my-topic.x_1',
+      partition: 12,
+      kind: 'live',
+    })
     for (const kind of ['delete', 'future', 'stray'] as const) {
-      const name = suffixedFolderName('t', 3, kind, id)
+      const name = suffixedDirName('t', 3, kind, id)
       expect(name).toBe(`t-3.${id}-${kind}`)
-      expect(parseFolderName(name)).toEqual({ topic: 't', partition: 3, kind })
+      expect(parsePartitionDirName(name)).toEqual({ topic: 't', partition: 3, kind })
     }
-    expect(suffixedFolderName('x'.repeat(249), 3, 'delete', id).length).toBe(255)
+    expect(suffixedDirName('x'.repeat(249), 3, 'delete', id).length).toBe(255)
     for (const name of ['lost+found', 't', 't-', 't-01', 't-99999999999', '../x-1', `t-1.${id}-gone`]) {
-      expect(parseFolderName(name), name).toBeNull()
+      expect(parsePartitionDirName(name), name).toBeNull()
     }
   })
 })

@@ -90,11 +90,11 @@ it('a torn batch that recovery truncated does not reappear after a clean shutdow
   log.use().writeSync([testBatch().subarray(0, 50)], 3 * testBatch().length)
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
   await world.stop()
   world.disk.crashLeaving(firstOnly)
   expect((await world.start()).wasClean).toBe(true)
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
 })
 
 it.each([0, 3])('a short write after %i batches does not reappear after a clean shutdown', async (count) => {
@@ -118,7 +118,7 @@ it.each([0, 3])('a short write after %i batches does not reappear after a clean 
   world.disk.fault = () => null
   world.disk.crashLeaving(firstOnly)
   expect((await world.start()).wasClean).toBe(true)
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, count])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, count])
 })
 
 function appendAt(world: ManagedWorld, baseTimestamp: number): void {
@@ -203,15 +203,15 @@ describe('a segment whose time index cannot be opened for lack of descriptors', 
   it('stays above the recovery point when a checkpoint was in flight', async () => {
     const world = await worldWith(10_000)
     appendAt(world, 2_000)
-    const { checkpointing } = world.log()
+    const { recoveryTracker } = world.log()
     const points: number[] = []
     // Writing the epoch checkpoint delays the checkpoint.
     world.log().assignLeaderEpoch(1)
-    checkpointing.advance(() => points.push(checkpointing.recoveryPoint))
+    recoveryTracker.advance(() => points.push(recoveryTracker.recoveryPoint))
     world.disk.fault = (operation, path) =>
       operation !== 'sync' && path.endsWith('.timeindex') ? 'EMFILE' : null
     world.log().roll(world.clock.nowMs)
-    points.push(checkpointing.recoveryPoint)
+    points.push(recoveryTracker.recoveryPoint)
     world.clock.advance(10)
     expect(points).toEqual([0, 0])
   })

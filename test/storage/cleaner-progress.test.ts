@@ -22,10 +22,10 @@ async function clean(world: ManagedWorld, log: Log): Promise<void> {
   // The cleaner skips a log whose epoch file a periodic checkpoint is writing.
   while (log.state.epochFile.isWriting) world.clock.advance(1)
   const directory = world.manager.directoryOf(log)
-  const plan = log.upkeep.planCleaning(directory?.cleanerOffsets.get('t-0') ?? null)
+  const plan = log.cleanup.planCleaning(directory?.cleanerOffsets.get('t-0') ?? null)
   if (plan === null) return expect.unreachable()
   let isDone = false
-  const cleaning = log.upkeep.clean(plan).finally(() => {
+  const cleaning = log.cleanup.clean(plan).finally(() => {
     isDone = true
   })
   while (!isDone) {
@@ -88,7 +88,7 @@ it('a crash after compaction loses nothing, although recovery does not know the 
   world.kill()
   world.config = { ...world.config, compacts: false, deletes: true }
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 4])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 4])
   world.log().setHighWatermark(4)
   expect(consume(world, world.log()).map(({ offset }) => offset)).toEqual([2, 3])
 })
@@ -102,7 +102,7 @@ it("recovery accepts the gaps that Kafka's cleaner leaves between segments", asy
   replaceFileSync(world.disk, '/data/cleaner-offset-checkpoint', Buffer.from('0\n1\nt 0 3\n'))
   world.config = { ...world.config, compacts: false, deletes: true }
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 4])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 4])
 })
 
 it('recovery accepts gaps in a cleaned segment that a truncation made active', async () => {
@@ -119,7 +119,7 @@ it('recovery accepts gaps in a cleaned segment that a truncation made active', a
   replaceFileSync(world.disk, '/data/recovery-point-offset-checkpoint', Buffer.from('0\n1\nt 0 2\n'))
   world.config = { ...world.config, compacts: false, deletes: true }
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
 })
 
 it('records lost after a truncation are not mistaken for a compaction gap', async () => {
@@ -156,7 +156,7 @@ it('lost records are not mistaken for a compaction gap when the default policy i
   // None of these records was synced.
   world.disk.remove('/data/t-0/00000000000000000001.log')
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 1])
 })
 
 it('a truncation above the recovery point lowers the cleaner checkpoint', async () => {
@@ -174,7 +174,7 @@ it('a truncation above the recovery point lowers the cleaner checkpoint', async 
   await world.checkpoint()
   const cleaned = (): number | undefined =>
     new DirectoryCheckpoints(world.disk, '/data').read().cleaner?.get('t-0')
-  expect([log.checkpointing.recoveryPoint, cleaned()]).toEqual([0, 4])
+  expect([log.recoveryTracker.recoveryPoint, cleaned()]).toEqual([0, 4])
   log.truncateTo(2, () => {})
   world.clock.advance(10)
   expect([log.logEndOffset, cleaned()]).toEqual([2, 2])

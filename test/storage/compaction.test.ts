@@ -63,7 +63,7 @@ async function history(seed: number): Promise<void> {
     const endBefore = log.logEndOffset
     const result = await clean(world, log)
     cleanedTo = Math.max(cleanedTo, result?.cleanedOffset ?? 0)
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
     expect(log.logEndOffset).toBe(endBefore)
     checkAgainstModel(world, log, model, cleanedTo, `seed ${seed} round ${round}`)
     const sequences = new Map(
@@ -75,7 +75,7 @@ async function history(seed: number): Promise<void> {
     await world.start()
     log = world.log()
     log.setHighWatermark(log.logEndOffset)
-    expect([log.damage, log.logEndOffset]).toEqual([null, endBefore])
+    expect([log.corruption, log.logEndOffset]).toEqual([null, endBefore])
     checkAgainstModel(world, log, model, cleanedTo, `seed ${seed} round ${round} after a restart`)
     for (const producer of log.activeProducers()) {
       expect(producer.lastSequence).toBe(sequences.get(producer.producerId))
@@ -145,7 +145,7 @@ describe('compaction', () => {
       await world.start()
       const after = world.log()
       after.setHighWatermark(after.logEndOffset)
-      expect([after.damage, after.logEndOffset], `operation ${failAt}`).toEqual([null, log.logEndOffset])
+      expect([after.corruption, after.logEndOffset], `operation ${failAt}`).toEqual([null, log.logEndOffset])
       checkAgainstModel(world, after, model, log.logEndOffset, `crash at operation ${failAt}`)
       const leftovers = world.disk.list('/data/t-0').filter(({ name }) => /cleaned|swap/.test(name))
       expect(leftovers).toEqual([])
@@ -166,7 +166,7 @@ describe('compaction', () => {
     })
     world.disk.corrupt(second.log.path, 0, stray.subarray(0, 512))
     expect(await clean(world, log)).toBeNull()
-    expect(log.damage).toMatchObject({ offset: second.baseOffset })
+    expect(log.corruption).toMatchObject({ offset: second.baseOffset })
     world.kill()
   })
 
@@ -180,7 +180,7 @@ describe('compaction', () => {
     offset.writeBigInt64BE(BigInt(second.baseOffset - 1 + 2 ** 20))
     world.disk.corrupt(first.log.path, last, offset)
     expect(await clean(world, log)).toBeNull()
-    expect(log.damage).toMatchObject({ offset: second.baseOffset - 1 })
+    expect(log.corruption).toMatchObject({ offset: second.baseOffset - 1 })
     world.kill()
   })
 
@@ -198,13 +198,13 @@ describe('compaction', () => {
     settle(world, log)
     log.updateConfig({ ...log.config, compacts: true })
     expect(await clean(world, log)).toBeNull()
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
     expect(append(testBatch())).toBe(true)
     settle(world, log)
-    expect(log.upkeep.planCleaning(null)).toBeNull()
+    expect(log.cleanup.planCleaning(null)).toBeNull()
     log.deleteRecordsBefore(2)
-    log.upkeep.applyRetention(world.clock.nowMs)
-    expect(log.upkeep.planCleaning(null)).not.toBeNull()
+    log.cleanup.applyRetention(world.clock.nowMs)
+    expect(log.cleanup.planCleaning(null)).not.toBeNull()
   })
 
   it('keeps a tombstone until its horizon, then drops it', async () => {
@@ -442,7 +442,7 @@ describe('compaction', () => {
     expect((await cleaning)?.cleanedOffset ?? null).toBeNull()
     world.settle()
     expect(log.logEndOffset).toBeLessThanOrEqual(10)
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
   })
 
   it('keeps the epochs of removed batches after a crash before the next checkpoint', async () => {
@@ -456,14 +456,14 @@ describe('compaction', () => {
       log.setHighWatermark(log.logEndOffset)
     }
     append(2)
-    log.checkpointing.advance(() => {})
+    log.recoveryTracker.advance(() => {})
     world.settle()
     append(5)
     append(6)
-    const plan = log.upkeep.planCleaning(null)
+    const plan = log.cleanup.planCleaning(null)
     if (plan === null) throw new Error('there is nothing to clean')
     let isDone = false
-    const cleaning = log.upkeep.clean(plan).finally(() => {
+    const cleaning = log.cleanup.clean(plan).finally(() => {
       isDone = true
     })
     while (!isDone) {

@@ -187,7 +187,7 @@ it('does not remove the epoch file that a new log with the same name is writing'
   const { later } = world
   const heldBack: Array<() => void> = []
   world.later = (callback) => heldBack.push(callback)
-  old.checkpointing.advance(() => {})
+  old.recoveryTracker.advance(() => {})
   world.later = later
   world.manager.delete('t', 0)
   world.create().truncateFullyAndStartAt(7, () => {})
@@ -244,7 +244,7 @@ it('does not hide a new log of which a power loss left only the directory', asyn
   // The same holds if the next process dies before rewriting the checkpoints.
   for (let incarnation = 0; incarnation < 2; incarnation++) {
     await world.start()
-    expect([incarnation, world.log().damage, world.log().logEndOffset]).toEqual([
+    expect([incarnation, world.log().corruption, world.log().logEndOffset]).toEqual([
       incarnation,
       null,
       incarnation,
@@ -308,7 +308,7 @@ it('does not harm the next log with its name after a crash while its creation wa
   for (const disk of left) {
     const next = new ManagedWorld({}, ['/data'], 1, world.clock, disk)
     await next.start()
-    expect(next.manager.log('t', 0)?.damage ?? null).toBeNull()
+    expect(next.manager.log('t', 0)?.corruption ?? null).toBeNull()
     next.kill()
   }
 })

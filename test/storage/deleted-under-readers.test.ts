@@ -31,7 +31,7 @@ it('a consumer gets OFFSET_OUT_OF_RANGE, and the directory stays online', async 
     skipsEmptyBatches: false,
   }
   log.read(0, options, (outcome) => answers.push(outcome.ok ? 0 : outcome.errorCode))
-  log.upkeep.applyRetention(world.clock.nowMs)
+  log.cleanup.applyRetention(world.clock.nowMs)
   world.settle()
   expect([answers, log.isOffline, log.logStartOffset]).toEqual([[1], false, 20])
 })
@@ -39,13 +39,13 @@ it('a consumer gets OFFSET_OUT_OF_RANGE, and the directory stays online', async 
 it('a compaction aborts, and the directory stays online', async () => {
   const world = await largeLog(true)
   const log = world.log()
-  const plan = log.upkeep.planCleaning(null)
+  const plan = log.cleanup.planCleaning(null)
   if (plan === null) return expect.unreachable()
   let isDone = false
-  const cleaning = log.upkeep.clean(plan).finally(() => {
+  const cleaning = log.cleanup.clean(plan).finally(() => {
     isDone = true
   })
-  log.upkeep.applyRetention(world.clock.nowMs)
+  log.cleanup.applyRetention(world.clock.nowMs)
   for (let i = 0; !isDone && i < 1_000; i++) {
     world.clock.advance(1)
     await Promise.resolve()
@@ -63,12 +63,12 @@ it('a consumer at the end of a segment misses nothing when compaction merges it 
   })
   await world.start()
   const clean = async (): Promise<void> => {
-    const plan = world.log().upkeep.planCleaning(null)
+    const plan = world.log().cleanup.planCleaning(null)
     if (plan === null) throw new Error('there is nothing to clean')
     let isDone = false
     const cleaning = world
       .log()
-      .upkeep.clean(plan)
+      .cleanup.clean(plan)
       .finally(() => {
         isDone = true
       })
@@ -112,9 +112,9 @@ it('a consumer at the end of a segment misses nothing when compaction merges it 
 
 it('compaction stops at shutdown, because another broker may take the directory', async () => {
   const world = await largeLog(true)
-  const plan = world.log().upkeep.planCleaning(null)
+  const plan = world.log().cleanup.planCleaning(null)
   if (plan === null) return expect.unreachable()
-  const cleaning = world.log().upkeep.clean(plan)
+  const cleaning = world.log().cleanup.clean(plan)
   let isStopped = false
   const stopped = world.manager.stop(5).finally(() => {
     isStopped = true

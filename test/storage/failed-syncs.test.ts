@@ -84,13 +84,13 @@ it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
     // Retention syncs the snapshot, which is the only record of the producers once the first segment is
     // deleted.
     world.disk.fault = (operation, path) => (operation === 'sync' && path.endsWith('.snapshot') ? code : null)
-    world.log().upkeep.applyRetention(0)
+    world.log().cleanup.applyRetention(0)
     expect([world.log().isOffline, world.log().logStartOffset]).toEqual([true, 0])
     world.disk.fault = () => null
     world.kill()
     await world.start()
     persist()
-    world.log().upkeep.applyRetention(0)
+    world.log().cleanup.applyRetention(0)
     world.log().append(testBatch(), OWN)
     persist()
     world.kill(() => 0)

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { LogManager } from '../../src/storage/directories/log-manager.ts'
-import { folderName } from '../../src/storage/folder-names.ts'
+import { partitionDirName } from '../../src/storage/folder-names.ts'
 import type { Log } from '../../src/storage/log.ts'
 import {
   batchesIn,
@@ -63,7 +63,7 @@ describe('a log directory that Kafka wrote', () => {
     for (const topic of TOPICS) {
       const log = logOf(manager, topic)
       const batches = dumped(topic)
-      expect(log.damage, topic).toBeNull()
+      expect(log.corruption, topic).toBeNull()
       expect(log.logEndOffset, topic).toBe((batches.at(-1)?.lastOffset ?? -1) + 1)
       const first = batches.filter((batch) => batch.lastOffset >= log.logStartOffset)
       expect(batchesIn(await readAll(log, log.logStartOffset)), topic).toEqual(first)
@@ -101,10 +101,10 @@ describe('a log directory that Kafka wrote', () => {
 
   it('is byte-identical after a clean shutdown, and loads again', async () => {
     const { manager, path } = await open('whole-clean')
-    const before = new Map(TOPICS.map((topic) => [topic, filesOf(join(path, folderName(topic, 0)))]))
+    const before = new Map(TOPICS.map((topic) => [topic, filesOf(join(path, partitionDirName(topic, 0)))]))
     await manager.stop(7)
     for (const topic of TOPICS)
-      expect(filesOf(join(path, folderName(topic, 0))), topic).toEqual(before.get(topic))
+      expect(filesOf(join(path, partitionDirName(topic, 0))), topic).toEqual(before.get(topic))
     expect(readFileSync(join(path, '.kafka_cleanshutdown'), 'utf8')).toBe('{"version":0,"brokerEpoch":7}')
     const again = createManager([path])
     again.openDirectories()
@@ -117,7 +117,7 @@ describe('a log directory that Kafka wrote', () => {
     const { manager, path } = await open('whole-unclean')
     for (const topic of TOPICS) {
       const log = logOf(manager, topic)
-      expect(log.damage, topic).toBeNull()
+      expect(log.corruption, topic).toBeNull()
       const found = batchesIn(await readAll(log, log.logStartOffset))
       const expected = dumped(topic).filter((batch) => batch.lastOffset >= log.logStartOffset)
       expect(found.length).toBeGreaterThan(0)

@@ -1,7 +1,7 @@
 /** Scheduled retention, compaction and producer expiration across all logs of a broker. */
 import { describe, expect, it, vi } from 'vitest'
 import { silentLog } from '../../src/runtime/log.ts'
-import { LogMaintenance } from '../../src/storage/log-maintenance.ts'
+import { CleanupScheduler } from '../../src/storage/log-maintenance.ts'
 import { testBatch } from './support/batches.ts'
 import { ManagedWorld } from './support/managed-world.ts'
 
@@ -18,7 +18,7 @@ describe('the cleanup scheduler', () => {
     })
     await world.start()
     const log = world.create()
-    const maintenance = new LogMaintenance(world.manager, world.clock, silentLog, {
+    const maintenance = new CleanupScheduler(world.manager, world.clock, silentLog, {
       retentionCheckIntervalMs: 1_000,
       cleanerBackoffMs: () => 400,
       producerCheckIntervalMs: 2_000,
@@ -56,7 +56,7 @@ describe('the cleanup scheduler', () => {
     const world = new ManagedWorld()
     await world.start()
     let cleanerBackoffMs = 100
-    const maintenance = new LogMaintenance(world.manager, world.clock, silentLog, {
+    const maintenance = new CleanupScheduler(world.manager, world.clock, silentLog, {
       retentionCheckIntervalMs: 1_000_000,
       cleanerBackoffMs: () => cleanerBackoffMs,
       producerCheckIntervalMs: 1_000_000,

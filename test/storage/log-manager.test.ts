@@ -105,13 +105,13 @@ describe('the log manager', () => {
     world.kill()
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 100, Buffer.alloc(20))
     await world.start()
-    const found = world.log().damage
-    expect(found).toMatchObject({ offset: 0, hidesEnd: false })
+    const found = world.log().corruption
+    expect(found).toMatchObject({ offset: 0, isEndUnknown: false })
     await world.checkpoint()
     await world.stop()
     // The data after the corruption was never scanned, so its indexes are those of the first incarnation.
     expect((await world.start()).wasClean).toBe(false)
-    expect(world.log().damage).toEqual(found)
+    expect(world.log().corruption).toEqual(found)
   })
 
   it('never mistakes corruption at the end of durable data for a torn tail on later startups', async () => {
@@ -126,7 +126,7 @@ describe('the log manager', () => {
     const path = '/data/t-0/00000000000000000000.log'
     world.disk.corrupt(path, (2 * (world.disk.status(path)?.sizeBytes ?? 0)) / 3 + 8, Buffer.alloc(4))
     await world.start()
-    const found = world.log().damage
+    const found = world.log().corruption
     expect(found?.offset).toBe(2)
     // An append to another log triggers a checkpoint.
     world.log(1).append(testBatch(), OPTIONS)
@@ -135,7 +135,7 @@ describe('the log manager', () => {
     await world.checkpoint()
     world.kill()
     await world.start()
-    expect(world.log().damage?.offset).toBe(2)
+    expect(world.log().corruption?.offset).toBe(2)
   })
 
   it('retries the leader epoch checkpoint once disk space is available', async () => {
@@ -162,7 +162,9 @@ describe('the log manager', () => {
       world.clock.turn()
     }
     expect(world.log().logEndOffset).toBe(0)
-    expect(world.warnings).toEqual(Array(limits.floodWarningsPerSecondMax).fill('append taken back'))
+    expect(world.warnings).toEqual(
+      Array(limits.warningsPerSecondMax).fill('Rolled back appends after a failed write'),
+    )
   })
 
   describe('a segment whose indexes do not fit on the disk', () => {
@@ -190,10 +192,10 @@ describe('the log manager', () => {
     it('holds back the recovery point until the indexes are written', async () => {
       const world = await rolledOnFullDisk()
       const { active } = world.log().state.segments
-      expect(world.log().checkpointing.recoveryPoint).toBeLessThan(active.baseOffset)
+      expect(world.log().recoveryTracker.recoveryPoint).toBeLessThan(active.baseOffset)
       world.disk.fault = () => null
       await world.checkpoint()
-      expect(world.log().checkpointing.recoveryPoint).toBe(5)
+      expect(world.log().recoveryTracker.recoveryPoint).toBe(5)
       expect(world.disk.status(youngestFile)?.sizeBytes).toBeGreaterThan(0)
     })
 
@@ -232,7 +234,7 @@ describe('the log manager', () => {
     expect(world.disk.status('/data/.sync-failed')).toBeNull()
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
   })
 
   it.each([
@@ -263,7 +265,7 @@ describe('the log manager', () => {
     const next = await append(3)
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 2])
     expect(world.read(world.log(), 0)).toEqual(Buffer.concat([kept, next]))
   })
 
@@ -370,8 +372,8 @@ describe('the log manager', () => {
     while (!isDurable) world.clock.advance(1)
     world.kill(() => 0)
     await world.start()
-    const { logStartOffset, logEndOffset, highWatermark, damage } = world.log()
-    expect([logStartOffset, logEndOffset, highWatermark, damage]).toEqual([0, 3, 0, null])
+    const { logStartOffset, logEndOffset, highWatermark, corruption } = world.log()
+    expect([logStartOffset, logEndOffset, highWatermark, corruption]).toEqual([0, 3, 0, null])
     world.log().setHighWatermark(2)
     await world.checkpoint()
     world.clock.advance(1)

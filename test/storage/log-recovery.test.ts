@@ -81,14 +81,14 @@ describe('an invalid batch in a segment with gaps', () => {
     misdirect(world, 65)
     for (const facts of [{ recoveryPoint: 81 }, { wasClean: true, recoveryPoint: 81 }]) {
       const log = world.open(facts)
-      expect(log.damage).toMatchObject({ offset: 0 })
+      expect(log.corruption).toMatchObject({ offset: 0 })
       expect(world.read(log, 0)).toMatchObject({ ok: false, errorCode: 56 })
       world.die()
     }
     const log = world.open({ recoveryPoint: 81 })
     log.truncateTo(0, () => {})
     world.settle()
-    expect([log.damage, log.logEndOffset, world.content(`${FIRST}.log`).length]).toEqual([null, 0, 0])
+    expect([log.corruption, log.logEndOffset, world.content(`${FIRST}.log`).length]).toEqual([null, 0, 0])
   })
 
   it('is corruption, not a torn tail, if a misdirected batch skips the recovery point', () => {
@@ -97,7 +97,7 @@ describe('an invalid batch in a segment with gaps', () => {
     const before = world.content(`${FIRST}.log`)
     for (const compacts of [true, false]) {
       const log = world.open({ recoveryPoint: 71 }, { compacts })
-      expect(log.damage, `compacts ${compacts}`).toMatchObject({ offset: 0 })
+      expect(log.corruption, `compacts ${compacts}`).toMatchObject({ offset: 0 })
       expect(world.content(`${FIRST}.log`)).toEqual(before)
       world.die()
     }
@@ -107,7 +107,7 @@ describe('an invalid batch in a segment with gaps', () => {
     const world = withGaps()
     world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 3 * 300 + 100, 3)
     const log = world.open({ recoveryPoint: 71 }, { compacts: true })
-    expect([log.damage, log.logEndOffset]).toEqual([null, 71])
+    expect([log.corruption, log.logEndOffset]).toEqual([null, 71])
   })
 
   it('is corruption from the first gap on when a read finds it', () => {
@@ -115,7 +115,7 @@ describe('an invalid batch in a segment with gaps', () => {
     const log = world.open({ wasClean: true, recoveryPoint: 81 }, { segmentBytes: 1_200 })
     misdirect(world, 65)
     expect(world.read(log, 66)).toMatchObject({ ok: false, errorCode: 56 })
-    expect(log.damage).toMatchObject({ offset: 0 })
+    expect(log.corruption).toMatchObject({ offset: 0 })
   })
 })
 
@@ -127,7 +127,7 @@ describe('recovery after an unclean shutdown', () => {
     for (let size = third; size < whole.length; size++) {
       overwrite(world, `${FIRST}.log`, whole.subarray(0, size))
       const log = world.open({ recoveryPoint: 2 })
-      expect([log.logEndOffset, log.damage], `cut at ${size}`).toEqual([3, null])
+      expect([log.logEndOffset, log.corruption], `cut at ${size}`).toEqual([3, null])
       expect(world.content(`${FIRST}.log`).length).toBe(third)
       expect(world.append(log, testBatch())).toMatchObject({ ok: true, baseOffset: 3 })
       world.settle()
@@ -146,7 +146,7 @@ describe('recovery after an unclean shutdown', () => {
       bad[at] = (bad[at] ?? 0) ^ 1
       overwrite(world, `${FIRST}.log`, bad)
       const log = world.open({ recoveryPoint: 2 })
-      expect([log.logEndOffset, log.damage], `bit flipped at ${at - third}`).toEqual([3, null])
+      expect([log.logEndOffset, log.corruption], `bit flipped at ${at - third}`).toEqual([3, null])
       world.die()
     }
   })
@@ -161,7 +161,7 @@ describe('recovery after an unclean shutdown', () => {
       bad[second + at] = (bad[second + at] ?? 0) ^ 0x40
       overwrite(world, `${FIRST}.log`, bad)
       const log = world.open({ recoveryPoint: 6 }, { indexIntervalBytes: 1_000_000 })
-      expect(log.damage, `byte ${at}`).toMatchObject({ offset: 1, hidesEnd: true })
+      expect(log.corruption, `byte ${at}`).toMatchObject({ offset: 1, isEndUnknown: true })
       world.die()
     }
   })
@@ -174,7 +174,7 @@ describe('recovery after an unclean shutdown', () => {
     whole[second + 15] = (whole[second + 15] ?? 0) ^ 8
     overwrite(world, `${FIRST}.log`, whole)
     const log = world.open({ recoveryPoint: 6 }, { indexIntervalBytes: 1_000_000 })
-    expect(log.damage).toMatchObject({ offset: 1 })
+    expect(log.corruption).toMatchObject({ offset: 1 })
   })
 
   it('reports a corrupt leader epoch in the last batch of a segment, and keeps the checkpointed epochs', () => {
@@ -187,7 +187,7 @@ describe('recovery after an unclean shutdown', () => {
     corrupted[15] = (corrupted[15] ?? 0) ^ 8
     overwrite(world, path, corrupted)
     const log = world.open({ recoveryPoint: 5 }, config)
-    expect(log.damage).toMatchObject({ offset: 4 })
+    expect(log.corruption).toMatchObject({ offset: 4 })
     expect([0, 2, 3, 5].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 1, 2, 2])
   })
 
@@ -198,7 +198,7 @@ describe('recovery after an unclean shutdown', () => {
     setBaseOffset(stranger, 0, 900)
     overwrite(world, `${FIRST}.log`, Buffer.concat([stranger, whole.subarray(stranger.length)]))
     const log = world.open({ recoveryPoint: 4 }, { indexIntervalBytes: 1_000_000 })
-    expect(log.damage).toMatchObject({ offset: 0 })
+    expect(log.corruption).toMatchObject({ offset: 0 })
     expect(world.content(`${FIRST}.log`).length).toBe(whole.length)
   })
 
@@ -211,21 +211,21 @@ describe('recovery after an unclean shutdown', () => {
     overwrite(world, `${FIRST}.log`, bad)
     // The recovery scan begins at the last index entry, here the segment's start.
     const log = world.open({ recoveryPoint: 6 })
-    expect(log.damage).toMatchObject({ offset: 1 })
+    expect(log.corruption).toMatchObject({ offset: 1 })
     expect(world.content(`${FIRST}.log`).equals(bad)).toBe(true)
     expect(world.offsets(log, 0)).toEqual([0])
     expect(world.read(log, 1)).toMatchObject({ ok: false, errorCode: 56 })
     expect(world.append(log, testBatch())).toMatchObject({ ok: false, errorCode: 56 })
     log.truncateTo(1, () => {})
     world.settle()
-    expect([log.damage, log.logEndOffset]).toEqual([null, 1])
+    expect([log.corruption, log.logEndOffset]).toEqual([null, 1])
     expect(world.append(log, testBatch())).toMatchObject({ ok: true, baseOffset: 1 })
   })
 
   it('reports a log that ends below its recovery point as corrupt', () => {
     const world = killed(4)
     overwrite(world, `${FIRST}.log`, world.content(`${FIRST}.log`).subarray(0, 600))
-    expect(world.open({ recoveryPoint: 4 }).damage).toMatchObject({ offset: 2 })
+    expect(world.open({ recoveryPoint: 4 }).corruption).toMatchObject({ offset: 2 })
   })
 
   it('detects a corrupt base offset on read and skips no records', () => {
@@ -247,7 +247,7 @@ describe('recovery after an unclean shutdown', () => {
       const note = `batch ${batch} says ${offset}`
       expect(world.offsets(log, 0), note).toEqual(Array.from({ length: batch }, (_, index) => index))
       expect(world.read(log, batch), note).toMatchObject({ ok: false, errorCode: 56 })
-      expect(log.damage, note).toMatchObject({ offset: batch })
+      expect(log.corruption, note).toMatchObject({ offset: batch })
       expect(world.offsets(log, batch - 1), note).toEqual([batch - 1])
     }
   })
@@ -258,7 +258,7 @@ describe('recovery after an unclean shutdown', () => {
     world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 400, 3)
     expect(world.offsets(log, 0)).toEqual([0])
     expect(world.read(log, 1)).toMatchObject({ ok: false, errorCode: 56 })
-    expect(log.damage).toMatchObject({ offset: 1 })
+    expect(log.corruption).toMatchObject({ offset: 1 })
     expect(world.read(log, 2)).toMatchObject({ ok: false })
   })
 
@@ -306,19 +306,19 @@ describe('recovery after an unclean shutdown', () => {
     overwrite(world, `${FIRST}.index`, bad)
     log = world.open({ wasClean: true, recoveryPoint: 30 }, config)
     expect(world.offsets(log, 20)[0]).toBe(20)
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
   })
 
   it('without a valid recovery checkpoint, truncates only the last segment', () => {
     const config = { segmentBytes: 1_000 }
     const world = killed(9, config)
     let log = world.open({ recoveryPoint: null }, config)
-    expect([log.logEndOffset, log.damage]).toEqual([9, null])
+    expect([log.logEndOffset, log.corruption]).toEqual([9, null])
     world.die()
     const bytes = world.content(`${FIRST}.log`)
     overwrite(world, `${FIRST}.log`, bytes.subarray(0, bytes.length - 1))
     log = world.open({ recoveryPoint: null }, config)
-    expect(log.damage).toMatchObject({ offset: 2 })
+    expect(log.corruption).toMatchObject({ offset: 2 })
   })
 
   it('rebuilds epochs from the batches if their checkpoint is lost, torn or stale', () => {
@@ -361,7 +361,7 @@ describe('recovery after an unclean shutdown', () => {
     const log = world.open({ recoveryPoint: 8 }, config)
     expect(log.endOffsetForLeaderEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 })
     expect([1, 2, 3, 9].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 2, 2, 3])
-    expect(log.damage).toMatchObject({ offset: 1 })
+    expect(log.corruption).toMatchObject({ offset: 1 })
   })
 
   it.each([
@@ -374,7 +374,7 @@ describe('recovery after an unclean shutdown', () => {
       const { world, config } = withCorruptOldSegment()
       overwrite(world, EPOCH_FILE, Buffer.from(events))
       const log = world.open({ wasClean: true, recoveryPoint: 10 }, config)
-      expect(log.damage).toMatchObject({ offset: 1 })
+      expect(log.corruption).toMatchObject({ offset: 1 })
     },
   )
 
@@ -382,7 +382,7 @@ describe('recovery after an unclean shutdown', () => {
     const { world, config } = withCorruptOldSegment()
     world.disk.remove(`${FOLDER}/${EPOCH_FILE}`)
     const log = world.open({ wasClean: true, recoveryPoint: 10, logStartOffset: 4 }, config)
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
     expect([3, 4, 9].map((offset) => log.leaderEpochOf(offset))).toEqual([-1, 2, 3])
   })
 
@@ -411,7 +411,7 @@ describe('recovery after an unclean shutdown', () => {
     const world = killed(6, config)
     world.disk.open(`${FOLDER}/00000000000000000006.log`, 'create').close()
     let log = world.open({ recoveryPoint: 3 }, config)
-    expect([log.logEndOffset, log.damage]).toEqual([6, null])
+    expect([log.logEndOffset, log.corruption]).toEqual([6, null])
     expect(world.append(log, testBatch())).toMatchObject({ baseOffset: 6 })
     world.settle()
     world.die()
@@ -425,7 +425,7 @@ describe('recovery after an unclean shutdown', () => {
     copyDurably(world, log, [0, 1, 50, 51, 90])
     world.die()
     const recovered = world.open({ recoveryPoint: 1 })
-    expect([recovered.logEndOffset, recovered.damage]).toEqual([91, null])
+    expect([recovered.logEndOffset, recovered.corruption]).toEqual([91, null])
     expect(world.offsets(recovered, 0)).toContain(0)
     expect(world.offsets(recovered, 2)).toContain(50)
     expect(world.offsets(recovered, 52)).toContain(90)
@@ -436,7 +436,7 @@ describe('recovery after an unclean shutdown', () => {
     const world = killed(9, config)
     world.disk.remove(`${FOLDER}/00000000000000000003.log`)
     const log = world.open({ recoveryPoint: 2 }, config)
-    expect([log.logEndOffset, log.damage, log.segmentCount]).toEqual([3, null, 1])
+    expect([log.logEndOffset, log.corruption, log.segmentCount]).toEqual([3, null, 1])
     world.settle()
     expect(world.files().filter((name) => name.endsWith('.log'))).toEqual([`${FIRST}.log`])
   })
@@ -455,5 +455,5 @@ it.each([
   expect(log.durableOffset).toBe(log.logEndOffset)
   world.die()
   const opened = world.open({ recoveryPoint: 0 })
-  expect([opened.damage, opened.logEndOffset]).toEqual([null, log.logEndOffset])
+  expect([opened.corruption, opened.logEndOffset]).toEqual([null, log.logEndOffset])
 })

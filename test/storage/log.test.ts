@@ -87,7 +87,7 @@ describe('a partition log', () => {
     expect([log.logEndOffset, log.durableOffset]).toEqual([21, 20])
     world.die(() => 0)
     log = world.open({ recoveryPoint: 20 }, { segmentBytes: 5_000 })
-    expect([log.logEndOffset, log.damage]).toEqual([20, null])
+    expect([log.logEndOffset, log.corruption]).toEqual([20, null])
     expect(world.failures).toEqual([])
   })
 

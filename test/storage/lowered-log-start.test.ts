@@ -78,7 +78,7 @@ it('the log start offset survives a power loss that restores deleted segments', 
   log.setHighWatermark(5)
   log.deleteRecordsBefore(3)
   await world.checkpoint()
-  log.upkeep.applyRetention(0)
+  log.cleanup.applyRetention(0)
   // The first segment's name now implies the log start offset, but only while the earlier segments stay
   // deleted.
   expect(log.state.segments.first.baseOffset).toBe(3)

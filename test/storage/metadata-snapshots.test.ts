@@ -68,7 +68,7 @@ describe('snapshots of the metadata log', () => {
     world.disk.capacityBytes = usedBytes + 50_000
     const values = Array.from({ length: 3_000 }, (_, i) => Buffer.from(`record ${i}`))
     await expect(settled(world, snapshots.write(3_000, 1, values, NOW))).rejects.toThrow()
-    const piece = snapshots.keepPiece({ endOffset: 3_000, epoch: 1 }, 0, Buffer.alloc(60_000))
+    const piece = snapshots.writeFetchedChunk({ endOffset: 3_000, epoch: 1 }, 0, Buffer.alloc(60_000))
     await expect(settled(world, piece)).rejects.toThrow()
     expect(world.disk.usedBytes()).toBe(usedBytes)
   })
@@ -96,30 +96,30 @@ describe('snapshots of the metadata log', () => {
     await settled(world, snapshots.write(7, 2, [Buffer.from('a'), Buffer.from('b')], NOW))
     const pieces: Buffer[] = []
     for (let position = 0, isLast = false; !isLast; ) {
-      const piece = await settled(world, snapshots.readPiece(id, position, 100))
+      const piece = await settled(world, snapshots.readChunk(id, position, 100))
       if (piece === null) return expect.unreachable('a chunk cannot be read')
       pieces.push(piece.bytes)
       position += piece.bytes.length
       isLast = piece.isLast
     }
     expect(pieces.length).toBeGreaterThan(2)
-    expect(await settled(world, snapshots.readPiece(id, 1_000_000, 100))).toBeNull()
-    expect(await settled(world, snapshots.readPiece({ endOffset: 8, epoch: 2 }, 0, 100))).toBeNull()
+    expect(await settled(world, snapshots.readChunk(id, 1_000_000, 100))).toBeNull()
+    expect(await settled(world, snapshots.readChunk({ endOffset: 8, epoch: 2 }, 0, 100))).toBeNull()
 
     const receiver = new TestWorld()
     const received = store(receiver)
     const keep = async (parts: readonly Buffer[]): Promise<void> => {
       let position = 0
       for (const part of parts) {
-        await settled(receiver, received.keepPiece(id, position, part))
+        await settled(receiver, received.writeFetchedChunk(id, position, part))
         position += part.length
       }
     }
     await keep(pieces.slice(0, -1))
-    expect(await settled(receiver, received.installKept(id))).toBeNull()
+    expect(await settled(receiver, received.installFetched(id))).toBeNull()
     expect(received.latest()).toBeNull()
     await keep(pieces)
-    expect(await settled(receiver, received.installKept(id))).toMatchObject({
+    expect(await settled(receiver, received.installFetched(id))).toMatchObject({
       values: [Buffer.from('a'), Buffer.from('b')],
     })
     expect(received.latest()).toMatchObject(id)

@@ -116,7 +116,7 @@ async function runSeed(seed: number): Promise<void> {
   const model = new LogModel()
   for (let incarnation = 0; incarnation < 3; incarnation++) {
     const log = world.log()
-    expect(log.damage).toBeNull()
+    expect(log.corruption).toBeNull()
     log.setListener({
       written() {},
       durable: (end) => {
@@ -142,7 +142,7 @@ async function runSeed(seed: number): Promise<void> {
       model.truncate(0)
       continue
     }
-    expect(after.damage, `seed ${seed} incarnation ${incarnation}`).toBeNull()
+    expect(after.corruption, `seed ${seed} incarnation ${incarnation}`).toBeNull()
     const found = batchesIn(world.read(after, after.logStartOffset))
     for (const batch of found) {
       expect(model.everAppended.has(`${batch.baseOffset} ${batch.leaderEpoch} ${batch.crc}`)).toBe(true)
@@ -247,7 +247,7 @@ it('a timestamp lookup works after a power loss if the segment was sealed during
   log.append(markerBatch({ ...producer, commits: false }), options)
   log.whenDurable(() => {})
   world.clock.advance(5)
-  log.checkpointing.advance(() => {})
+  log.recoveryTracker.advance(() => {})
   log.append(testBatch({ baseTimestamp: 9_000 }), options)
   world.clock.turn()
   log.roll(world.clock.nowMs)
@@ -256,7 +256,7 @@ it('a timestamp lookup works after a power loss if the segment was sealed during
   world.settle()
   await world.checkpoint()
   await world.checkpoint()
-  expect(log.checkpointing.recoveryPoint).toBe(4)
+  expect(log.recoveryTracker.recoveryPoint).toBe(4)
   world.kill(() => 0)
   await world.start()
   const found: (number | undefined)[] = []
@@ -291,7 +291,7 @@ it('a compaction gap followed by zeros from a power loss is not corruption', asy
   world.create().append(testBatch({ baseOffset: 2, leaderEpoch: 0 }), fetched)
   world.log().whenDurable(() => {})
   world.clock.advance(200)
-  expect(world.log().checkpointing.recoveryPoint).toBe(3)
+  expect(world.log().recoveryTracker.recoveryPoint).toBe(3)
   world.log().append(sizedBatch(1_000, { baseOffset: 3, leaderEpoch: 0 }), fetched)
   world.clock.turn()
   world.kill()
@@ -300,5 +300,5 @@ it('a compaction gap followed by zeros from a power loss is not corruption', asy
     content: (_file, { length: keptSteps }) => ({ keptSteps, tornBytes: 0, losesSector: () => true }),
   })
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
 })

@@ -31,7 +31,7 @@ async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld
 
 it('an abort also covers the records that a power loss restores', async () => {
   const world = await withTransaction(marker(false))
-  expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.kill(() => 0)
   await world.start()
   expect(world.log().logStartOffset).toBe(0)
@@ -42,7 +42,7 @@ it('a transaction reopens when a power loss removes its marker', async () => {
   const world = await withTransaction()
   world.log().append(marker(true), OWN)
   world.clock.turn()
-  expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.kill(() => 0)
   await world.start()
   world.log().setHighWatermark(2)
@@ -101,7 +101,7 @@ it('ignores zeros that a power loss left in a transaction index', async () => {
   log.append(testBatch(), OWN)
   log.whenDurable(() => {})
   world.clock.advance(200)
-  expect(log.checkpointing.recoveryPoint).toBe(1)
+  expect(log.recoveryTracker.recoveryPoint).toBe(1)
   for (const batch of [testBatch(sent), marker(false)]) log.append(batch, OWN)
   world.clock.turn()
   world.kill()
@@ -126,7 +126,7 @@ it('an abort is reported while its batches exist, wherever their deletion crashe
   log.append(testBatch(), OWN)
   log.whenDurable(() => {})
   world.clock.advance(200)
-  expect(log.checkpointing.recoveryPoint).toBe(3)
+  expect(log.recoveryTracker.recoveryPoint).toBe(3)
   log.setHighWatermark(3)
   log.deleteRecordsBefore(2)
   const left: MemoryDisk[] = []
@@ -134,7 +134,7 @@ it('an abort is reported while its batches exist, wherever their deletion crashe
     left.push(frozenCopy(world.disk))
     return null
   }
-  expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.disk.fault = () => null
   for (const disk of left) {
     const next = new ManagedWorld({}, ['/data'], 1, world.clock, disk)

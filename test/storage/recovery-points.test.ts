@@ -62,7 +62,7 @@ class History {
 
   /** Starts advancing the recovery point. */
   advance(): void {
-    this.#world.log().checkpointing.advance(() => {})
+    this.#world.log().recoveryTracker.advance(() => {})
   }
 
   /** Writes the checkpoint file while all other calls are held. */
@@ -116,8 +116,8 @@ class History {
     world.kill(() => 0)
     await world.start()
     const log = world.log()
-    const { logEndOffset, damage } = log
-    if (damage !== null) return damage.reason
+    const { logEndOffset, corruption } = log
+    if (corruption !== null) return corruption.reason
     if (logEndOffset < this.#durableOffset) return `ends at ${logEndOffset}, not ${this.#durableOffset}`
     const aborted = log.abortedTransactions(0, logEndOffset).map(({ firstOffset }) => firstOffset)
     const expected = Array.from({ length: logEndOffset >> 1 }, (_, index) => index * 2)
@@ -173,9 +173,9 @@ it('the recovery point waits for a concurrent epoch checkpoint, which may fail o
   world.clock.advance(10)
   world.disk.fault = (operation, path) =>
     operation === 'write' && path.includes('leader-epoch') ? 'ENOSPC' : null
-  for (const _ of [1, 2]) log.checkpointing.advance(() => {})
+  for (const _ of [1, 2]) log.recoveryTracker.advance(() => {})
   world.clock.advance(20)
-  expect([log.durableOffset, log.checkpointing.recoveryPoint]).toEqual([1, 0])
+  expect([log.durableOffset, log.recoveryTracker.recoveryPoint]).toEqual([1, 0])
 })
 
 it('a truncation inside a batch causes no corruption after running out of descriptors', async () => {
@@ -193,5 +193,5 @@ it('a truncation inside a batch causes no corruption after running out of descri
   while (log.logEndOffset > 2) world.clock.advance(1)
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 2])
 })

@@ -41,7 +41,7 @@ it('ignores a snapshot if the batches after it were deleted', async () => {
   appendDurably(world, 6)
   world.log().setHighWatermark(7)
   world.log().deleteRecordsBefore(6)
-  world.log().upkeep.applyRetention(world.clock.nowMs)
+  world.log().cleanup.applyRetention(world.clock.nowMs)
   await world.checkpoint()
   world.kill()
   world.disk.fault = () => null
@@ -62,7 +62,7 @@ it('retries a snapshot once disk space is available', async () => {
 it('producer state survives a restart after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
-  world.log().upkeep.applyRetention(world.clock.nowMs)
+  world.log().cleanup.applyRetention(world.clock.nowMs)
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([4, 4])
   expect(append(world.log(), 3)).toMatchObject({ ok: true, duplicate: true })
   await world.stop()
@@ -76,7 +76,7 @@ it('producer state survives a restart after all its batches were deleted', async
 it('producer state survives a power loss after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
-  world.log().upkeep.applyRetention(world.clock.nowMs)
+  world.log().cleanup.applyRetention(world.clock.nowMs)
   world.disk.syncDirectorySync('/data/t-0')
   world.kill(() => 0)
   await world.start()
@@ -102,10 +102,10 @@ it.each([2, 4])(
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
     log.whenDurable(() => {})
     world.clock.advance(5)
-    expect([log.durableOffset, log.checkpointing.recoveryPoint]).toEqual([6, 5])
+    expect([log.durableOffset, log.recoveryTracker.recoveryPoint]).toEqual([6, 5])
     log.setHighWatermark(6)
     log.deleteRecordsBefore(start)
-    log.upkeep.applyRetention(world.clock.nowMs)
+    log.cleanup.applyRetention(world.clock.nowMs)
     world.disk.syncDirectorySync('/data/t-0')
     world.kill(() => 0)
     await world.start()
@@ -142,7 +142,7 @@ it('retention syncs nothing if no producer batch is deleted', async () => {
     if (operation === 'sync' && isSnapshot(path)) synced.push(path)
     return null
   }
-  expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   expect(synced).toEqual([])
 })
 
@@ -158,7 +158,7 @@ it('retention does not snapshot a producer epoch from a later marker', async () 
   world.disk.remove('/data/t-0/00000000000000000001.snapshot')
   log.setHighWatermark(2)
   log.deleteRecordsBefore(1)
-  expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   log.truncateTo(1, () => {})
   world.settle()
   expect(log.activeProducers()).toMatchObject([{ producerEpoch: 0, lastSequence: 0 }])
@@ -175,10 +175,10 @@ it.each([0, 7])(
         world.clock.advance(5)
       }
       if (point > 0) world.clock.advance(200)
-      expect(world.log().checkpointing.recoveryPoint).toBe(point)
+      expect(world.log().recoveryTracker.recoveryPoint).toBe(point)
       world.log().setHighWatermark(7)
       world.log().deleteRecordsBefore(6)
-      world.log().upkeep.applyRetention(world.clock.nowMs)
+      world.log().cleanup.applyRetention(world.clock.nowMs)
       world.kill()
       world.disk.crashLeaving({ keepsNames: (_folder, index) => index < kept, content: () => firstSteps(0) })
       await world.start()
@@ -199,7 +199,7 @@ it.each([0, 7])(
 it('a snapshot does not restore truncated producer state when the epoch checkpoint failed on a full disk', async () => {
   const world = await logOf(3)
   world.log().deleteRecordsBefore(2)
-  world.log().upkeep.applyRetention(world.clock.nowMs)
+  world.log().cleanup.applyRetention(world.clock.nowMs)
   await world.stop()
   await world.start()
   world.disk.fault = (operation, path) =>
@@ -231,7 +231,7 @@ it('an epoch bumped by a marker survives whatever a power loss restores', async 
     world.clock.advance(10)
     log.setHighWatermark(4)
     log.deleteRecordsBefore(3)
-    log.upkeep.applyRetention(world.clock.nowMs)
+    log.cleanup.applyRetention(world.clock.nowMs)
     world.kill()
     world.disk.crashLeaving({ keepsNames: (_folder, index) => index < kept, content: () => firstSteps(0) })
     await world.start()
@@ -256,7 +256,7 @@ it('a snapshot at the log end survives the removal of the torn segment after it'
     left.push(frozenCopy(world.disk))
     return null
   }
-  expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.disk.fault = () => null
   const starts = new Set<number>()
   for (const disk of left) {

@@ -371,7 +371,7 @@ describe('a move between log directories', () => {
     while (world.log().directoryPath === '/a') world.clock.advance(1)
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 2])
   })
 
   it('does not restore a segment that the future log had deleted', async () => {
@@ -471,7 +471,7 @@ it.each([0, 3])(
     world.log().requestDurable()
     world.settle()
     world.log().setHighWatermark(3)
-    world.log().upkeep.applyRetention(world.clock.nowMs)
+    world.log().cleanup.applyRetention(world.clock.nowMs)
     expect(world.log().logStartOffset).toBeGreaterThan(0)
     expect(world.manager.createFuture('t', 0, '/b').ok).toBe(true)
     let refused = 0

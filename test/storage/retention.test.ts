@@ -103,11 +103,11 @@ describe('retention', () => {
     }
     log.whenDurable(() => {})
     world.settle()
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
     world.clock.advance(61_000)
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
     log.setHighWatermark(9)
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset, log.segmentCount, log.sizeBytes]).toEqual([9, 9, 1, 0])
     expect(starts).toEqual([9])
     expect(log.endOffsetForLeaderEpoch(3)).toEqual({ leaderEpoch: 3, endOffset: 9 })
@@ -131,7 +131,7 @@ describe('retention', () => {
     expect(log.deleteRecordsBefore(5)).toBe(true)
     expect(log.logStartOffset).toBe(5)
     expect(world.read(log, 5).length).toBe(4 * 398)
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(4 * 398)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(4 * 398)
     await world.checkpoint()
     world.kill(() => 0)
     await world.start()
@@ -147,7 +147,7 @@ describe('retention', () => {
     world.settle()
     log.setHighWatermark(9)
     world.disk.fault = (operation) => (operation === 'rename' ? 'ENOSPC' : null)
-    log.upkeep.applyRetention(world.clock.nowMs)
+    log.cleanup.applyRetention(world.clock.nowMs)
     world.disk.fault = () => null
     expect(log.isOffline).toBe(false)
     expect(log.logStartOffset).toBe(log.state.segments.first.baseOffset)
@@ -168,9 +168,9 @@ describe('retention', () => {
     world.disk.corrupt('/data/t-0/00000000000000000000.timeindex', 0, Buffer.alloc(12))
     world.disk.open('/data/t-0/00000000000000000002.timeindex', 'read-write').truncateSync(0)
     world.log().setHighWatermark(9)
-    expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBe(0)
     world.clock.advance(61_000)
-    expect(world.log().upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
   })
 })
 
@@ -190,7 +190,7 @@ it('reads little of a segment whose first record has the max timestamp', async (
     if (operation === 'read' && path.endsWith('.log')) reads++
     return null
   }
-  expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(7_000_000)
+  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(7_000_000)
   expect(reads).toBeLessThan(3)
 })
 
@@ -203,7 +203,7 @@ it('does not read a segment that is deleted regardless of age', async () => {
   world.settle()
   log.setHighWatermark(9)
   const reads = world.disk.counts.get('read')
-  expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(2_000)
+  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(2_000)
   expect(world.disk.counts.get('read')).toBe(reads)
 })
 
@@ -230,7 +230,7 @@ describe('data after a corrupt batch', () => {
     const world = await withNewerBatches(3)
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 398, Buffer.alloc(61))
     world.clock.advance(2_000)
-    const apply = (): number => world.log().upkeep.applyRetention(world.clock.nowMs)
+    const apply = (): number => world.log().cleanup.applyRetention(world.clock.nowMs)
     await world.stop()
     world.disk.remove('/data/t-0/00000000000000000000.timeindex')
     await world.start()
@@ -247,10 +247,10 @@ describe('data after a corrupt batch', () => {
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 498, Buffer.alloc(20))
     await world.start()
     const log = world.log()
-    expect(log.damage).not.toBeNull()
+    expect(log.corruption).not.toBeNull()
     log.setHighWatermark(log.logEndOffset)
     world.clock.advance(10 * RETENTION_MS)
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
   })
 })
 
@@ -269,7 +269,7 @@ it('leaves no index of a deleted segment that could not be sealed on a full disk
   append()
   expect(log.logEndOffset).toBe(3)
   world.clock.advance(2_000)
-  expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(800)
+  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(800)
   world.disk.fault = () => null
   append()
   await world.checkpoint()
@@ -288,7 +288,7 @@ function logWithUnsavedEpoch(): { readonly world: TestWorld; readonly log: Log }
     log.setHighWatermark(log.logEndOffset)
   }
   append(3)
-  log.checkpointing.advance(() => {})
+  log.recoveryTracker.advance(() => {})
   world.settle()
   append(7)
   expect(world.content(EPOCH_FILE).toString()).toBe('0\n1\n3 0\n')
@@ -300,7 +300,7 @@ describe('the epochs of batches that retention deletes', () => {
 
   it('are checkpointed first, so that an empty log reports its history and is not truncated', () => {
     const { world, log } = logWithUnsavedEpoch()
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([8, 8])
     world.die()
     const next = open(world)
@@ -312,7 +312,7 @@ describe('the epochs of batches that retention deletes', () => {
     log.roll(world.clock.nowMs)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     world.clock.turn()
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     world.disk.syncDirectorySync('/data/t-0')
     world.die(() => 0)
     const next = open(world)
@@ -323,7 +323,7 @@ describe('the epochs of batches that retention deletes', () => {
     const { world, log } = logWithUnsavedEpoch()
     world.disk.fault = (operation, path) =>
       operation === 'write' && path.includes(EPOCH_FILE) ? 'ENOSPC' : null
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     world.disk.fault = () => null
     world.die()
     const next = open(world)
@@ -332,17 +332,17 @@ describe('the epochs of batches that retention deletes', () => {
 
   it('delay the deletion while their checkpoint is being written', () => {
     const { world, log } = logWithUnsavedEpoch()
-    log.checkpointing.advance(() => {})
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(0)
+    log.recoveryTracker.advance(() => {})
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
     world.settle()
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     world.die()
     expect(open(world).latestLeaderEpoch).toBe(7)
   })
 
   it('are checkpointed once per epoch', () => {
     const { world, log } = logWithUnsavedEpoch()
-    log.upkeep.applyRetention(world.clock.nowMs)
+    log.cleanup.applyRetention(world.clock.nowMs)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     log.requestDurable()
     world.settle()
@@ -351,6 +351,6 @@ describe('the epochs of batches that retention deletes', () => {
       expect(path).not.toContain(EPOCH_FILE)
       return null
     }
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBe(398)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(398)
   })
 })

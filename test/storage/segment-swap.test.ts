@@ -27,10 +27,10 @@ function appendAborted(log: Log): void {
 
 /** Returns whether the compaction finished before `isEnough`. */
 async function clean(world: ManagedWorld, log: Log, isEnough = (): boolean => false): Promise<boolean> {
-  const plan = log.upkeep.planCleaning(null)
+  const plan = log.cleanup.planCleaning(null)
   if (plan === null) return expect.unreachable()
   let isDone = false
-  void log.upkeep.clean(plan).finally(() => {
+  void log.cleanup.clean(plan).finally(() => {
     isDone = true
   })
   while (!isDone && !isEnough()) {
@@ -67,7 +67,7 @@ it.each(['.log', '.index', '.timeindex', '.log.swap', '.timeindex.swap'])(
     world.kill()
     await world.start()
     world.log().setHighWatermark(log.logEndOffset)
-    expect([world.log().damage, consume(world, world.log()).map(({ key }) => key)]).toEqual([null, kept])
+    expect([world.log().corruption, consume(world, world.log()).map(({ key }) => key)]).toEqual([null, kept])
   },
 )
 
@@ -100,7 +100,7 @@ it('loses nothing in a crash during the compaction after an unfinished swap', as
   world.kill()
   await world.start()
   world.log().setHighWatermark(4)
-  expect([world.log().damage, consume(world, world.log()).map(({ key }) => key)]).toEqual([
+  expect([world.log().corruption, consume(world, world.log()).map(({ key }) => key)]).toEqual([
     null,
     ['b', 'a', 'c'],
   ])
@@ -119,7 +119,7 @@ it('appends to a segment with an unfinished swap, and finds it after a restart',
   world.settle()
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 4])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 4])
   expect(world.log().abortedTransactions(0, 4)).toEqual([{ producerId: 7n, firstOffset: 2 }])
 })
 
@@ -220,5 +220,5 @@ it('removes no record that a pending truncation relies on', async () => {
   while (log.logEndOffset === 3) world.clock.advance(1)
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 1])
 })

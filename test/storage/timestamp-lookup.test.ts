@@ -154,9 +154,9 @@ describe('timestamp lookups', () => {
         world.settle()
       }
       appendAll(1 + roll(40))
-      log.checkpointing.advance(() => {})
+      log.recoveryTracker.advance(() => {})
       world.settle()
-      const { recoveryPoint } = log.checkpointing
+      const { recoveryPoint } = log.recoveryTracker
       appendAll(roll(40))
       world.die(roll)
       const recovered = world.open({ recoveryPoint }, config)

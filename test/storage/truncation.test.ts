@@ -30,7 +30,7 @@ describe('a truncation below the recovery point', () => {
     expect([truncated, world.log().isOffline]).toEqual([false, true])
     world.kill()
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 5])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 5])
   })
 
   it('is not undone by a concurrent sync of the truncated records', async () => {
@@ -82,7 +82,7 @@ describe('a truncation below the recovery point', () => {
     world.settle()
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, end + 1])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, end + 1])
   })
 
   it('leaves no later segment after its rename failed on a full disk', async () => {
@@ -116,7 +116,7 @@ describe('a truncation below the recovery point', () => {
     await end(world)
     world.disk.fault = () => null
     expect((await world.start()).wasClean).toBe(false)
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 3])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 3])
   })
 
   it('writes nothing after a shutdown while it waits for a file descriptor', async () => {
@@ -152,12 +152,12 @@ describe('a truncation below the recovery point', () => {
     world.disk.fault = (operation, path) => (operation === 'open' && path.endsWith('index') ? 'EMFILE' : null)
     log.roll(world.clock.nowMs)
     world.disk.fault = () => null
-    expect(log.checkpointing.recoveryPoint).toBe(0)
+    expect(log.recoveryTracker.recoveryPoint).toBe(0)
     log.truncateTo(2, () => {})
     while (log.logEndOffset > 2) world.clock.advance(1)
     world.kill()
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 2])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 2])
   })
 
   it('waits for disk space to lower the checkpoint', async () => {
@@ -174,7 +174,7 @@ describe('a truncation below the recovery point', () => {
     expect([truncated, world.log().logEndOffset]).toEqual([true, 1])
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 1])
   })
 
   it('restarts the log if retention deletes the retained segment meanwhile', async () => {
@@ -184,7 +184,7 @@ describe('a truncation below the recovery point', () => {
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'ENOSPC' : null)
     log.truncateTo(2, () => {})
     world.clock.advance(100)
-    expect(log.upkeep.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
     expect(log.logStartOffset).toBeGreaterThan(2)
     world.disk.fault = () => null
     world.clock.advance(2_000)
@@ -194,7 +194,11 @@ describe('a truncation below the recovery point', () => {
     world.settle()
     world.kill(() => 0)
     await world.start()
-    expect([world.log().damage, world.log().logStartOffset, world.log().logEndOffset]).toEqual([null, 2, 3])
+    expect([world.log().corruption, world.log().logStartOffset, world.log().logEndOffset]).toEqual([
+      null,
+      2,
+      3,
+    ])
   })
 
   it('is respected by a checkpoint that runs before it', async () => {
@@ -208,7 +212,7 @@ describe('a truncation below the recovery point', () => {
     while (world.log().logEndOffset > 1) world.clock.advance(1)
     world.kill()
     await world.start()
-    expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 1])
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 1])
   })
 })
 
@@ -251,7 +255,7 @@ it.each([
   expect(log.logEndOffset).toBe(endOffset)
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, endOffset])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, endOffset])
 })
 
 it('a checkpoint in flight before a truncation does not cover later appends', async () => {
@@ -283,7 +287,7 @@ it('a checkpoint in flight before a truncation does not cover later appends', as
   world.clock.advance(20)
   world.kill()
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, 6])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 6])
 })
 
 it('a truncation below the first segment keeps other logs online if the new segment cannot be created yet', async () => {
@@ -319,12 +323,12 @@ it('a truncation above corruption found by a concurrent read leaves the log corr
     skipsEmptyBatches: false,
   }
   log.read(1, options, ({ ok }) => expect(ok).toBe(false))
-  expect([log.damage?.offset, log.logEndOffset]).toEqual([1, 5])
+  expect([log.corruption?.offset, log.logEndOffset]).toEqual([1, 5])
   world.settle()
-  expect([log.damage?.offset, log.logEndOffset]).toEqual([1, 4])
+  expect([log.corruption?.offset, log.logEndOffset]).toEqual([1, 4])
   log.truncateTo(1, () => {})
   world.settle()
-  expect([log.damage, log.logEndOffset]).toEqual([null, 1])
+  expect([log.corruption, log.logEndOffset]).toEqual([null, 1])
 })
 
 it('a truncation removes nothing and reports corruption if the retained data is corrupt', async () => {
@@ -338,10 +342,10 @@ it('a truncation removes nothing and reports corruption if the retained data is 
     isTruncated = truncated
   })
   world.settle()
-  expect([isTruncated, log.damage?.offset, log.logEndOffset, log.highWatermark]).toEqual([false, 1, 5, 4])
+  expect([isTruncated, log.corruption?.offset, log.logEndOffset, log.highWatermark]).toEqual([false, 1, 5, 4])
   world.kill(() => 0)
   await world.start()
-  expect(world.log().damage?.offset).toBe(1)
+  expect(world.log().corruption?.offset).toBe(1)
 })
 
 it.each([
@@ -355,7 +359,7 @@ it.each([
   world.disk.corrupt('/data/t-0/00000000000000000000.log', testBatch().length + at, bytes)
   log.truncateTo(3, () => {})
   world.settle()
-  expect([log.damage, log.logStartOffset, log.logEndOffset]).toEqual([null, 3, 3])
+  expect([log.corruption, log.logStartOffset, log.logEndOffset]).toEqual([null, 3, 3])
   const next = log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   expect(next).toMatchObject({ ok: true, baseOffset: 3 })
 })
@@ -372,16 +376,16 @@ it('a truncation to the end of a segment removes garbage after its last batch', 
   world.kill()
   await world.start()
   const log = world.log()
-  expect(log.damage?.offset).toBe(second.baseOffset)
+  expect(log.corruption?.offset).toBe(second.baseOffset)
   log.truncateTo(second.baseOffset, () => {})
   world.settle()
-  expect([log.damage, log.logEndOffset]).toEqual([null, second.baseOffset])
+  expect([log.corruption, log.logEndOffset]).toEqual([null, second.baseOffset])
   log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   log.whenDurable(() => {})
   world.settle()
   world.kill(() => 0)
   await world.start()
-  expect([world.log().damage, world.log().logEndOffset]).toEqual([null, second.baseOffset + 1])
+  expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, second.baseOffset + 1])
   expect(world.read(world.log(), 0)).toHaveLength((second.baseOffset + 1) * testBatch().length)
 })
 

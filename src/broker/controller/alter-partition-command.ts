@@ -3,16 +3,16 @@
  */
 import { decideAlterPartition } from '../../coordination/metadata/decide/alter-partition.ts'
 import { alterPartition } from '../../protocol/messages/alter-partition.ts'
-import { decided } from './command.ts'
+import { decisionCommand } from './command.ts'
 import { readLostReplicas } from './told-losses.ts'
 
-export const alterPartitionCommand = decided(alterPartition, {
+export const alterPartitionCommand = decisionCommand(alterPartition, {
   decide: (image, request, { node }) =>
     decideAlterPartition(image, request, {
       ...node,
       lostBy: ({ _unknownTaggedFields: fields }) => readLostReplicas(fields),
     }),
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
+  errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
   timeoutMs: () => 5_000,
-  servedByAll: false,
+  awaitsAllBrokers: false,
 })

@@ -9,8 +9,8 @@ import { defaultMinIsrRecords } from '../../coordination/metadata/replication-de
 import { allocateProducerIds } from '../../protocol/messages/allocate-producer-ids.ts'
 import { brokerHeartbeat } from '../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../protocol/messages/broker-registration.ts'
-import { tellInt64 } from '../../protocol/tagged-int64.ts'
-import { decided } from './command.ts'
+import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
+import { decisionCommand } from './command.ts'
 import { readRelaxedFlush } from './told-flushing.ts'
 
 /** Short, because the broker retries. */
@@ -18,7 +18,7 @@ const TIMEOUT_MS = 2_000
 /** A broker that is shutting down does not wait long for an unreachable controller. */
 const SHUTDOWN_TIMEOUT_MS = 500
 
-const registrationDecision = decided(brokerRegistration, {
+const registrationDecision = decisionCommand(brokerRegistration, {
   decide: (image, request, { quorum, node, hasLiveSession }, nextOffset) => {
     const { records, reply } = decideRegisterBroker(image, request, {
       ...node,
@@ -31,29 +31,29 @@ const registrationDecision = decided(brokerRegistration, {
     const defaults = isNew ? defaultMinIsrRecords(image, node, image.brokers.size + 1) : []
     return { records: [...records, ...defaults], reply }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: -1n }),
+  errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: -1n }),
   timeoutMs: () => TIMEOUT_MS,
-  servedByAll: false,
+  awaitsAllBrokers: false,
 })
 
 /** BrokerRegistration (62). A successful registration starts the broker's session. */
 export const brokerRegistrationCommand: typeof registrationDecision = {
   ...registrationDecision,
-  async carryOut(request, context, apiVersion) {
-    const reply = await registrationDecision.carryOut(request, context, apiVersion)
-    if (reply.errorCode === 0) context.heardOf(request.brokerId, reply.brokerEpoch ?? -1n)
+  async execute(request, context, apiVersion) {
+    const reply = await registrationDecision.execute(request, context, apiVersion)
+    if (reply.errorCode === 0) context.renewSession(request.brokerId, reply.brokerEpoch ?? -1n)
     return reply
   },
 }
 
-const heartbeatDecision = decided(brokerHeartbeat, {
+const heartbeatDecision = decisionCommand(brokerHeartbeat, {
   decide(image, request, { node }, nextOffset) {
     const decision = decideBrokerHeartbeat(image, request, node)
-    return { ...decision, reply: { ...decision.reply, _unknownTaggedFields: tellInt64(nextOffset) } }
+    return { ...decision, reply: { ...decision.reply, _unknownTaggedFields: writeTaggedInt64(nextOffset) } }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, shouldShutDown: false }),
+  errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, shouldShutDown: false }),
   timeoutMs: ({ wantShutDown }) => (wantShutDown ? SHUTDOWN_TIMEOUT_MS : TIMEOUT_MS),
-  servedByAll: false,
+  awaitsAllBrokers: false,
 })
 
 /**
@@ -62,18 +62,23 @@ const heartbeatDecision = decided(brokerHeartbeat, {
  */
 export const brokerHeartbeatCommand: typeof heartbeatDecision = {
   ...heartbeatDecision,
-  carryOut(request, context, apiVersion) {
+  execute(request, context, apiVersion) {
     const { brokerId, brokerEpoch } = request
     const known = context.quorum.image.brokers.get(brokerId)
-    if (known?.epoch === brokerEpoch && !request.wantShutDown) context.heardOf(brokerId, brokerEpoch)
-    return heartbeatDecision.carryOut(request, context, apiVersion)
+    if (known?.epoch === brokerEpoch && !request.wantShutDown) context.renewSession(brokerId, brokerEpoch)
+    return heartbeatDecision.execute(request, context, apiVersion)
   },
 }
 
 /** AllocateProducerIds (67). */
-export const allocateProducerIdsCommand = decided(allocateProducerIds, {
+export const allocateProducerIdsCommand = decisionCommand(allocateProducerIds, {
   decide: decideAllocateProducerIds,
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, producerIdStart: 0n, producerIdLen: 0 }),
+  errorResponse: (_request, errorCode) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    producerIdStart: 0n,
+    producerIdLen: 0,
+  }),
   timeoutMs: () => TIMEOUT_MS,
-  servedByAll: false,
+  awaitsAllBrokers: false,
 })

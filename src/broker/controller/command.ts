@@ -14,11 +14,11 @@ import type { Random } from '../../runtime/random.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
 
-export interface ControllerFacts {
+export interface ControllerContext {
   readonly quorum: ClusterQuorum
   readonly node: NodeFacts
   /** The broker that received the request from the client. */
-  readonly takenBy: number
+  readonly receivedBy: number
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined
@@ -27,7 +27,7 @@ export interface ControllerFacts {
   /** Whether the address accepts connections from the controller. */
   canReach(host: string, port: number): Promise<boolean>
   /** Renews the session of this incarnation of the broker. */
-  heardOf(brokerId: number, brokerEpoch: bigint): void
+  renewSession(brokerId: number, brokerEpoch: bigint): void
 }
 
 export interface ControllerCommand<Q extends Fields = Fields, R extends Fields = Fields> {
@@ -35,13 +35,13 @@ export interface ControllerCommand<Q extends Fields = Fields, R extends Fields =
   /** The time allowed for the request, including the response. */
   readonly timeoutMs: (request: StructValue<Q>) => number
   /** Runs on the active controller. Rejects like `MetadataQuorum.submit`. */
-  readonly carryOut: (
+  readonly execute: (
     request: StructValue<Q>,
-    context: ControllerFacts,
+    context: ControllerContext,
     apiVersion: number,
   ) => Promise<StructInput<R>>
   /** Builds the response for a request that failed as a whole. */
-  readonly refuse: (request: StructValue<Q>, code: number, message: string) => StructInput<R>
+  readonly errorResponse: (request: StructValue<Q>, code: number, message: string) => StructInput<R>
 }
 
 /** The timeout of a request that has none of its own. */
@@ -57,29 +57,34 @@ interface DecisionCommandSpec<Q extends Fields, R extends Fields> {
   readonly decide: (
     image: MetadataImage,
     request: StructValue<Q>,
-    context: ControllerFacts,
+    context: ControllerContext,
     nextOffset: number,
     apiVersion: number,
   ) => MetadataDecision<StructInput<R>>
-  readonly refuse: ControllerCommand<Q, R>['refuse']
+  readonly errorResponse: ControllerCommand<Q, R>['errorResponse']
   readonly timeoutMs?: (request: StructValue<Q>) => number
   /**
    * Delays the response until every live broker has applied the change, within the request's timeout. A
    * client then finds its change on any broker.
    */
-  readonly servedByAll: boolean
+  readonly awaitsAllBrokers: boolean
 }
 
 /** Builds a command from a single metadata decision. */
-export function decided<Q extends Fields, R extends Fields>(
+export function decisionCommand<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
-  { decide, refuse, servedByAll, timeoutMs = () => COMMAND_TIMEOUT_MS }: DecisionCommandSpec<Q, R>,
+  {
+    decide,
+    errorResponse,
+    awaitsAllBrokers,
+    timeoutMs = () => COMMAND_TIMEOUT_MS,
+  }: DecisionCommandSpec<Q, R>,
 ): ControllerCommand<Q, R> {
   return {
     api,
-    refuse,
-    timeoutMs: servedByAll ? (request) => Math.max(timeoutMs(request), ROUND_TRIP_MS) : timeoutMs,
-    async carryOut(request, context, apiVersion) {
+    errorResponse,
+    timeoutMs: awaitsAllBrokers ? (request) => Math.max(timeoutMs(request), ROUND_TRIP_MS) : timeoutMs,
+    async execute(request, context, apiVersion) {
       const { quorum } = context
       let hasChanges = false
       const reply = await quorum.submit((image, nextOffset) => {
@@ -87,7 +92,7 @@ export function decided<Q extends Fields, R extends Fields>(
         hasChanges = decision.records.length > 0
         return decision
       })
-      if (servedByAll) {
+      if (awaitsAllBrokers) {
         // A response such as TOPIC_ALREADY_EXISTS may reveal a change committed just before, so it waits too.
         // But a request that changed nothing waits only briefly for an unresponsive broker.
         const budgetMs = timeoutMs(request) * APPLY_WAIT_SHARE

@@ -100,11 +100,11 @@ export class ControllerDuties {
     return this.#sessions?.isLive(brokerId) ?? false
   }
 
-  heardOf(life: BrokerLife): void {
+  renewSession(life: BrokerLife): void {
     this.#receive({ type: 'heard', life, nowMs: this.#world.clock.monotonicMs() })
   }
 
-  connectionLost(nodeId: number): void {
+  onDisconnected(nodeId: number): void {
     // Probe during the election, so that the new controller can fence the old one's broker at once.
     if (this.#sessions === null && nodeId === this.#previousLeader) void this.#probePreviousLeader(nodeId)
     this.#receive({ type: 'hinted', brokerId: nodeId })
@@ -139,7 +139,7 @@ export class ControllerDuties {
     // An older result may have been wrong, since it did not end that controller's term.
     if (this.#deadLeader !== null && nowMs - this.#deadLeader.foundMs < PROBE_VALID_MS)
       this.#receive({ type: 'nobody-there', life: this.#deadLeader.life })
-    for (const { id } of active) if (id !== this.#node.nodeId) this.connectionLost(id)
+    for (const { id } of active) if (id !== this.#node.nodeId) this.onDisconnected(id)
     this.#scheduleRebalance()
     void this.#growInternalTopics()
   }

@@ -15,18 +15,22 @@ import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MetadataUnavailable } from '../quorum/metadata-unavailable.ts'
 import { NotController } from '../quorum/not-controller.ts'
-import type { ControllerCommand, ControllerFacts } from './command.ts'
+import type { ControllerCommand, ControllerContext } from './command.ts'
 
 /** The API key and version that precede the body. */
 const HEADER_BYTES = 4
 
 export class Controller {
   readonly #quorum: ClusterQuorum
-  readonly #context: Omit<ControllerFacts, 'takenBy'>
+  readonly #context: Omit<ControllerContext, 'receivedBy'>
   readonly #commands = new Map<number, ControllerCommand>()
   readonly #log: Log
 
-  constructor(context: Omit<ControllerFacts, 'takenBy'>, commands: readonly ControllerCommand[], log: Log) {
+  constructor(
+    context: Omit<ControllerContext, 'receivedBy'>,
+    commands: readonly ControllerCommand[],
+    log: Log,
+  ) {
     this.#quorum = context.quorum
     this.#context = context
     this.#log = log
@@ -44,7 +48,7 @@ export class Controller {
       if (this.#quorum.isActive) {
         const { nodeId } = this.#context.node
         const local = await command
-          .carryOut(request, this.#contextFor(nodeId), apiVersion)
+          .execute(request, this.#contextFor(nodeId), apiVersion)
           .catch((error: unknown) => {
             if (this.#isLeadershipLost(error)) return null
             throw error
@@ -62,8 +66,8 @@ export class Controller {
     return error instanceof NotController || this.#quorum.failure !== null
   }
 
-  #contextFor(receivedBy: number): ControllerFacts {
-    return { ...this.#context, takenBy: receivedBy }
+  #contextFor(receivedBy: number): ControllerContext {
+    return { ...this.#context, receivedBy: receivedBy }
   }
 
   async #forward<Q extends Fields, R extends Fields>(
@@ -98,7 +102,7 @@ export class Controller {
       throw new Error(`cannot decode a forwarded ${command.api.name} request: ${request.error.message}`)
     let response: StructInput<Fields>
     try {
-      response = await command.carryOut(request.value, this.#contextFor(fromNodeId), apiVersion)
+      response = await command.execute(request.value, this.#contextFor(fromNodeId), apiVersion)
     } catch (error) {
       // The sender retries on the next controller.
       if (this.#isLeadershipLost(error))
@@ -109,16 +113,16 @@ export class Controller {
   }
 
   #errorResponse<Q extends Fields, R extends Fields>(
-    { api, refuse }: ControllerCommand<Q, R>,
+    { api, errorResponse }: ControllerCommand<Q, R>,
     request: StructValue<Q>,
     error: unknown,
   ): StructInput<R> {
-    if (error instanceof MetadataUnavailable) return refuse(request, error.errorCode, error.message)
+    if (error instanceof MetadataUnavailable) return errorResponse(request, error.errorCode, error.message)
     if (error instanceof NotController)
-      return refuse(request, errorCode.REQUEST_TIMED_OUT, 'no controller responded in time')
+      return errorResponse(request, errorCode.REQUEST_TIMED_OUT, 'no controller responded in time')
     const reason = error instanceof Error ? error.message : String(error)
     this.#log.error(`The controller failed to execute ${api.name}`, { command: api.name, reason })
-    return refuse(
+    return errorResponse(
       request,
       errorCode.UNKNOWN_SERVER_ERROR,
       'the controller failed to execute the request; see its log',

@@ -45,7 +45,7 @@ export interface IsrProposalsDependencies {
   readonly onProposed?: (proposal: IsrProposal) => void
 }
 
-export class IsrProposals implements PartitionController {
+export class AlterPartitionManager implements PartitionController {
   readonly #dependencies: IsrProposalsDependencies
   /** The latest unsent proposal of each partition. */
   readonly #unsent = new Map<string, IsrProposal>()
@@ -65,7 +65,7 @@ export class IsrProposals implements PartitionController {
   }
 
   /** The old controller may be frozen, so resend the request in flight and ignore its response. */
-  controllerChanged(): void {
+  onControllerChanged(): void {
     if (this.#inFlight === null) return
     const batch = [...this.#inFlight.values()]
     this.#inFlight = null

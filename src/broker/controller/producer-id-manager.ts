@@ -8,7 +8,7 @@ import { allocateProducerIdsCommand } from './broker-life-commands.ts'
 
 export type ProducerIdOutcome = { readonly producerId: bigint } | { readonly errorCode: number }
 
-export class ProducerIds {
+export class ProducerIdManager {
   readonly #broker: () => BrokerServices
   #next = 0n
   #end = 0n

@@ -12,7 +12,7 @@ const TAG = 10_001
 const NO_TOPIC_CONFIGS: ConfigLookup = new Map<string, string>()
 
 /** Returns undefined if the static config keeps the default flush policy. */
-export function tellFlushing(statics: ConfigLookup): readonly UnknownTaggedField[] | undefined {
+export function writeRelaxedFlush(statics: ConfigLookup): readonly UnknownTaggedField[] | undefined {
   return relaxesFlushing(NO_TOPIC_CONFIGS, { ...emptyLayers, static: statics })
     ? [{ tag: TAG, data: Buffer.alloc(0) }]
     : undefined

@@ -12,7 +12,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const CHECK_INTERVAL_MS = 250
 
-export class VoterKeeper {
+export class VoterRepairer {
   readonly #quorum: ClusterQuorum
   readonly #world: Pick<World, 'clock' | 'log'>
   readonly #configured: ReadonlyMap<number, readonly VoterEndpoint[]>
@@ -29,7 +29,7 @@ export class VoterKeeper {
     this.#configured = configured
   }
 
-  keep(): void {
+  start(): void {
     this.#quorum.onLeadership({ lead: () => this.#scheduleCheck(), resign: () => this.#timer?.cancel() })
   }
 

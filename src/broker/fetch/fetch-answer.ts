@@ -4,7 +4,7 @@ import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts
 import type { CurrentLeaders } from '../handlers/common/current-leaders.ts'
 import { codeForVersion } from '../handlers/common/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import type { FetchedPart } from './partition-fetch.ts'
+import type { FetchedPartition } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
@@ -16,7 +16,7 @@ const LEADER_CHANGED: ReadonlySet<number> = new Set([
 ])
 
 function partitionResponse(
-  part: FetchedPart,
+  part: FetchedPartition,
   apiVersion: number,
   leaders: CurrentLeaders | null,
 ): PartitionResponse {
@@ -45,7 +45,7 @@ function partitionResponse(
 }
 
 /** Clients before version 11 cannot fetch from followers and do not know OFFSET_NOT_AVAILABLE. */
-function partitionErrorCode(part: FetchedPart, apiVersion: number): number {
+function partitionErrorCode(part: FetchedPartition, apiVersion: number): number {
   if (part.errorCode === errorCode.OFFSET_NOT_AVAILABLE && apiVersion < FIRST_VERSION_WITH_PREFERRED_REPLICA)
     return errorCode.NOT_LEADER_OR_FOLLOWER
   return part.errorCode
@@ -55,8 +55,8 @@ function partitionErrorCode(part: FetchedPart, apiVersion: number): number {
  * Groups the partitions by topic in request order. `leaders` collects the current leaders of partitions that
  * have moved.
  */
-export function fetchAnswer(
-  parts: readonly FetchedPart[],
+export function fetchResponseTopics(
+  parts: readonly FetchedPartition[],
   apiVersion: number,
   leaders: CurrentLeaders | null = null,
 ): TopicResponse[] {

@@ -6,13 +6,13 @@
  * to the ISR. The leader accepts every fetch without the field.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import { tellInt64, toldInt64 } from '../../protocol/tagged-int64.ts'
+import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 
-export function tellOrder(sequence: number): readonly UnknownTaggedField[] {
-  return tellInt64(sequence)
+export function writeFetchSequence(sequence: number): readonly UnknownTaggedField[] {
+  return writeTaggedInt64(sequence)
 }
 
 /** Returns 0 if the field is absent. */
 export function readFetchSequence(fields: readonly UnknownTaggedField[] | undefined): number {
-  return Number(toldInt64(fields) ?? 0n)
+  return Number(readTaggedInt64(fields) ?? 0n)
 }

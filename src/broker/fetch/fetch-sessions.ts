@@ -14,7 +14,7 @@ import { readPersistedOffset } from './persisted-offset.ts'
 /**
  * One partition of a fetch. `lastHighWatermark` and `lastLogStartOffset` are the values last returned, or -1.
  */
-export interface WantedPartition {
+export interface FetchTarget {
   readonly topic: string
   readonly topicId: string
   readonly index: number
@@ -28,7 +28,7 @@ export interface WantedPartition {
   lastHighWatermark: bigint
   lastLogStartOffset: bigint
   /** The next response must include the partition, for example after an error or a diverging epoch. */
-  mentionAlways: boolean
+  mustRespond: boolean
 }
 
 export interface FetchSession {
@@ -37,11 +37,11 @@ export interface FetchSession {
   /** -1 for a consumer. */
   readonly replicaId: number
   /** Called once when the session is closed or evicted. */
-  ended: () => void
+  onClosed: () => void
   epoch: number
   lastUsedMs: number
   /** In read order. A partition that returned data moves to the end. */
-  readonly wanted: Map<string, WantedPartition>
+  readonly wanted: Map<string, FetchTarget>
 }
 
 /** A request resolved against its session. */
@@ -49,16 +49,16 @@ export type FetchContext =
   | {
       readonly kind: 'full'
       readonly session: FetchSession | null
-      readonly wanted: readonly WantedPartition[]
+      readonly wanted: readonly FetchTarget[]
     }
   | {
       readonly kind: 'incremental'
       readonly session: FetchSession
       /** Every partition of the session, in read order. */
-      readonly wanted: readonly WantedPartition[]
+      readonly wanted: readonly FetchTarget[]
       /** The partitions that this request added or updated, and those it removed. */
-      readonly named: readonly WantedPartition[]
-      readonly forgotten: readonly WantedPartition[]
+      readonly named: readonly FetchTarget[]
+      readonly forgotten: readonly FetchTarget[]
     }
   | { readonly kind: 'error'; readonly errorCode: number }
 
@@ -73,8 +73,8 @@ function keyOf(topic: string, topicId: string, index: number): string {
   return `${topic}\0${topicId}\0${index}`
 }
 
-function targetsOf(request: FetchRequest): WantedPartition[] {
-  const wanted: WantedPartition[] = []
+function targetsOf(request: FetchRequest): FetchTarget[] {
+  const wanted: FetchTarget[] = []
   for (const topic of request.topics) {
     for (const partition of topic.partitions) {
       wanted.push({
@@ -89,7 +89,7 @@ function targetsOf(request: FetchRequest): WantedPartition[] {
         logStartOffset: partition.logStartOffset,
         lastHighWatermark: -1n,
         lastLogStartOffset: -1n,
-        mentionAlways: true,
+        mustRespond: true,
       })
     }
   }
@@ -161,22 +161,19 @@ export class FetchSessions {
     const session = this.#sessions.get(sessionId)
     if (session === undefined || session.replicaId !== replicaId) return
     this.#sessions.delete(sessionId)
-    session.ended()
+    session.onClosed()
   }
 
   /** Moves a partition that returned data to the end of the read order, so that no partition starves. */
-  answered(session: FetchSession, wanted: WantedPartition, gotData: boolean): void {
+  onResponded(session: FetchSession, wanted: FetchTarget, gotData: boolean): void {
     if (!gotData) return
     const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
     if (session.wanted.size > 1 && session.wanted.delete(key)) session.wanted.set(key, wanted)
   }
 
-  #update(
-    session: FetchSession,
-    request: FetchRequest,
-  ): { named: WantedPartition[]; forgotten: WantedPartition[] } {
-    const named: WantedPartition[] = []
-    const forgotten: WantedPartition[] = []
+  #update(session: FetchSession, request: FetchRequest): { named: FetchTarget[]; forgotten: FetchTarget[] } {
+    const named: FetchTarget[] = []
+    const forgotten: FetchTarget[] = []
     for (const wanted of targetsOf(request)) {
       const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
       const cached = session.wanted.get(key)
@@ -213,7 +210,7 @@ export class FetchSessions {
 
   /** Returns null if the cache is full and nothing can be evicted. */
   #create(
-    wanted: Map<string, WantedPartition>,
+    wanted: Map<string, FetchTarget>,
     apiVersion: number,
     nowMs: number,
     replicaId: number,
@@ -225,7 +222,7 @@ export class FetchSessions {
       id,
       usesTopicIds: apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       replicaId,
-      ended: () => {},
+      onClosed: () => {},
       epoch: 1,
       lastUsedMs: nowMs,
       wanted,

@@ -14,11 +14,16 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Call } from '../handlers/common/handler.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { fetchAnswer } from './fetch-answer.ts'
+import { fetchResponseTopics } from './fetch-answer.ts'
 import { readFetchSequence } from './fetch-order.ts'
-import { type FetchSession, FIRST_VERSION_WITH_TOPIC_IDS, type WantedPartition } from './fetch-sessions.ts'
+import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
-import { type FetchBounds, type FetchedPart, type FetchOutcome, fetchPartitions } from './partition-fetch.ts'
+import {
+  type FetchedPartition,
+  type FetchOutcome,
+  type FetchParams,
+  fetchPartitions,
+} from './partition-fetch.ts'
 import { isFollowerFetchingEnabled } from './preferred-replica.ts'
 
 export interface FetchingReplica {
@@ -29,10 +34,10 @@ export interface FetchingReplica {
 
 const NO_SESSION = 0
 
-function hasChanged(part: FetchedPart): boolean {
+function hasChanged(part: FetchedPartition): boolean {
   const { wanted } = part
   return (
-    wanted.mentionAlways ||
+    wanted.mustRespond ||
     part.sizeBytes > 0 ||
     part.errorCode !== 0 ||
     part.divergingEpoch !== null ||
@@ -46,7 +51,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
   readonly #replica: FetchingReplica
   readonly #session: FetchSession | null
   readonly #follower: FollowerSession
-  readonly #bounds: FetchBounds
+  readonly #bounds: FetchParams
   readonly #maxBytes: number
   readonly #minBytes: number
   readonly #sequence: number
@@ -99,11 +104,11 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#reading = true
     this.#wokenWhileReading = false
     const { connection, broker } = this.#call
-    const reservedBytes = connection.setAside(this.#maxBytes)
+    const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
     fetchPartitions(broker.partitions, this.#follower.dirtyPartitions, this.#bounds, (outcome) => {
       this.#reading = false
-      connection.giveBack(reservedBytes)
+      connection.releaseMemory(reservedBytes)
       const enough =
         outcome.failed ||
         this.#mustRespond ||
@@ -136,7 +141,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
    * Kafka's errors for a fetcher that is not a replica, or that is an earlier incarnation of its broker
    * (KIP-903).
    */
-  #replicaError(partition: Partition, wanted: WantedPartition): number {
+  #replicaError(partition: Partition, wanted: FetchTarget): number {
     const { id, brokerEpoch } = this.#replica
     if (!partition.assigned.replicas.includes(id))
       return wanted.currentLeaderEpoch >= 0
@@ -146,7 +151,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     return brokerEpoch >= 0n && brokerEpoch < registered ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
-  #recordPosition(partition: Partition, wanted: WantedPartition): number {
+  #recordPosition(partition: Partition, wanted: FetchTarget): number {
     const { id, brokerEpoch } = this.#replica
     const logEndOffset = Number(wanted.fetchOffset)
     if (this.#follower.takeUpdated(wanted))
@@ -215,7 +220,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
       wanted.lastHighWatermark = BigInt(part.highWatermark)
       wanted.lastLogStartOffset = BigInt(part.logStartOffset)
       // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
-      wanted.mentionAlways = part.errorCode !== 0 || part.divergingEpoch !== null
+      wanted.mustRespond = part.errorCode !== 0 || part.divergingEpoch !== null
     }
     this.#follower.onResponded(outcome)
     const { replication } = this.#call.broker.partitions
@@ -225,7 +230,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         throttleTimeMs: 0,
         errorCode: 0,
         sessionId: this.#session?.id ?? NO_SESSION,
-        responses: fetchAnswer(parts, this.#call.apiVersion),
+        responses: fetchResponseTopics(parts, this.#call.apiVersion),
       },
       outcome.release,
     )

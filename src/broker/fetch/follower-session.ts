@@ -9,8 +9,8 @@ import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
-import type { WantedPartition } from './fetch-sessions.ts'
-import type { FetchedPart, FetchOutcome } from './partition-fetch.ts'
+import type { FetchTarget } from './fetch-sessions.ts'
+import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
 
 /** A fetch that is waiting for data. */
@@ -24,12 +24,12 @@ export interface ParkedFollowerFetch {
 export class FollowerSession implements ReplicaWatcher {
   readonly #replica: number
   readonly #registry: PartitionRegistry
-  readonly #watched = new Map<Partition, WantedPartition>()
-  readonly #partitionOf = new Map<WantedPartition, Partition>()
+  readonly #watched = new Map<Partition, FetchTarget>()
+  readonly #partitionOf = new Map<FetchTarget, Partition>()
   /** In read order. */
-  readonly #dirty = new RecurringSet<WantedPartition>()
+  readonly #dirty = new RecurringSet<FetchTarget>()
   /** The partitions whose fetch offset the current request updated. */
-  readonly #updated = new RecurringSet<WantedPartition>()
+  readonly #updated = new RecurringSet<FetchTarget>()
   readonly #silence: SilenceWatch
   #parked: ParkedFollowerFetch | null = null
 
@@ -44,11 +44,11 @@ export class FollowerSession implements ReplicaWatcher {
     })
   }
 
-  get dirtyPartitions(): readonly WantedPartition[] {
+  get dirtyPartitions(): readonly FetchTarget[] {
     return [...this.#dirty]
   }
 
-  update(named: readonly WantedPartition[], forgotten: readonly WantedPartition[], byTopicId: boolean): void {
+  update(named: readonly FetchTarget[], forgotten: readonly FetchTarget[], byTopicId: boolean): void {
     this.#silence.onFetch()
     for (const wanted of forgotten) this.#remove(wanted)
     for (const wanted of named) {
@@ -59,7 +59,7 @@ export class FollowerSession implements ReplicaWatcher {
   }
 
   /** Returns true once if the current request updated the partition's fetch offset. */
-  takeUpdated(wanted: WantedPartition): boolean {
+  takeUpdated(wanted: FetchTarget): boolean {
     return this.#updated.delete(wanted)
   }
 
@@ -69,7 +69,7 @@ export class FollowerSession implements ReplicaWatcher {
   }
 
   /** After a read that sent no response, marks the unchanged partitions clean. */
-  onRead(parts: readonly FetchedPart[], hasChanged: (part: FetchedPart) => boolean): void {
+  onRead(parts: readonly FetchedPartition[], hasChanged: (part: FetchedPartition) => boolean): void {
     for (const part of parts) if (!hasChanged(part)) this.#markClean(part)
   }
 
@@ -117,12 +117,12 @@ export class FollowerSession implements ReplicaWatcher {
   }
 
   /** A partition that has grown since the read stays dirty. */
-  #markClean({ wanted, partition }: FetchedPart): void {
+  #markClean({ wanted, partition }: FetchedPartition): void {
     const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(wanted.fetchOffset)
     if (!hasGrown) this.#dirty.delete(wanted)
   }
 
-  #watch(wanted: WantedPartition, byTopicId: boolean): void {
+  #watch(wanted: FetchTarget, byTopicId: boolean): void {
     const found = byTopicId
       ? this.#registry.byTopicId(wanted.topicId, wanted.index)
       : this.#registry.byName(wanted.topic, wanted.index)
@@ -142,7 +142,7 @@ export class FollowerSession implements ReplicaWatcher {
     if (wanted !== undefined) this.#partitionOf.delete(wanted)
   }
 
-  #remove(wanted: WantedPartition): void {
+  #remove(wanted: FetchTarget): void {
     const partition = this.#partitionOf.get(wanted)
     if (partition !== undefined) this.#unwatch(partition)
     this.#dirty.forget(wanted)

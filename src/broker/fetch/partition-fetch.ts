@@ -9,10 +9,10 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { AbortedTransaction, ReadOutcome } from '../../storage/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
-import type { WantedPartition } from './fetch-sessions.ts'
+import type { FetchTarget } from './fetch-sessions.ts'
 
-export interface FetchedPart {
-  readonly wanted: WantedPartition
+export interface FetchedPartition {
+  readonly wanted: FetchTarget
   readonly partition: Partition | null
   readonly errorCode: number
   readonly highWatermark: number
@@ -31,14 +31,14 @@ export interface FetchedPart {
 }
 
 export interface FetchOutcome {
-  readonly parts: readonly FetchedPart[]
+  readonly parts: readonly FetchedPartition[]
   readonly sizeBytes: number
   /** A partition has an error, a diverging epoch or a preferred replica, so the response must not wait. */
   readonly failed: boolean
   release(): void
 }
 
-export interface FetchBounds {
+export interface FetchParams {
   /** The size limit of the response, lowered to the memory available when the read begins. */
   maxBytes: number
   readonly readCommitted: boolean
@@ -57,19 +57,19 @@ export type FetchReader =
   | {
       readonly kind: 'replica'
       /** Returns an error code if the fetcher may not replicate the partition, otherwise 0. */
-      readonly replicaError: (partition: Partition, wanted: WantedPartition) => number
+      readonly replicaError: (partition: Partition, wanted: FetchTarget) => number
       /**
        * Called when the follower's log is a prefix of the leader's or ends before its start. Returns an error
        * code or 0.
        */
-      readonly onPosition: (partition: Partition, wanted: WantedPartition) => number
+      readonly onPosition: (partition: Partition, wanted: FetchTarget) => number
       /** Whether the replication throttle holds back the partition's records. */
       readonly isThrottled: (partition: Partition) => boolean
     }
 
 const NO_PREFERRED_REPLICA = -1
 
-function emptyPart(wanted: WantedPartition, code: number): FetchedPart {
+function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
   return {
     wanted,
     partition: null,
@@ -87,7 +87,7 @@ function emptyPart(wanted: WantedPartition, code: number): FetchedPart {
 }
 
 /** Returns null if the fetcher's log is a prefix of this one. */
-function divergence(partition: Partition, wanted: WantedPartition): FetchedPart['divergingEpoch'] {
+function divergence(partition: Partition, wanted: FetchTarget): FetchedPartition['divergingEpoch'] {
   if (wanted.lastFetchedEpoch < 0) return null
   const end = partition.log.endOffsetForLeaderEpoch(wanted.lastFetchedEpoch)
   if (end.leaderEpoch < 0) return null
@@ -98,10 +98,10 @@ function divergence(partition: Partition, wanted: WantedPartition): FetchedPart[
 
 class FetchRead {
   readonly #registry: PartitionRegistry
-  readonly #wanted: readonly WantedPartition[]
-  readonly #params: FetchBounds
+  readonly #wanted: readonly FetchTarget[]
+  readonly #params: FetchParams
   readonly #done: (outcome: FetchOutcome) => void
-  readonly #parts: FetchedPart[] = []
+  readonly #parts: FetchedPartition[] = []
   readonly #releases: Array<() => void> = []
   #sizeBytes = 0
   #failed = false
@@ -110,8 +110,8 @@ class FetchRead {
 
   constructor(
     registry: PartitionRegistry,
-    wanted: readonly WantedPartition[],
-    params: FetchBounds,
+    wanted: readonly FetchTarget[],
+    params: FetchParams,
     done: (outcome: FetchOutcome) => void,
   ) {
     this.#registry = registry
@@ -129,7 +129,7 @@ class FetchRead {
     this.#stepping = true
     let waiting = false
     while (!waiting && this.#next < this.#wanted.length) {
-      const wanted = this.#wanted[this.#next] as WantedPartition
+      const wanted = this.#wanted[this.#next] as FetchTarget
       let calledBack = false
       this.#readPartition(wanted, () => {
         calledBack = true
@@ -154,7 +154,7 @@ class FetchRead {
     })
   }
 
-  #readPartition(wanted: WantedPartition, next: () => void): void {
+  #readPartition(wanted: FetchTarget, next: () => void): void {
     const found = this.#params.byTopicId
       ? this.#registry.byTopicId(wanted.topicId, wanted.index)
       : this.#registry.byName(wanted.topic, wanted.index)
@@ -172,13 +172,13 @@ class FetchRead {
     next()
   }
 
-  #fail(wanted: WantedPartition, code: number, next: () => void): void {
+  #fail(wanted: FetchTarget, code: number, next: () => void): void {
     this.#push(emptyPart(wanted, code))
     next()
   }
 
   /** Returns an error code or 0. */
-  #accessError(partition: Partition, wanted: WantedPartition): number {
+  #accessError(partition: Partition, wanted: FetchTarget): number {
     const { reader } = this.#params
     const { log } = partition
     const fetchOffset = Number(wanted.fetchOffset)
@@ -199,7 +199,7 @@ class FetchRead {
   }
 
   /** Redirects a consumer to a closer replica, if there is one. */
-  #redirect(partition: Partition, wanted: WantedPartition): boolean {
+  #redirect(partition: Partition, wanted: FetchTarget): boolean {
     const { reader } = this.#params
     if (reader.kind !== 'consumer') return false
     const preferredReadReplica = reader.preferredReplica(partition, Number(wanted.fetchOffset))
@@ -216,7 +216,7 @@ class FetchRead {
     return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
   }
 
-  #read(wanted: WantedPartition, partition: Partition, next: () => void): void {
+  #read(wanted: FetchTarget, partition: Partition, next: () => void): void {
     const { log } = partition
     const { reader } = this.#params
     const fetchOffset = Number(wanted.fetchOffset)
@@ -272,15 +272,15 @@ class FetchRead {
   }
 
   #part(
-    wanted: WantedPartition,
+    wanted: FetchTarget,
     partition: Partition,
     found: {
       readonly slice?: ReadOutcome & { ok: true }
-      readonly divergingEpoch?: FetchedPart['divergingEpoch']
+      readonly divergingEpoch?: FetchedPartition['divergingEpoch']
       readonly preferredReadReplica?: number
       readonly hasMore?: boolean
     },
-  ): FetchedPart {
+  ): FetchedPartition {
     const { log } = partition
     const { slice } = found
     if (slice !== undefined) this.#releases.push(() => slice.release())
@@ -304,7 +304,7 @@ class FetchRead {
     }
   }
 
-  #push(part: FetchedPart): void {
+  #push(part: FetchedPartition): void {
     this.#parts.push(part)
     this.#sizeBytes += part.sizeBytes
     if (
@@ -318,8 +318,8 @@ class FetchRead {
 
 export function fetchPartitions(
   registry: PartitionRegistry,
-  wanted: readonly WantedPartition[],
-  params: FetchBounds,
+  wanted: readonly FetchTarget[],
+  params: FetchParams,
   done: (outcome: FetchOutcome) => void,
 ): void {
   new FetchRead(registry, wanted, params, done).step()

@@ -6,14 +6,14 @@
  * reports its synced offset separately. Without the field, everything before the fetch offset counts.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import { tellInt64, toldInt64 } from '../../protocol/tagged-int64.ts'
+import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 
 /** Returns undefined if everything before `fetchOffset` is synced. */
-export function tellPersisted(
+export function writePersistedOffset(
   persistedOffset: number,
   fetchOffset: number,
 ): readonly UnknownTaggedField[] | undefined {
-  return persistedOffset >= fetchOffset ? undefined : tellInt64(persistedOffset)
+  return persistedOffset >= fetchOffset ? undefined : writeTaggedInt64(persistedOffset)
 }
 
 /** Defaults to the fetch offset and never exceeds it. */
@@ -21,6 +21,6 @@ export function readPersistedOffset(
   fields: readonly UnknownTaggedField[] | undefined,
   fetchOffset: bigint,
 ): bigint {
-  const reported = toldInt64(fields)
+  const reported = readTaggedInt64(fields)
   return reported !== null && reported < fetchOffset ? reported : fetchOffset
 }

@@ -4,23 +4,26 @@
  */
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { replyAsync, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
 import { alterConfigsErrorResponse } from './refused-resources.ts'
 
-export const alterConfigsCommand = decided(alterConfigs, {
+export const alterConfigsCommand = decisionCommand(alterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
-  decide: (image, request, { node, takenBy }) =>
-    decideAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
-  refuse: alterConfigsErrorResponse,
-  servedByAll: true,
+  decide: (image, request, { node, receivedBy }) =>
+    decideAlterConfigs(image, request, { ...node, nodeId: receivedBy, controllerId: node.nodeId }),
+  errorResponse: alterConfigsErrorResponse,
+  awaitsAllBrokers: true,
 })
 
 export const alterConfigsHandler = serve(alterConfigs, (request, call) => {
   const { broker, apiVersion } = call
   const { accepted, rejected } = checkCordons(broker, request.resources)
-  const response = broker.controller.call(alterConfigsCommand, apiVersion, { ...request, resources: accepted })
+  const response = broker.controller.call(alterConfigsCommand, apiVersion, {
+    ...request,
+    resources: accepted,
+  })
   replyAsync(
     call,
     response.then((reply) => ({ ...reply, responses: [...reply.responses, ...rejected] })),

@@ -1,17 +1,17 @@
 /** CreatePartitions (37), versions 0–3. Responds once every live broker serves the new partitions. */
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { serveByController } from './common/handler.ts'
 
-export const createPartitionsCommand = decided(createPartitions, {
+export const createPartitionsCommand = decisionCommand(createPartitions, {
   decide: decideCreatePartitions,
-  refuse: (request, errorCode, errorMessage) => ({
+  errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     results: request.topics.map(({ name }) => ({ name, errorCode, errorMessage })),
   }),
   timeoutMs: ({ timeoutMs }) => timeoutMs,
-  servedByAll: true,
+  awaitsAllBrokers: true,
 })
 
 export const createPartitionsHandler = serveByController(createPartitionsCommand)

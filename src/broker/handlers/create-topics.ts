@@ -9,30 +9,30 @@ import {
   createTopics,
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
-const creation = decided(createTopics, {
+const creation = decisionCommand(createTopics, {
   decide: (image, request, { node, random, absentBrokers }) =>
     decideCreateTopics(image, request, {
       ...node,
       topicIds: request.topics.map(() => randomUuid(random)),
       absentBrokers: absentBrokers?.ids ?? [],
     }),
-  refuse: (request, errorCode, errorMessage) => ({
+  errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     topics: request.topics.map(({ name }) => ({ name, errorCode, errorMessage })),
   }),
   timeoutMs: ({ timeoutMs }) => timeoutMs,
-  servedByAll: true,
+  awaitsAllBrokers: true,
 })
 
 export const createTopicsCommand: typeof creation = {
   ...creation,
-  async carryOut(request, facts, apiVersion) {
+  async execute(request, facts, apiVersion) {
     await facts.absentBrokers?.awaitRegistrations()
-    return creation.carryOut(request, facts, apiVersion)
+    return creation.execute(request, facts, apiVersion)
   },
 }
 

@@ -4,13 +4,13 @@
  */
 import { decideDeleteTopics } from '../../coordination/metadata/decide/delete-topics.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { serveByController } from './common/handler.ts'
 import { codeForVersion } from './common/legacy-error-codes.ts'
 
-export const deleteTopicsCommand = decided(deleteTopics, {
+export const deleteTopicsCommand = decisionCommand(deleteTopics, {
   decide: (image, request, { node }) => decideDeleteTopics(image, request, node),
-  refuse: ({ topics, topicNames }, errorCode, errorMessage) => ({
+  errorResponse: ({ topics, topicNames }, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     responses: [
       ...topics.map(({ name, topicId }) => ({ name, topicId, errorCode, errorMessage })),
@@ -18,7 +18,7 @@ export const deleteTopicsCommand = decided(deleteTopics, {
     ],
   }),
   timeoutMs: ({ timeoutMs }) => timeoutMs,
-  servedByAll: true,
+  awaitsAllBrokers: true,
 })
 
 export const deleteTopicsHandler = serveByController(deleteTopicsCommand, (reply, apiVersion) => ({

@@ -83,8 +83,8 @@ export const describeQuorumCommand: ControllerCommand<
 > = {
   api: describeQuorum,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
-  carryOut: async (request, { quorum }, apiVersion) => buildResponse(request, quorum.status, apiVersion),
-  refuse: (_request, code, errorMessage) => ({ errorCode: code, errorMessage, topics: [] }),
+  execute: async (request, { quorum }, apiVersion) => buildResponse(request, quorum.status, apiVersion),
+  errorResponse: (_request, code, errorMessage) => ({ errorCode: code, errorMessage, topics: [] }),
 }
 
 export const describeQuorumHandler = serveByController(describeQuorumCommand)

@@ -4,14 +4,14 @@
  */
 import { decideElectLeaders } from '../../coordination/metadata/decide/elect-leaders.ts'
 import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { serveByController } from './common/handler.ts'
 
-export const electLeadersCommand = decided(electLeaders, {
+export const electLeadersCommand = decisionCommand(electLeaders, {
   decide: (image, request, { node }) => decideElectLeaders(image, request, node),
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, replicaElectionResults: [] }),
+  errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, replicaElectionResults: [] }),
   timeoutMs: ({ timeoutMs }) => timeoutMs,
-  servedByAll: true,
+  awaitsAllBrokers: true,
 })
 
 export const electLeadersHandler = serveByController(electLeadersCommand)

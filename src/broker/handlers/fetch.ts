@@ -11,14 +11,14 @@ import { type FetchRequest, type FetchResponseInput, fetch } from '../../protoco
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { fetchAnswer } from '../fetch/fetch-answer.ts'
-import type { FetchContext, FetchSession, WantedPartition } from '../fetch/fetch-sessions.ts'
+import { fetchResponseTopics } from '../fetch/fetch-answer.ts'
+import type { FetchContext, FetchSession, FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession } from '../fetch/follower-session.ts'
 import {
-  type FetchBounds,
-  type FetchedPart,
+  type FetchedPartition,
   type FetchOutcome,
+  type FetchParams,
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
@@ -54,8 +54,8 @@ interface WatchedPartition {
 class ConsumerFetch implements PartitionWatcher {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
-  readonly #wanted: readonly WantedPartition[]
-  readonly #bounds: FetchBounds
+  readonly #wanted: readonly FetchTarget[]
+  readonly #bounds: FetchParams
   /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
   readonly #minBytes: number
@@ -95,11 +95,11 @@ class ConsumerFetch implements PartitionWatcher {
   read(): void {
     this.#reading = true
     const { connection, broker } = this.#call
-    const reservedBytes = connection.setAside(this.#maxBytes)
+    const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
     fetchPartitions(broker.partitions, this.#wanted, this.#bounds, (outcome) => {
       this.#reading = false
-      connection.giveBack(reservedBytes)
+      connection.releaseMemory(reservedBytes)
       const nowMs = this.#call.broker.world.clock.monotonicMs()
       const leftMs = this.#deadlineMs - nowMs
       const enough =
@@ -135,7 +135,7 @@ class ConsumerFetch implements PartitionWatcher {
    * Enough bytes may be readable now. Check after a delay, to avoid reading everything again for each batch.
    */
   #scheduleRecheck(): void {
-    this.#recheckTimer ??= this.#call.broker.world.clock.schedule(limits.fetchLookAgainMs, () => {
+    this.#recheckTimer ??= this.#call.broker.world.clock.schedule(limits.fetchRecheckMs, () => {
       this.#recheckTimer = null
       this.#wake()
     })
@@ -194,7 +194,7 @@ class ConsumerFetch implements PartitionWatcher {
     const { apiVersion } = this.#call
     const leaders =
       outcome.failed && apiVersion >= FIRST_VERSION_WITH_LEADERS ? new CurrentLeaders(this.#call) : null
-    const responses = fetchAnswer(parts, apiVersion, leaders)
+    const responses = fetchResponseTopics(parts, apiVersion, leaders)
     this.#call.reply(
       {
         throttleTimeMs: 0,
@@ -208,14 +208,14 @@ class ConsumerFetch implements PartitionWatcher {
   }
 
   /** An incremental response includes only the partitions that changed. */
-  #partsForSession(session: FetchSession, parts: readonly FetchedPart[]): readonly FetchedPart[] {
+  #partsForSession(session: FetchSession, parts: readonly FetchedPartition[]): readonly FetchedPartition[] {
     const { fetchSessions } = this.#call.broker
     return parts.filter((part) => {
       const { wanted } = part
       const highWatermark = BigInt(part.highWatermark)
       const logStartOffset = BigInt(part.logStartOffset)
       const hasChanged =
-        wanted.mentionAlways ||
+        wanted.mustRespond ||
         part.sizeBytes > 0 ||
         part.errorCode !== 0 ||
         part.divergingEpoch !== null ||
@@ -224,8 +224,8 @@ class ConsumerFetch implements PartitionWatcher {
         logStartOffset !== wanted.lastLogStartOffset
       wanted.lastHighWatermark = highWatermark
       wanted.lastLogStartOffset = logStartOffset
-      wanted.mentionAlways = part.errorCode !== 0
-      fetchSessions.answered(session, wanted, part.sizeBytes > 0)
+      wanted.mustRespond = part.errorCode !== 0
+      fetchSessions.onResponded(session, wanted, part.sizeBytes > 0)
       return hasChanged || this.#context.kind === 'full'
     })
   }
@@ -261,7 +261,7 @@ function followerSessionOf(
     broker.leaderDoubts.beginBriefly(replica.id)
     broker.fetchSessions.end(session.id, replica.id)
   })
-  session.ended = () => {
+  session.onClosed = () => {
     unsubscribeClose()
     created.end()
   }

@@ -4,17 +4,17 @@
  */
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
-import { decided } from '../controller/command.ts'
+import { decisionCommand } from '../controller/command.ts'
 import { replyAsync, serve } from './common/handler.ts'
 import { checkCordons } from './cordon-check.ts'
 import { alterConfigsErrorResponse } from './refused-resources.ts'
 
-export const incrementalAlterConfigsCommand = decided(incrementalAlterConfigs, {
+export const incrementalAlterConfigsCommand = decisionCommand(incrementalAlterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
-  decide: (image, request, { node, takenBy }) =>
-    decideIncrementalAlterConfigs(image, request, { ...node, nodeId: takenBy, controllerId: node.nodeId }),
-  refuse: alterConfigsErrorResponse,
-  servedByAll: true,
+  decide: (image, request, { node, receivedBy }) =>
+    decideIncrementalAlterConfigs(image, request, { ...node, nodeId: receivedBy, controllerId: node.nodeId }),
+  errorResponse: alterConfigsErrorResponse,
+  awaitsAllBrokers: true,
 })
 
 export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, (request, call) => {

@@ -11,7 +11,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, isTransactional } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
-import { inspectHeaders } from '../../storage/append-inspection.ts'
+import { validateHeaders } from '../../storage/append-inspection.ts'
 import type { AppendOutcome } from '../../storage/append-outcome.ts'
 import {
   type InlineBudget,
@@ -107,7 +107,7 @@ class ProduceInFlight {
     const { appendOrder } = broker.partitions
     const { config, payloads } = partition.log
     const nowMs = broker.world.clock.wallMs()
-    const headers = inspectHeaders(records, 'client', config)
+    const headers = validateHeaders(records, 'client', config)
     if (!headers.ok) {
       this.#recordOutcome(part, partition, headers)
       return
@@ -129,7 +129,12 @@ class ProduceInFlight {
     this.deferredAppends.push(appended.finally(() => this.#releaseFrameReference()))
   }
 
-  #appendValidated(part: PartitionResult, partition: Partition, records: Buffer, validated: Validation): void {
+  #appendValidated(
+    part: PartitionResult,
+    partition: Partition,
+    records: Buffer,
+    validated: Validation,
+  ): void {
     if (!validated.ok) {
       this.#recordOutcome(part, partition, validated)
       return
@@ -313,7 +318,8 @@ export const produceHandler = serve(
       inFlight.releaseRequest()
     }
     if (inFlight.deferredAppends.length === 0) inFlight.awaitAcks(request.timeoutMs)
-    else continueAfter(call, Promise.all(inFlight.deferredAppends), () => inFlight.awaitAcks(request.timeoutMs))
+    else
+      continueAfter(call, Promise.all(inFlight.deferredAppends), () => inFlight.awaitAcks(request.timeoutMs))
   },
   { advertised: { min: 0, max: produce.versions.max } },
 )

@@ -10,7 +10,7 @@ import { type AddRaftVoterRequest, addRaftVoter } from '../../protocol/messages/
 import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { updateRaftVoter } from '../../protocol/messages/update-raft-voter.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
-import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerFacts } from '../controller/command.ts'
+import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerContext } from '../controller/command.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
 import { VotersRefused } from '../quorum/voters/voter-change-error.ts'
 import { serveByController } from './common/handler.ts'
@@ -47,7 +47,7 @@ function validate({ clusterId, voterId }: VoterRequest, ownClusterId: string | n
 
 /** Changes the voter set to the result of `next`. If `next` returns an error, returns that instead. */
 async function change(
-  { quorum }: ControllerFacts,
+  { quorum }: ControllerContext,
   request: VoterRequest,
   next: (voters: readonly QuorumReplica[]) => QuorumReplica[] | ChangeResult,
   awaitCatchUp: (attempts: number) => Promise<boolean> = async () => false,
@@ -79,7 +79,7 @@ function isSame(voter: QuorumReplica, { voterId, voterDirectoryId }: VoterReques
 }
 
 /** Returns the observer to promote, with the endpoints from the request, or an error. */
-function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): QuorumReplica | ChangeResult {
+function newVoter({ quorum }: ControllerContext, request: AddRaftVoterRequest): QuorumReplica | ChangeResult {
   const { voters, observers } = quorum.status
   if (voters.some(({ id }) => id === request.voterId))
     return failure(errorCode.DUPLICATE_VOTER, `node ${request.voterId} is already a voter`)
@@ -94,7 +94,7 @@ function newVoter({ quorum }: ControllerFacts, request: AddRaftVoterRequest): Qu
 
 /** Returns an error if the leader cannot connect to one of the new voter's listeners, and null otherwise. */
 async function unreachableVoter(
-  facts: ControllerFacts,
+  facts: ControllerContext,
   { listeners }: AddRaftVoterRequest,
 ): Promise<ChangeResult | null> {
   for (const { name, host, port } of listeners) {
@@ -110,7 +110,7 @@ async function unreachableVoter(
  * attempts are left.
  */
 async function waitForCatchUp(
-  { quorum }: ControllerFacts,
+  { quorum }: ControllerContext,
   { voterId, timeoutMs }: AddRaftVoterRequest,
   attempts: number,
 ): Promise<boolean> {
@@ -128,7 +128,7 @@ type CommandOf<A extends { readonly request: unknown; readonly response: unknown
 export const addRaftVoterCommand: CommandOf<typeof addRaftVoter> = {
   api: addRaftVoter,
   timeoutMs: ({ timeoutMs }) => timeoutMs,
-  async carryOut(request, facts) {
+  async execute(request, facts) {
     const known = validate(request, facts.quorum.clusterId) ?? newVoter(facts, request)
     const unreachable = 'errorCode' in known ? known : await unreachableVoter(facts, request)
     if (unreachable !== null) return { throttleTimeMs: 0, ...unreachable }
@@ -141,13 +141,13 @@ export const addRaftVoterCommand: CommandOf<typeof addRaftVoter> = {
     )
     return { throttleTimeMs: 0, ...result }
   },
-  refuse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
+  errorResponse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
 }
 
 export const removeRaftVoterCommand: CommandOf<typeof removeRaftVoter> = {
   api: removeRaftVoter,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
-  async carryOut(request, facts) {
+  async execute(request, facts) {
     const result = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.filter((voter) => !isSame(voter, request))
@@ -155,14 +155,14 @@ export const removeRaftVoterCommand: CommandOf<typeof removeRaftVoter> = {
     )
     return { throttleTimeMs: 0, ...result }
   },
-  refuse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
+  errorResponse: (_request, code, errorMessage) => ({ throttleTimeMs: 0, errorCode: code, errorMessage }),
 }
 
 /** Sent only between nodes: a voter reports its current endpoints. */
 export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
   api: updateRaftVoter,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
-  async carryOut(request, facts) {
+  async execute(request, facts) {
     const result = await change(facts, request, (voters) =>
       voters.some((voter) => isSame(voter, request))
         ? voters.map((voter) => (isSame(voter, request) ? { ...voter, endpoints: request.listeners } : voter))
@@ -170,7 +170,7 @@ export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
     )
     return { throttleTimeMs: 0, errorCode: result.errorCode }
   },
-  refuse: (_request, code) => ({ throttleTimeMs: 0, errorCode: code }),
+  errorResponse: (_request, code) => ({ throttleTimeMs: 0, errorCode: code }),
 }
 
 export const addRaftVoterHandler = serveByController(addRaftVoterCommand)

@@ -12,7 +12,7 @@ import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Counter } from '../../runtime/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
-import { Seats } from '../../runtime/seats.ts'
+import { SlotSet } from '../../runtime/seats.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
 import type { LargeRequest, LargeRequestAdmission } from './large-request-admission.ts'
@@ -67,8 +67,8 @@ export class ClientConnection implements ExchangeOwner {
   readonly #queued: Exchange[] = []
   /** A partly received large request. `sinceMs` is null until it is admitted. */
   #arrival: (LargeRequest & { sinceMs: number | null }) | null = null
-  readonly #onClosed = new Seats<() => void>()
-  readonly #onRequestWaiting = new Seats<() => void>()
+  readonly #onClosed = new SlotSet<() => void>()
+  readonly #onRequestWaiting = new SlotSet<() => void>()
   #starting = false
   /** Bytes of completed responses that are not flushed yet. */
   #unflushedBytes = 0
@@ -117,8 +117,8 @@ export class ClientConnection implements ExchangeOwner {
       callback()
       return () => {}
     }
-    const slot = this.#onClosed.take(callback)
-    return () => this.#onClosed.leave(slot)
+    const slot = this.#onClosed.add(callback)
+    return () => this.#onClosed.delete(slot)
   }
 
   /**
@@ -127,8 +127,8 @@ export class ClientConnection implements ExchangeOwner {
    */
   onRequestWaiting(callback: () => void): () => void {
     if (this.#queued.length > 0) callback()
-    const slot = this.#onRequestWaiting.take(callback)
-    return () => this.#onRequestWaiting.leave(slot)
+    const slot = this.#onRequestWaiting.add(callback)
+    return () => this.#onRequestWaiting.delete(slot)
   }
 
   /** Closes immediately, dropping unsent responses and queued requests. */
@@ -194,13 +194,13 @@ export class ClientConnection implements ExchangeOwner {
    * Reserves memory for a response, less than `wantedBytes` if little is free. Pass the result to
    * `releaseMemory`.
    */
-  setAside(wantedBytes: number): number {
+  reserveMemory(wantedBytes: number): number {
     const sizeBytes = this.#host.memory.share(wantedBytes)
     this.#host.memory.reserve(sizeBytes)
     return sizeBytes
   }
 
-  giveBack(sizeBytes: number): void {
+  releaseMemory(sizeBytes: number): void {
     this.#host.memory.release(sizeBytes)
   }
 

@@ -125,13 +125,13 @@ export class Listeners {
    * Holds Produce requests, and the requests queued behind them, until `resumeProduce` or for at most
    * `forMs`.
    */
-  holdRecords(forMs: number): void {
+  pauseProduce(forMs: number): void {
     if (this.#held !== 'none') return
     this.#held = 'produce'
-    this.#holdTimer = this.#world.clock.schedule(forMs, () => this.takeRecords())
+    this.#holdTimer = this.#world.clock.schedule(forMs, () => this.resumeProduce())
   }
 
-  takeRecords(): void {
+  resumeProduce(): void {
     if (this.#held === 'produce') this.#endHold()
   }
 
@@ -177,7 +177,8 @@ export class Listeners {
     const fromAddress = this.#perAddress.get(address) ?? 0
     if (
       fromAddress >= this.#connectionLimits.connectionsPerAddressMax() ||
-      (this.#connections.size >= this.#connectionLimits.connectionsMax() && !this.#evictForBroker(listenerName))
+      (this.#connections.size >= this.#connectionLimits.connectionsMax() &&
+        !this.#evictForBroker(listenerName))
     ) {
       socket.destroy()
       if (this.#rejectedSinceSweep++ === 0) {

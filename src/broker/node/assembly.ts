@@ -12,9 +12,9 @@ import { Controller } from '../controller/controller.ts'
 import { ControllerDuties } from '../controller/controller-duties.ts'
 import { ControllerLease, ownControllerLeaseMs } from '../controller/controller-lease.ts'
 import { IsrChangeLog } from '../controller/isr-change-log.ts'
-import { IsrProposals } from '../controller/isr-proposals.ts'
-import { ProducerIds } from '../controller/producer-id-manager.ts'
-import { VoterKeeper } from '../controller/voter-keeper.ts'
+import { AlterPartitionManager } from '../controller/isr-proposals.ts'
+import { ProducerIdManager } from '../controller/producer-id-manager.ts'
+import { VoterRepairer } from '../controller/voter-keeper.ts'
 import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
 import { FetchSessions } from '../fetch/fetch-sessions.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
@@ -56,7 +56,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     // Until the broker is registered it replays old changes.
     if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)
   })
-  const proposals = new IsrProposals({
+  const proposals = new AlterPartitionManager({
     onProposed: (proposal) => isrChanges.onProposed(proposal),
     controller,
     image: () => quorum.image,
@@ -66,7 +66,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     log: world.log,
   })
   quorum.onLeaderKnown((leaderId) => {
-    if (leaderId >= 0) proposals.controllerChanged()
+    if (leaderId >= 0) proposals.onControllerChanged()
   })
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const leaderDoubts = new LeaderDoubts(world.clock)
@@ -106,7 +106,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     ),
     logs: storage.manager,
     moves: new ReplicaMoves(() => services),
-    producerIds: new ProducerIds(() => services),
+    producerIds: new ProducerIdManager(() => services),
     groups: new GroupCoordinators(() => services),
     leaderDoubts,
     fetchSessions: new FetchSessions(world.random, () =>
@@ -136,9 +136,9 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
   // A quorum that began with one voter may have more by now.
   if (listener !== null) {
     const configured = voters.map(({ id, host, port }) => [id, [{ name: listenerName, host, port }]] as const)
-    new VoterKeeper(quorum, world, new Map(configured)).keep()
+    new VoterRepairer(quorum, world, new Map(configured)).start()
   }
-  quorum.onPeerLost((nodeId) => duties.connectionLost(nodeId))
+  quorum.onPeerLost((nodeId) => duties.onDisconnected(nodeId))
   return new Controller(
     {
       quorum,
@@ -149,7 +149,7 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
         : undefined,
       canReach: async (host, port) => (await world.peers.probe({ host, port }, REACH_MS)) === 'listening',
       hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
-      heardOf: (brokerId, brokerEpoch) => duties.heardOf({ brokerId, brokerEpoch }),
+      renewSession: (brokerId, brokerEpoch) => duties.renewSession({ brokerId, brokerEpoch }),
     },
     controllerCommands,
     world.log,

@@ -14,7 +14,7 @@ import {
   type BrokerRegistrationRequest,
   brokerRegistration,
 } from '../../protocol/messages/broker-registration.ts'
-import { toldInt64 } from '../../protocol/tagged-int64.ts'
+import { readTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -23,7 +23,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-life-commands.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
-import { tellFlushing } from '../controller/told-flushing.ts'
+import { writeRelaxedFlush } from '../controller/told-flushing.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const PLAINTEXT = 0
@@ -144,7 +144,7 @@ export class BrokerLifecycle {
     this.#noteFence(reply.isFenced ?? true)
     // What this node tells itself proves nothing.
     if (!this.#fenced && !wasController && !quorum.isActive)
-      lease.renew(sentMs, Number(toldInt64(reply._unknownTaggedFields) ?? 0n))
+      lease.renew(sentMs, Number(readTaggedInt64(reply._unknownTaggedFields) ?? 0n))
     return reply
   }
 
@@ -211,7 +211,7 @@ export class BrokerLifecycle {
       isMigratingZkBroker: false,
       logDirs: directoryIds,
       previousBrokerEpoch,
-      _unknownTaggedFields: tellFlushing(config.statics),
+      _unknownTaggedFields: writeRelaxedFlush(config.statics),
     }
   }
 

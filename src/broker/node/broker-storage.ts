@@ -15,7 +15,7 @@ import { LogManager } from '../../storage/directories/log-manager.ts'
 import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { Log } from '../../storage/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log-config.ts'
-import { LogMaintenance } from '../../storage/log-maintenance.ts'
+import { CleanupScheduler } from '../../storage/log-maintenance.ts'
 import { MetadataSnapshots } from '../../storage/metadata-snapshots.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
@@ -23,7 +23,12 @@ import type { Settings } from '../config/settings.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { QUORUM_STATE_FILE } from '../quorum/log/quorum-state-file.ts'
 import type { QuorumStorage } from '../quorum/raft-quorum-options.ts'
-import { checkDirectories, isSamePath, type StoredNode, separateMetadataDirectory } from './directory-check.ts'
+import {
+  checkDirectories,
+  isSamePath,
+  type StoredNode,
+  separateMetadataDirectory,
+} from './directory-check.ts'
 import { PartitionLogStore } from './partition-log-store.ts'
 
 export { METADATA_TOPIC }
@@ -93,7 +98,7 @@ export async function openStorage(
     const ownHistory = stored.history ?? (stored.isBlank || log.logEndOffset > 0 ? null : LEGACY_HISTORY)
     const history = stored.isBlank ? null : (rejoin?.history ?? ownHistory)
     updateProperties(manager, { clusterId, ...(rejoin && history && { history: encodeHistory(history) }) })
-    const { folder } = log.state
+    const folder = log.state.dir
     const maintenance = createMaintenance(manager, settings, world)
     return {
       clusterId,
@@ -143,8 +148,8 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
   )
 }
 
-function createMaintenance(manager: LogManager, settings: Settings, world: World): LogMaintenance {
-  return new LogMaintenance(manager, world.calendar, world.log, {
+function createMaintenance(manager: LogManager, settings: Settings, world: World): CleanupScheduler {
+  return new CleanupScheduler(manager, world.calendar, world.log, {
     retentionCheckIntervalMs: settings.number('log.retention.check.interval.ms'),
     cleanerBackoffMs: () => settings.number('log.cleaner.backoff.ms'),
     cleans: settings.boolean('log.cleaner.enable'),

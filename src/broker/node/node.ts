@@ -222,7 +222,7 @@ export class Node {
         delta.topicsDeleted.map((topic) => topic.name),
       )
     parts.services.leaderDoubts.onMetadataChanged()
-    if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.takeRecords()
+    if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
 
   #pause(ms: number): Promise<void> {
@@ -295,11 +295,11 @@ export class Node {
     await this.#within(STOP_GRACE_MS, this.#openingQuorum)
     if (this.#hasCompany() && this.#quorum?.failure === null) {
       // What it took now, others could have before its successor does, and would have to cut off again first of all.
-      this.#listeners?.holdRecords(limits.recordsHeldMs)
+      this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
       await this.#lifecycle?.leave(LEAVE_MS)
-      this.#listeners?.takeRecords()
+      this.#listeners?.resumeProduce()
       // Clients that have just been turned away ask who leads now, and many ask here.
-      await this.#pause(limits.farewellMs)
+      await this.#pause(limits.shutdownLingerMs)
     }
     this.#lifecycle?.end()
     await this.#listeners?.close(STOP_GRACE_MS)

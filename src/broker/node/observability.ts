@@ -4,7 +4,7 @@
  * Live: the event loop turns. Ready: clients are served. Never on by default, never told anything secret.
  */
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
-import type { HttpAnswer, Listener, Network } from '../../runtime/network.ts'
+import type { HttpResponse, Listener, Network } from '../../runtime/network.ts'
 import type { Endpoint } from '../config/endpoints.ts'
 
 const TEXT = 'text/plain; charset=utf-8'
@@ -16,7 +16,7 @@ export function serveObservability(
   metrics: MetricsRegistry,
   isReady: () => boolean,
 ): Promise<Listener> {
-  const answer = (path: string): HttpAnswer => {
+  const answer = (path: string): HttpResponse => {
     switch (path) {
       case '/metrics':
         return { status: 200, contentType: EXPOSITION, body: metrics.text() }

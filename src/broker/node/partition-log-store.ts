@@ -3,7 +3,7 @@ import { DiskError } from '../../runtime/disk.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type { LogManager } from '../../storage/directories/log-manager.ts'
-import { isPassing } from '../../storage/disk-failures.ts'
+import { isTransient } from '../../storage/disk-failures.ts'
 import type { Log } from '../../storage/log.ts'
 import type { LogConfig } from '../../storage/log-config.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
@@ -99,7 +99,7 @@ export class PartitionLogStore implements LogStore {
         partition,
         reason: error.message,
       })
-      if (!isPassing(error)) this.#manager.directoryOf(log)?.fail(error)
+      if (!isTransient(error)) this.#manager.directoryOf(log)?.fail(error)
       return false
     }
   }

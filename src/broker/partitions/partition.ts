@@ -16,8 +16,8 @@ import {
 } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { limits } from '../../runtime/limits.ts'
-import { Seats } from '../../runtime/seats.ts'
-import { type AppendOptions, type AppendOutcome, refuse } from '../../storage/append-outcome.ts'
+import { SlotSet } from '../../runtime/seats.ts'
+import { type AppendOptions, type AppendOutcome, appendFailure } from '../../storage/append-outcome.ts'
 import type { LogListener } from '../../storage/log-listener.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
 import { FollowerMarks } from './follower-marks.ts'
@@ -82,7 +82,7 @@ export class Partition implements LogListener {
   readonly #followerMarks = new FollowerMarks()
   readonly #writtenAcks = new ParkedAcks()
   readonly #committedAcks = new ParkedAcks()
-  readonly #watchers = new Seats<PartitionWatcher>()
+  readonly #watchers = new SlotSet<PartitionWatcher>()
   readonly #replicaWatchers = new Set<ReplicaWatcher>()
 
   constructor(log: PartitionLog, facts: PartitionFacts) {
@@ -160,13 +160,13 @@ export class Partition implements LogListener {
 
   /** Nobody may take the end of a damaged log for that of the partition, and cut his own to it. */
   #lacksItsEnd(): boolean {
-    return this.#log.damage?.hidesEnd === true && this.#assigned.replicas.length > 1
+    return this.#log.corruption?.isEndUnknown === true && this.#assigned.replicas.length > 1
   }
 
   append(records: Buffer, options: Omit<AppendOptions, 'leaderEpoch'>): AppendOutcome {
     // A deposed leader appends nothing, whatever was checked before.
     if (this.#leader === null)
-      return refuse(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
+      return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
     return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
   }
 
@@ -198,11 +198,11 @@ export class Partition implements LogListener {
 
   /** The seat to be given to `unwatch`. */
   watch(watcher: PartitionWatcher): number {
-    return this.#watchers.take(watcher)
+    return this.#watchers.add(watcher)
   }
 
   unwatch(seat: number): void {
-    this.#watchers.leave(seat)
+    this.#watchers.delete(seat)
   }
 
   watchAsReplica(watcher: ReplicaWatcher): void {
@@ -255,7 +255,7 @@ export class Partition implements LogListener {
   /** A follower has fetched from this leader, of an epoch and from an offset that fit this log. */
   followerFetched(fetched: FollowerFetched): void {
     const { replica, persistedOffset, logStartOffset, ...told } = fetched
-    const fetch = { ...told, fetchOffset: persistedOffset, isLogDamaged: this.#log.damage !== null }
+    const fetch = { ...told, fetchOffset: persistedOffset, isLogDamaged: this.#log.corruption !== null }
     const before = this.#leader?.progressOf(replica)
     if (before !== undefined && isOutdated(before, fetch)) return
     this.#followerMarks.note(replica, logStartOffset)
@@ -317,7 +317,7 @@ export class Partition implements LogListener {
   ): AppendOutcome {
     if (this.#leader !== null || leaderEpoch !== this.leaderEpoch) {
       released?.()
-      return refuse(errorCode.FENCED_LEADER_EPOCH, 'the records are of another leader epoch')
+      return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are of another leader epoch')
     }
     const options = { origin: 'replica', leaderEpoch, nowMs } as const
     return this.#log.append(records, released === undefined ? options : { ...options, released })
@@ -428,7 +428,7 @@ export class Partition implements LogListener {
     const log = this.#log
     this.#isYielding = false
     // A leader with a corrupt or offline log resigns in any case.
-    if (this.#unverified === null || log.damage !== null || log.isOffline) return this.#proposal === null
+    if (this.#unverified === null || log.corruption !== null || log.isOffline) return this.#proposal === null
     const verdict = this.#unverified.decide(log, {
       partition: this.#assigned,
       brokerEpochs: this.#brokerEpochs,
@@ -477,10 +477,10 @@ export class Partition implements LogListener {
    * directory has failed nothing can be served at all.
    */
   #giveUpIfUnfit(nowMs: number): void {
-    const { damage, isOffline } = this.#log
-    const reason = isOffline ? 'the log directory is offline' : (damage?.reason ?? null)
+    const { corruption, isOffline } = this.#log
+    const reason = isOffline ? 'the log directory is offline' : (corruption?.reason ?? null)
     if (reason === null || this.#assigned.replicas.length === 1) return
-    if (nowMs - this.#gaveUpMs < limits.leadershipGivenUpAgainMs) return
+    if (nowMs - this.#gaveUpMs < limits.resignRetryMs) return
     this.#gaveUpMs = nowMs
     const { topic, topicId, index: partition, leaderEpoch } = this
     this.#controller.giveUp({ topic, topicId, partition, leaderEpoch, reason })

@@ -8,7 +8,7 @@
 import { continues } from '../../coordination/cluster-history.ts'
 import { emptyImage } from '../../coordination/metadata/image.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
-import type { RaftFacts } from '../../coordination/raft/raft-node.ts'
+import type { RaftInitialState } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/partition-log.ts'
 import { type VotersAt, votersIn } from './log/metadata-batches.ts'
 import { metadataLogPieces } from './log/metadata-log-reader.ts'
@@ -27,9 +27,9 @@ export async function openRaftQuorum(
   world: QuorumWorld,
 ): Promise<RaftQuorum> {
   const { log, snapshots, folder } = storage
-  if (log.isOffline || log.damage !== null)
+  if (log.isOffline || log.corruption !== null)
     throw new Error(
-      `the metadata log in ${folder} cannot be read: ${log.damage?.reason ?? 'its directory failed'}`,
+      `the metadata log in ${folder} cannot be read: ${log.corruption?.reason ?? 'its directory failed'}`,
     )
   // Who gave a file its name may have died before it synced that: a snapshot that a power cut can take must not cut the log,
   // nor may such a vote be repeated.
@@ -54,7 +54,7 @@ export async function openRaftQuorum(
   const logEpoch = Math.max(spans.at(-1)?.epoch ?? 0, snapshot?.id.epoch ?? 0)
   const isOnlyVoter = voters.current.every(({ id }) => id === self.id)
   const state = readQuorumState(world.disk, folder, logEpoch, isOnlyVoter)
-  const facts: RaftFacts = {
+  const facts: RaftInitialState = {
     self,
     state,
     spans,

@@ -8,7 +8,7 @@
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
-import { createRaftNode, type RaftFacts, type RaftStatus } from '../../coordination/raft/raft-node.ts'
+import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
@@ -47,7 +47,7 @@ import { KRAFT_VERSION } from './voters/voter-records.ts'
 
 /** What the disk said. */
 export interface OpenedQuorum {
-  readonly facts: RaftFacts
+  readonly facts: RaftInitialState
   readonly voters: VoterLog
   readonly image: MetadataImage
   readonly appliedOffset: number
@@ -210,7 +210,7 @@ export class RaftQuorum implements ClusterQuorum {
     if (listener !== null && this.#failure === null) {
       const handlers = {
         accept: (stream: Parameters<PeerLinks['accept']>[0]) => this.#links.accept(stream),
-        answer: (request: Buffer) => this.#calls.answer(request),
+        onCall: (request: Buffer) => this.#calls.answer(request),
       }
       this.#server = await this.#world.peers.serve(listener.host, listener.port, handlers, tls)
     }

@@ -61,8 +61,8 @@ class LogView implements FollowedLog {
   get latestLeaderEpoch(): number {
     return this.#partition.log.latestLeaderEpoch
   }
-  get damage(): FollowedLog['damage'] {
-    return this.#partition.log.damage
+  get corruption(): FollowedLog['corruption'] {
+    return this.#partition.log.corruption
   }
   get isTrusted(): boolean {
     return this.#partition.isTrusted
@@ -173,7 +173,7 @@ export class FollowedPartition implements PartitionCopier {
 
   /** Some wait may be over, or the log may have turned out to be damaged. */
   tick(nowMs: number): void {
-    if (this.partition.log.damage !== null) this.#tell({ type: 'log-damaged' })
+    if (this.partition.log.corruption !== null) this.#tell({ type: 'log-damaged' })
     this.#tell({ type: 'tick', nowMs })
   }
 
@@ -246,7 +246,7 @@ export class FollowedPartition implements PartitionCopier {
     const fields = { ...this.#names, offset, highWatermark }
     const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
     this.#metrics.cutsBelowHighWatermark.add()
-    if (log.damage !== null)
+    if (log.corruption !== null)
       this.#world.log.warn(`Truncating the corrupt log of ${topic}-${index} to offset ${offset}`, fields)
     else if (this.partition.setAside())
       this.#world.log.error(

@@ -3,7 +3,7 @@
  */
 import type { Clock } from '../../runtime/clock.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
-import type { FetchedPart } from '../fetch/partition-fetch.ts'
+import type { FetchedPartition } from '../fetch/partition-fetch.ts'
 import { FollowerContact } from './follower-contact.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
@@ -21,7 +21,7 @@ export class LeaderReplication {
   }
 
   /** These parts are on their way to a follower. */
-  sentToReplica(replica: number, parts: readonly FetchedPart[]): void {
+  sentToReplica(replica: number, parts: readonly FetchedPartition[]): void {
     for (const { partition, sizeBytes } of parts) {
       if (partition === null || sizeBytes === 0) continue
       this.#bytesOut.add(sizeBytes)

@@ -5,7 +5,7 @@
  * Any doubt begins a new session with a full request. It sends nothing itself.
  */
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
-import { tellPersisted } from '../fetch/persisted-offset.ts'
+import { writePersistedOffset } from '../fetch/persisted-offset.ts'
 import { encodeLogSummary } from '../partitions/log-summary.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 
@@ -113,7 +113,7 @@ function fetchedPartition(
   partitionBytesMax: number,
 ): Topics[number]['partitions'][number] {
   const { summary } = followed
-  const persisted = tellPersisted(position.persistedOffset, position.fetchOffset)
+  const persisted = writePersistedOffset(position.persistedOffset, position.fetchOffset)
   return {
     partition: followed.partition.index,
     currentLeaderEpoch: position.leaderEpoch,

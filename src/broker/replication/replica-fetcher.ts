@@ -14,7 +14,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { RecordsMemory } from '../../storage/append-outcome.ts'
-import { tellOrder } from '../fetch/fetch-order.ts'
+import { writeFetchSequence } from '../fetch/fetch-order.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -213,7 +213,8 @@ export class ReplicaFetcher {
 
   async #connect(life: number, { host, port }: LeaderEndpoint): Promise<void> {
     const timeoutMs = this.#environment.settings.number('replica.socket.timeout.ms')
-    const patienceMs = (): number => Math.min(timeoutMs, limits.leaderPatienceMsMin * 2 ** this.#slowness)
+    const patienceMs = (): number =>
+      Math.min(timeoutMs, limits.leaderResponseTimeoutMsMin * 2 ** this.#slowness)
     const options = {
       clientId: this.#clientId,
       connectTimeoutMs: Math.min(limits.leaderConnectMs, timeoutMs),
@@ -262,10 +263,10 @@ export class ReplicaFetcher {
       maxBytes: settings.number('replica.fetch.response.max.bytes'),
       isolationLevel: 0,
       ...session,
-      _unknownTaggedFields: tellOrder(this.#nextOrder()),
+      _unknownTaggedFields: writeFetchSequence(this.#nextOrder()),
     }
     const { clock } = this.#environment.world
-    const inTimeMs = clock.monotonicMs() + maxWaitMs + limits.leaderPatienceMsMin
+    const inTimeMs = clock.monotonicMs() + maxWaitMs + limits.leaderResponseTimeoutMsMin
     const take = (answer: FetchResponse, memory: RecordsMemory): number => {
       if (life !== this.#life) return 0
       this.#isParked = false

@@ -160,7 +160,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
       this.#tick = null
       const nowMs = clock.monotonicMs()
       for (const followed of this.#followed.values()) {
-        if (followed.partition.log.damage === null) continue
+        if (followed.partition.log.corruption === null) continue
         followed.tick(nowMs)
         this.wishChanged(followed)
       }

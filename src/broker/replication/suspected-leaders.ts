@@ -8,7 +8,7 @@
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { Seats } from '../../runtime/seats.ts'
+import { SlotSet } from '../../runtime/seats.ts'
 import type { Call } from '../handlers/common/handler.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 
@@ -25,7 +25,7 @@ interface DoubtfulAnswer {
 export class LeaderDoubts {
   readonly #clock: Clock
   readonly #untilMs = new Map<number, number>()
-  readonly #waiting = new Seats<DoubtfulAnswer>()
+  readonly #waiting = new SlotSet<DoubtfulAnswer>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -33,12 +33,12 @@ export class LeaderDoubts {
 
   /** The connection to that leader broke. */
   begin(leader: number): void {
-    this.#doubtFor(leader, limits.leaderDoubtMs)
+    this.#doubtFor(leader, limits.suspectedLeaderMs)
   }
 
   /** A connection that it had to us is gone: it may be dying, which closes one after the other, or need it no more. */
   beginBriefly(leader: number): void {
-    this.#doubtFor(leader, limits.leaderDoubtBriefMs)
+    this.#doubtFor(leader, limits.suspectedLeaderBriefMs)
   }
 
   /** That leader answers. */
@@ -103,10 +103,10 @@ export class LeaderDoubts {
       else timer = this.#clock.schedule(stillMs, lookAgain)
     }
     timer = this.#clock.schedule(leftMs, lookAgain)
-    const seat = this.#waiting.take({ lookAgain })
+    const seat = this.#waiting.add({ lookAgain })
     const { connection } = call
     forget.push(
-      () => this.#waiting.leave(seat),
+      () => this.#waiting.delete(seat),
       () => timer?.cancel(),
       connection.onClosed(() => this.#clock.endOfTurn(() => finish(body()))),
       connection.onRequestWaiting(() => this.#clock.endOfTurn(() => finish(body()))),

@@ -11,7 +11,7 @@ import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import type { Api } from '../../protocol/schema/message.ts'
-import { FloodWarnings } from '../../runtime/flood-warnings.ts'
+import { RateLimitedWarning } from '../../runtime/flood-warnings.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/append-outcome.ts'
@@ -28,7 +28,7 @@ interface DispatcherServices {
 
 function logInternalError({ world }: DispatcherServices, api: Api, error: unknown): void {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-  world.log.error('a request failed by a bug', { api: api.name, error: text })
+  world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
 
 class DispatchedCall<Services extends DispatcherServices> implements Call<unknown, Services>, RequestContext {
@@ -130,7 +130,7 @@ export class Dispatcher<Services extends DispatcherServices> {
   readonly #handlers: ReadonlyMap<number, Handler<Services>>
   readonly #interceptors: readonly RequestInterceptor[]
   readonly #broker: Services
-  readonly #rejections: FloodWarnings
+  readonly #rejections: RateLimitedWarning
 
   constructor(
     broker: Services,
@@ -142,7 +142,7 @@ export class Dispatcher<Services extends DispatcherServices> {
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
     // Metrics come first, so that they also count the requests that another interceptor rejects.
     this.#interceptors = [requestMetrics(broker.metrics, clock, handlers), ...interceptors]
-    this.#rejections = new FloodWarnings(clock, log, 'Closed a connection after an invalid request')
+    this.#rejections = new RateLimitedWarning(clock, log, 'Closed a connection after an invalid request')
   }
 
   isProduce(frame: Buffer): boolean {
@@ -205,7 +205,7 @@ export class Dispatcher<Services extends DispatcherServices> {
   }
 
   #reject(connection: ClientConnection, exchange: Exchange, reason: string): void {
-    this.#rejections.tell({ peer: connection.socket.remoteAddress, reason })
+    this.#rejections.warn({ peer: connection.socket.remoteAddress, reason })
     exchange.releaseFrame()
     connection.close(reason)
   }

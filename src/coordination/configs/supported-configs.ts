@@ -66,6 +66,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'replica.high.watermark.checkpoint.interval.ms': 'Time between checkpoints of the high watermarks.',
   'replica.lag.time.max.ms': 'Longest time a lagging follower stays in the ISR.',
   'replica.selector.class': "Kafka's `RackAwareReplicaSelector` lets consumers fetch from followers.",
+  'replica.silence.timeout.ms':
+    'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',
   'replica.socket.timeout.ms': "Timeout of a follower's requests.",
   'security.inter.broker.protocol': 'Must be `PLAINTEXT`.',
   'socket.request.max.bytes': 'Largest request that a broker reads.',

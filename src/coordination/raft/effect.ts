@@ -10,7 +10,7 @@ import type { LogEnd, RaftMessage, SnapshotId, Voter } from './message.ts'
 /** Token of a voter change that the leader starts by itself. Its commit is not reported. */
 export const NO_TOKEN = -1
 
-export type VoterChangeRefusal =
+export type VoterChangeRejection =
   /** Only a leader that has committed an entry of its epoch may change voters. */
   | 'not-leader'
   /** An earlier change is not committed yet. */
@@ -86,7 +86,7 @@ export type RaftEffect =
    * recording the directory ids of statically configured voters.
    */
   | { readonly type: 'append-voters'; readonly token: number; readonly voters: readonly Voter[] }
-  | { readonly type: 'voters-refused'; readonly token: number; readonly reason: VoterChangeRefusal }
+  | { readonly type: 'voters-refused'; readonly token: number; readonly reason: VoterChangeRejection }
   | { readonly type: 'voters-committed'; readonly token: number }
   /**
    * Check whether the peer's process accepts connections. The host reports `probed`, unless the result is

@@ -12,14 +12,14 @@ import { EpochLog } from './epoch-log.ts'
 import type { DurableState } from './event.ts'
 import { raftLimits } from './limits.ts'
 import type { EntrySpan, RaftMessage, ReplicaKey, SnapshotId, Voter } from './message.ts'
-import type { RaftFacts } from './raft-machine.ts'
+import type { RaftInitialState } from './raft-machine.ts'
 import { VoterHistory } from './voter-history.ts'
 import { isVoter } from './voter-set.ts'
 
 /**
  * A log that ends before its snapshot was left by a crash during installation, so the snapshot replaces it.
  */
-function initialLog({ spans, snapshot, logStartOffset }: RaftFacts): EpochLog {
+function initialLog({ spans, snapshot, logStartOffset }: RaftInitialState): EpochLog {
   const endOffset = spans.at(-1)?.endOffset ?? logStartOffset
   if (snapshot !== null && snapshot.endOffset > endOffset) {
     return new EpochLog(snapshot.endOffset, snapshot.epoch, [])
@@ -29,7 +29,7 @@ function initialLog({ spans, snapshot, logStartOffset }: RaftFacts): EpochLog {
 }
 
 /** A snapshot without voters does not override the earlier voter set. */
-function initialVoterHistory({ voters }: RaftFacts): VoterHistory {
+function initialVoterHistory({ voters }: RaftInitialState): VoterHistory {
   const named = voters.filter((entry) => entry.offset < 0 || entry.voters.length > 0)
   return new VoterHistory(named.sort((a, b) => a.offset - b.offset))
 }
@@ -65,7 +65,7 @@ export class NodeState {
   /** Written once at the end of the event, however often the epoch and vote changed during it. */
   #unwritten: DurableState | null = null
 
-  constructor(initial: RaftFacts) {
+  constructor(initial: RaftInitialState) {
     this.self = initial.self
     this.log = initialLog(initial)
     this.voters = initialVoterHistory(initial)

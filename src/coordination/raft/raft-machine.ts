@@ -4,7 +4,7 @@ import type { DurableState, RaftEvent } from './event.ts'
 import type { EntrySpan, LogEnd, ReplicaKey, SnapshotId, Voter } from './message.ts'
 
 /** Loaded at startup from `quorum-state`, the fully synced log and the latest snapshot. */
-export interface RaftFacts {
+export interface RaftInitialState {
   readonly self: ReplicaKey
   readonly state: DurableState
   /** Oldest first and contiguous. */
@@ -32,7 +32,7 @@ export interface ReplicaProgress {
   readonly appliedOffset: number
   /** Sequence numbers of the latest request to the peer and of the latest one it has responded to. */
   readonly round: number
-  readonly answeredRound: number
+  readonly ackedRound: number
 }
 
 export interface RaftStatus {

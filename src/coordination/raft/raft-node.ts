@@ -10,7 +10,7 @@ import { LogReceiver } from './following.ts'
 import type { RaftMessage } from './message.ts'
 import { isValidMessage } from './message-check.ts'
 import { NodeState } from './node-state.ts'
-import type { RaftFacts, RaftMachine, RaftStatus } from './raft-machine.ts'
+import type { RaftInitialState, RaftMachine, RaftStatus } from './raft-machine.ts'
 import type { Role, RoleEvent, Transition } from './role.ts'
 import { CandidateRole } from './roles/candidate.ts'
 import { FollowerRole } from './roles/follower.ts'
@@ -19,13 +19,13 @@ import { ObserverRole } from './roles/observer.ts'
 import { PreCandidateRole } from './roles/pre-candidate.ts'
 import { handlePreVote, handleVote, isRecipient, type VoteRequest } from './voting.ts'
 
-export type { RaftFacts, RaftMachine, RaftRole, RaftStatus, ReplicaProgress } from './raft-machine.ts'
+export type { RaftInitialState, RaftMachine, RaftRole, RaftStatus, ReplicaProgress } from './raft-machine.ts'
 
 class RaftNode implements RaftMachine {
   readonly #node: NodeState
   #role: Role
 
-  constructor(initial: RaftFacts) {
+  constructor(initial: RaftInitialState) {
     this.#node = new NodeState(initial)
     this.#role = this.#createRole({
       to: 'following',
@@ -273,6 +273,6 @@ class RaftNode implements RaftMachine {
 }
 
 /** Throws if the initial state is inconsistent. */
-export function createRaftNode(initial: RaftFacts): RaftMachine {
+export function createRaftNode(initial: RaftInitialState): RaftMachine {
   return new RaftNode(initial)
 }

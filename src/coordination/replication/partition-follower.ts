@@ -20,7 +20,7 @@ export interface FollowedLog {
   readonly highWatermark: number
   readonly latestLeaderEpoch: number
   /** The first offset that must not be served or built upon; null when the log is whole. */
-  readonly damage: { readonly offset: number } | null
+  readonly corruption: { readonly offset: number } | null
   /** As far as the committed metadata is known here: this replica is in sync or eligible, and may be elected. */
   readonly isTrusted: boolean
   /** The largest epoch at or below `leaderEpoch` and where it ends; both -1 when there is none. */
@@ -264,7 +264,7 @@ export class PartitionFollower {
       this.#phase = { name: 'offline' }
       return READY
     }
-    return this.#log.damage === null ? this.#fetch() : this.#confess(this.#log.damage.offset)
+    return this.#log.corruption === null ? this.#fetch() : this.#confess(this.#log.corruption.offset)
   }
 
   /**
@@ -357,7 +357,7 @@ export class PartitionFollower {
 
   #appendRefused(event: Extract<FollowerEvent, { type: 'append-refused' }>): readonly FollowerEffect[] {
     if (this.#phase.name !== 'appending') return NOTHING
-    if (this.#log.damage !== null) return this.#begin()
+    if (this.#log.corruption !== null) return this.#begin()
     const { logStartOffset, logEndOffset } = this.#log
     const isEmpty = logStartOffset === logEndOffset
     const isInsideBatch = event.firstOffset < logEndOffset && event.nextOffset > logEndOffset
@@ -375,10 +375,10 @@ export class PartitionFollower {
 
   #leaderOffsets(event: Extract<FollowerEvent, { type: 'leader-offsets' }>): readonly FollowerEffect[] {
     if (this.#phase.name !== 'asking' || event.leaderEpoch !== this.#leaderEpoch) return NOTHING
-    const { logEndOffset, damage } = this.#log
-    if (event.endOffset < (damage?.offset ?? logEndOffset)) return this.#cutTo(event.endOffset)
+    const { logEndOffset, corruption } = this.#log
+    if (event.endOffset < (corruption?.offset ?? logEndOffset)) return this.#cutTo(event.endOffset)
     // The leader has deleted what is damaged, but not what follows it: it stays until nobody may elect this replica.
-    if (damage !== null) return this.#mendUnlessTrusted(damage.offset, event.nowMs)
+    if (corruption !== null) return this.#mendUnlessTrusted(corruption.offset, event.nowMs)
     if (event.startOffset > logEndOffset) return this.#restartAt(event.startOffset, false)
     // It has it after all; not at once again, lest two that cannot agree keep each other busy.
     return this.#backOff(errorCode.OFFSET_OUT_OF_RANGE, event.nowMs)
@@ -407,8 +407,8 @@ export class PartitionFollower {
   }
 
   #damaged(): readonly FollowerEffect[] {
-    const { damage } = this.#log
-    if (damage === null) return NOTHING
+    const { corruption } = this.#log
+    if (corruption === null) return NOTHING
     switch (this.#phase.name) {
       case 'offline':
       case 'leaderless':
@@ -417,7 +417,7 @@ export class PartitionFollower {
       case 'backing-off':
         return NOTHING
       case 'confessing':
-        return damage.offset < this.#phase.offset ? this.#begin() : NOTHING
+        return corruption.offset < this.#phase.offset ? this.#begin() : NOTHING
       case 'fetching':
       case 'asking':
       case 'appending':

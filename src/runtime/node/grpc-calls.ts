@@ -38,7 +38,7 @@ function messageOf(field: number, id: number, body: Buffer): Buffer {
 }
 
 /** Serves the calls on a stream that a peer has opened. */
-export function serveCalls(handle: PeerHandlers['answer'], stream: ServerDuplexStream<Buffer, Buffer>): void {
+export function serveCalls(handle: PeerHandlers['onCall'], stream: ServerDuplexStream<Buffer, Buffer>): void {
   const reply = (field: number, id: number, body: Buffer): void => {
     // Stop reading requests from a peer that does not read its responses.
     if (stream.writable && !stream.cancelled && !stream.write(messageOf(field, id, body))) stream.pause()

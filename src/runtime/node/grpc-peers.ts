@@ -27,7 +27,7 @@ import type {
   PeerStream,
   PeerTls,
 } from '../peers.ts'
-import { type Presence, probeAddress } from '../presence.ts'
+import { type ProbeResult, probeAddress } from '../presence.ts'
 import { createNodeClock } from './clock.ts'
 import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
 import { clientCredentials, serverCredentials } from './grpc-credentials.ts'
@@ -177,7 +177,7 @@ async function serve(
       streams.add(stream)
       call.on('close', () => streams.delete(stream))
     },
-    command: (call: ServerDuplexStream<Buffer, Buffer>) => serveCalls(handlers.answer, call),
+    command: (call: ServerDuplexStream<Buffer, Buffer>) => serveCalls(handlers.onCall, call),
   })
   const bound = await bind(server, host, port, serverCredentials(tls))
   return {
@@ -215,7 +215,7 @@ class GrpcPeers implements PeerNetwork {
     return this.#callsTo(address, tls).call(request, deadlineMs)
   }
 
-  probe({ host, port }: PeerAddress, limitMs: number): Promise<Presence> {
+  probe({ host, port }: PeerAddress, limitMs: number): Promise<ProbeResult> {
     const world = { clock: this.#clock, network: nodeNetwork }
     return probeAddress(world, host, port, limitMs)
   }

@@ -1,13 +1,13 @@
 /** `Network.serveHttp` on the Node.js HTTP server. It serves GET and HEAD, and reads no request bodies. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { HttpAnswer, Listener } from '../network.ts'
+import type { HttpResponse, Listener } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
 
 export async function serveHttp(
   host: string,
   port: number,
-  handle: (path: string) => HttpAnswer,
+  handle: (path: string) => HttpResponse,
 ): Promise<Listener> {
   const server = createServer({ keepAliveTimeout: 5_000, requestTimeout: 10_000 }, (request, response) => {
     // An invalid URL must not throw, which would end the process. It matches no path instead.

@@ -7,7 +7,7 @@
  */
 import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import type { Connection, HttpAnswer, Listener, Network, Receiver } from '../network.ts'
+import type { Connection, HttpResponse, Listener, Network, Receiver } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
 
 /** Undocumented fields of a socket's native handle, checked before use. */
@@ -235,7 +235,7 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
 async function serveHttp(
   host: string,
   port: number,
-  handle: (path: string) => HttpAnswer,
+  handle: (path: string) => HttpResponse,
 ): Promise<Listener> {
   const http = await import('./http.ts')
   return http.serveHttp(host, port, handle)

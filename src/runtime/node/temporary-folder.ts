@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /** Creates an empty directory. `remove` deletes it with its contents. */
-export function temporaryFolder(prefix: string): { readonly path: string; remove(): void } {
+export function temporaryDirectory(prefix: string): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), prefix))
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) }
 }

@@ -47,7 +47,7 @@ export class OverheardQuorum {
           const peer: Peer = { id: null }
           return receiving(handlers.accept(this.#sending(stream, peer)), peer)
         }
-        return peers.serve(host, port, { accept, answer: (request) => handlers.answer(request) }, tls)
+        return peers.serve(host, port, { accept, onCall: (request) => handlers.onCall(request) }, tls)
       },
       call: (...request) => peers.call(...request),
       probe: (...question) => peers.probe(...question),

@@ -1,7 +1,7 @@
 /**
  * A group without members that commits ever higher offsets and looks now and then what is committed.
  */
-import { moveOffsets } from '../../client/admin-groups.ts'
+import { resetOffsets } from '../../client/admin-groups.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { committedOffsets } from '../../client/consumer.ts'
@@ -58,7 +58,7 @@ export class CommittingGroup {
       acknowledgedMs: Number.POSITIVE_INFINITY,
     }
     this.#history.commits.push(commit)
-    await moveOffsets(this.#cluster, this.#name, [{ topic: this.#topic, partition: 0, offset }])
+    await resetOffsets(this.#cluster, this.#name, [{ topic: this.#topic, partition: 0, offset }])
     commit.acknowledgedMs = this.#nowMs()
   }
 

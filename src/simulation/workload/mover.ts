@@ -4,7 +4,7 @@
  * He takes replicas away only while all are in sync: with fewer of them a single ruined disk would be one too many. At the
  * end it is where it was, as far as those nodes are still there.
  */
-import { elect, movesUnderWay, reassign } from '../../client/admin-cluster.ts'
+import { elect, listReassignments, reassign } from '../../client/admin-cluster.ts'
 import { describePartitions } from '../../client/admin-topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -55,7 +55,7 @@ export class Mover {
   }
 
   async #isDone(): Promise<boolean> {
-    return (await movesUnderWay(this.#cluster)).length === 0
+    return (await listReassignments(this.#cluster)).length === 0
   }
 
   /** False also when that could not be asked. */

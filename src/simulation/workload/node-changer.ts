@@ -5,7 +5,7 @@
  * Who comes back empty under an id that the first nodes were told of is for them one that lost its disk, so the atlas is
  * asked; if it grants that, nobody else ever loses one. He sees every step through, whatever strikes meanwhile.
  */
-import { describeBrokers, movesUnderWay, quorumOf, reassign } from '../../client/admin-cluster.ts'
+import { describeBrokers, listReassignments, quorumOf, reassign } from '../../client/admin-cluster.ts'
 import { describePartitions, describeTopics } from '../../client/admin-topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -94,7 +94,7 @@ export class NodeChanger {
     if (!this.#random.chance(MOVE_SHARE)) return
     this.#tell(node, 'takes over replicas')
     await this.#until(() => this.#moveTo(node.id))
-    await this.#until(async () => (await movesUnderWay(this.#cluster)).length === 0)
+    await this.#until(async () => (await listReassignments(this.#cluster)).length === 0)
   }
 
   /** Drains a node, stops it, and has the cluster forget it. */

@@ -6,7 +6,7 @@
  * A broker knows the last five batches of a producer again, so it never goes on further than that past the first of what is
  * left, though what came behind it be acknowledged. It gives up only when no further attempt can change what it is told.
  */
-import { answeredError, ClientError } from '../../client/client-error.ts'
+import { brokerError, ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
@@ -179,7 +179,7 @@ export class PipelinedWriter {
     if (code === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && !isFirst)
       throw new ClientError('OUT_OF_ORDER_SEQUENCE_NUMBER', `behind another batch that failed`, true)
     if (code !== 0 && code !== errorCode.DUPLICATE_SEQUENCE_NUMBER)
-      throw answeredError(code, `${this.#topic}-${this.#partition}`)
+      throw brokerError(code, `${this.#topic}-${this.#partition}`)
     this.#isKnown = true
     batch.sent.outcome = 'acknowledged'
     batch.sent.baseOffset = baseOffset

@@ -8,7 +8,7 @@ import type { Disk, DiskError } from '../../runtime/disk.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodePartitionOffsets, encodePartitionOffsets, type PartitionOffset } from '../checkpoint.ts'
-import { folderName } from '../folder-names.ts'
+import { partitionDirName } from '../folder-names.ts'
 
 const FILES = {
   recoveryPoint: 'recovery-point-offset-checkpoint',
@@ -52,7 +52,7 @@ export class DirectoryCheckpoints {
     const content = readSmallFile(this.#disk, this.#files[kind].path)
     const entries = content === null ? null : decodePartitionOffsets(content)
     if (entries === null) return null
-    return new Map(entries.map((entry) => [folderName(entry.topic, entry.partition), entry.offset]))
+    return new Map(entries.map((entry) => [partitionDirName(entry.topic, entry.partition), entry.offset]))
   }
 
   /** Writes a file without a line, if there is none. Throws `DiskError`. */

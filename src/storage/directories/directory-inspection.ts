@@ -1,7 +1,7 @@
 /** Reads what a log directory holds without locking or changing it. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
-import { parseFolderName } from '../folder-names.ts'
+import { parsePartitionDirName } from '../folder-names.ts'
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log-files.ts'
 import { parseSegmentFileName } from '../segment-names.ts'
 import { NEW_LOG_FILE } from '../stale-lines.ts'
@@ -48,7 +48,7 @@ export function inspectDirectory(disk: Disk, path: string): DirectoryContents {
   const entries = disk.status(path) === null ? [] : disk.list(path)
   const content = readSmallFile(disk, joinPath(path, META_PROPERTIES_FILE))
   const logs = entries
-    .filter(({ name, kind }) => kind === 'directory' && parseFolderName(name)?.kind === 'live')
+    .filter(({ name, kind }) => kind === 'directory' && parsePartitionDirName(name)?.kind === 'live')
     .map(({ name }) => name)
     .filter((name) => !isForeignDirectory(disk, joinPath(path, name)))
   let metadataLog: DirectoryContents['metadataLog'] = 'missing'

@@ -5,22 +5,22 @@
  * removed before anything is opened and written after everything is closed (trap 6).
  */
 import { type DirectoryLock, type DiskError, joinPath } from '../../runtime/disk.ts'
-import { FloodWarnings } from '../../runtime/flood-warnings.ts'
+import { RateLimitedWarning } from '../../runtime/flood-warnings.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import type { PartitionOffset } from '../checkpoint.ts'
 import { CLEAN_SHUTDOWN_FILE, decodeCleanShutdown, encodeCleanShutdown } from '../clean-shutdown.ts'
-import { attempt, isPassing, toDiskError } from '../disk-failures.ts'
-import { folderName } from '../folder-names.ts'
-import { forEachSome } from '../for-each-some.ts'
-import { GroupSync } from '../group-sync.ts'
+import { catchDiskError, isTransient, toDiskError } from '../disk-failures.ts'
+import { partitionDirName } from '../folder-names.ts'
+import { forEachLimited } from '../for-each-some.ts'
+import { DirectorySyncer } from '../group-sync.ts'
 import type { Log } from '../log.ts'
 import type { LogEnvironment } from '../log-environment.ts'
-import type { OpenFacts } from '../log-open.ts'
+import type { LogCheckpoints } from '../log-open.ts'
 import { PooledFile } from '../open-files.ts'
-import { NEW_LOG_FILE, StaleLines } from '../stale-lines.ts'
-import { SyncSlots } from '../sync-slots.ts'
+import { NEW_LOG_FILE, StaleCheckpoints } from '../stale-lines.ts'
+import { Semaphore } from '../sync-slots.ts'
 import { SYNC_FAILED_FILE } from '../tail-rewrite.ts'
 import {
   type CheckpointedOffsets,
@@ -55,7 +55,7 @@ export class LogDirectory {
   readonly logs = new Map<string, Log>()
   /** Copies under way from another directory, by the folder name they will have. */
   readonly futureLogs = new Map<string, Log>()
-  readonly staleLines = new StaleLines()
+  readonly staleLines = new StaleCheckpoints()
   /** Offsets up to which compaction has cleaned, by folder name. */
   readonly cleanerOffsets = new Map<string, number>()
 
@@ -72,11 +72,15 @@ export class LogDirectory {
     this.environment = {
       clock: world.clock,
       disk: world.disk,
-      events: world.log,
+      logger: world.log,
       ...pools,
-      appendsTakenBack: new FloodWarnings(world.clock, world.log, 'append taken back'),
-      syncs: new SyncSlots(limits.syncsPerDirectoryMax),
-      folderNames: new GroupSync(world.disk, path),
+      rollbackWarnings: new RateLimitedWarning(
+        world.clock,
+        world.log,
+        'Rolled back appends after a failed write',
+      ),
+      syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      directorySyncer: new DirectorySyncer(world.disk, path),
       directoryPath: path,
       directoryFailed: (error) => this.fail(error),
       lowerRecoveryPoint: (topic, partition, recoveryPoint, done) =>
@@ -84,7 +88,7 @@ export class LogDirectory {
           this.environment.lowerCleanedOffset(topic, partition, recoveryPoint, done),
         ),
       lowerCleanedOffset: (topic, partition, offset, done) => {
-        const name = folderName(topic, partition)
+        const name = partitionDirName(topic, partition)
         const wasCleaned = (this.cleanerOffsets.get(name) ?? 0) > offset
         if (wasCleaned) this.cleanerOffsets.set(name, offset)
         // What is lost of the records that follow the cut must not look like a gap that compaction made.
@@ -92,8 +96,8 @@ export class LogDirectory {
         else done()
       },
       saveLogStarts: (done) => this.#lower('logStart', done),
-      logCut: (topic, partition, offset) => {
-        const name = folderName(topic, partition)
+      onTruncated: (topic, partition, offset) => {
+        const name = partitionDirName(topic, partition)
         const cleaned = this.cleanerOffsets.get(name)
         if (cleaned !== undefined) this.cleanerOffsets.set(name, Math.min(cleaned, offset))
         this.#isDirty = true
@@ -192,7 +196,7 @@ export class LogDirectory {
   }
 
   /** What the checkpoints say of a folder. */
-  factsOf(name: string): OpenFacts {
+  factsOf(name: string): LogCheckpoints {
     const offsets = this.#offsets
     // A whole file without the line: the log is younger than the last checkpoint, nothing of it is proven.
     const recoveryPoints = offsets?.recoveryPoint ?? null
@@ -218,7 +222,7 @@ export class LogDirectory {
     if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#lower('logStart', () => {})
     // Their logs went after the files were written last, and before the process ended.
     for (const lines of Object.values(this.#offsets ?? {}))
-      for (const name of lines?.keys() ?? []) if (!this.logs.has(name)) this.staleLines.gone(name)
+      for (const name of lines?.keys() ?? []) if (!this.logs.has(name)) this.staleLines.onLogRemoved(name)
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
@@ -227,7 +231,7 @@ export class LogDirectory {
   /** Runs `work` unless the directory is offline. A `DiskError` takes the directory offline. */
   tryIo(work: () => void): void {
     if (this.isOffline) return
-    const failure = attempt(work)
+    const failure = catchDiskError(work)
     if (failure !== null) this.fail(failure)
   }
 
@@ -271,7 +275,7 @@ export class LogDirectory {
   #entriesOf(kind: CheckpointKind): PartitionOffset[] {
     switch (kind) {
       case 'recoveryPoint':
-        return this.#entries((log) => log.checkpointing.recoveryPoint)
+        return this.#entries((log) => log.recoveryTracker.recoveryPoint)
       case 'highWatermark':
         return this.#entries((log) => log.highWatermark)
       case 'logStart':
@@ -287,7 +291,9 @@ export class LogDirectory {
           [...new Map([...this.futureLogs, ...this.logs]).values()],
         )
       case 'cleaner':
-        return this.#entries((log) => this.cleanerOffsets.get(folderName(log.topic, log.partition)) ?? null)
+        return this.#entries(
+          (log) => this.cleanerOffsets.get(partitionDirName(log.topic, log.partition)) ?? null,
+        )
     }
   }
 
@@ -303,7 +309,7 @@ export class LogDirectory {
       () => this.#entriesOf(kind),
       (error) => {
         if (error === null) done()
-        else if (!isPassing(error)) {
+        else if (!isTransient(error)) {
           this.fail(error)
           done()
         } else
@@ -324,7 +330,7 @@ export class LogDirectory {
       kind,
       () => this.#entriesOf(kind),
       (error) => {
-        if (error !== null && !isPassing(error)) this.fail(error)
+        if (error !== null && !isTransient(error)) this.fail(error)
         done(error === null)
       },
     )
@@ -338,8 +344,8 @@ export class LogDirectory {
     }
     this.#isDirty = false
     this.#isCheckpointing = true
-    this.staleLines.writingBegins()
-    const newLogs = [...this.logs.values()].filter(({ state }) => state.isNew)
+    this.staleLines.onWriteStarted()
+    const newLogs = [...this.logs.values()].filter(({ state }) => state.hasNewMarker)
     let isComplete = true
     const written = (next: () => void) => (isWritten: boolean) => {
       isComplete &&= isWritten
@@ -348,11 +354,11 @@ export class LogDirectory {
     // The log starts go first: epochs, which the logs save next, are cut to them. Then one file after another:
     // the lines of ten thousand logs are work for a turn of their own.
     const end = (): void => {
-      this.staleLines.writingEnds(isComplete)
+      this.staleLines.onWriteEnded(isComplete)
       this.#isDirty ||= !isComplete
-      forEachSome(
+      forEachLimited(
         isComplete ? newLogs : [],
-        limits.logsWorkedOnAtOnceMax,
+        limits.concurrentLogOperationsMax,
         (log, next) => this.#unmark(log, next),
         () => {
           this.#isCheckpointing = false
@@ -364,7 +370,9 @@ export class LogDirectory {
     this.#write(
       'logStart',
       written(() =>
-        this.#advanceAll(() => forEachSome(kinds, 1, (kind, next) => this.#write(kind, written(next)), end)),
+        this.#advanceAll(() =>
+          forEachLimited(kinds, 1, (kind, next) => this.#write(kind, written(next)), end),
+        ),
       ),
     )
   }
@@ -378,16 +386,16 @@ export class LogDirectory {
       return
     }
     try {
-      this.#world.disk.remove(joinPath(state.folder, NEW_LOG_FILE))
-      this.#world.disk.syncDirectory(state.folder, (error) => {
-        state.isNew = error !== null
+      this.#world.disk.remove(joinPath(state.dir, NEW_LOG_FILE))
+      this.#world.disk.syncDirectory(state.dir, (error) => {
+        state.hasNewMarker = error !== null
         // One that is deleted by then has no folder of that name.
-        if (error !== null && !isPassing(error) && !log.isOffline) this.fail(error)
+        if (error !== null && !isTransient(error) && !log.isOffline) this.fail(error)
         done()
       })
     } catch (error) {
       this.#world.log.warn('the mark of a new log stays', {
-        folder: state.folder,
+        folder: state.dir,
         code: toDiskError(error).code,
       })
       done()
@@ -396,11 +404,11 @@ export class LogDirectory {
 
   /** Lets every log move its recovery point, a few at a time. */
   #advanceAll(done: () => void): void {
-    forEachSome(
+    forEachLimited(
       // What damage stopped the recovery before is not proven by that the rest is durable now.
-      [...this.logs.values()].filter(({ damage }) => damage === null),
-      limits.logsWorkedOnAtOnceMax,
-      (log, next) => log.checkpointing.advance(next),
+      [...this.logs.values()].filter(({ corruption }) => corruption === null),
+      limits.concurrentLogOperationsMax,
+      (log, next) => log.recoveryTracker.advance(next),
       done,
     )
   }
@@ -414,9 +422,9 @@ export class LogDirectory {
   /** Closes every log, writes the checkpoints, and last the marker; gives the lock back. */
   stop(brokerEpoch: number, done: () => void): void {
     const logs = [...this.logs.values(), ...this.futureLogs.values()]
-    forEachSome(
+    forEachLimited(
       logs,
-      limits.logsWorkedOnAtOnceMax,
+      limits.concurrentLogOperationsMax,
       (log, next) => log.close(next),
       () => {
         this.#isDirty = true
@@ -436,7 +444,8 @@ export class LogDirectory {
    * marker would not find that.
    */
   #markClean(brokerEpoch: number): void {
-    const isSound = ({ damage, checkpointing }: Log): boolean => damage === null && checkpointing.isComplete
+    const isSound = ({ corruption, recoveryTracker }: Log): boolean =>
+      corruption === null && recoveryTracker.isComplete
     // A copy begins where its original did, and may have nothing yet.
     const copies = [...this.futureLogs.values()].filter(({ sizeBytes }) => sizeBytes > 0)
     if (this.isOffline || ![...this.logs.values(), ...copies].every(isSound)) return

@@ -2,15 +2,15 @@
 import { joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
-import { type FolderName, parseFolderName } from '../folder-names.ts'
-import { forEachSome } from '../for-each-some.ts'
+import { type PartitionDirName, parsePartitionDirName } from '../folder-names.ts'
+import { forEachLimited } from '../for-each-some.ts'
 import { isForeignDirectory } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
 
 type LoaderWorld = Pick<World, 'clock' | 'disk' | 'log'>
 
 /** Receives a live, future or stray partition directory. May throw `DiskError`, which fails the log directory. */
-type Visitor = (directory: LogDirectory, name: string, parsed: FolderName) => void
+type Visitor = (directory: LogDirectory, name: string, parsed: PartitionDirName) => void
 
 export function loadLogDirectories(
   world: LoaderWorld,
@@ -30,7 +30,7 @@ export function loadLogDirectories(
   entries.sort((a, b) => isFuture(a) - isFuture(b))
   let sliceStartMs = 0
   return new Promise((resolve) => {
-    forEachSome(
+    forEachLimited(
       entries,
       1,
       ({ directory, name }, next) => {
@@ -49,7 +49,7 @@ export function loadLogDirectories(
 }
 
 function loadEntry({ disk, log }: LoaderWorld, directory: LogDirectory, name: string, visit: Visitor): void {
-  const parsed = parseFolderName(name)
+  const parsed = parsePartitionDirName(name)
   const path = joinPath(directory.path, name)
   if (parsed === null || (parsed.kind === 'live' && isForeignDirectory(disk, path)))
     log.info(`Ignoring ${path}: it is not a partition directory`, { directory: directory.path, folder: name })

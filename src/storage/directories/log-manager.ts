@@ -8,17 +8,17 @@ import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import { BufferPool } from '../buffer-pool.ts'
-import { DeletedFolders } from '../deleted-folders.ts'
-import { attempt, isPassing, toDiskError } from '../disk-failures.ts'
-import { type FolderName, folderName, suffixedFolderName } from '../folder-names.ts'
-import { forEachSome } from '../for-each-some.ts'
+import { PartitionDeleter } from '../deleted-folders.ts'
+import { catchDiskError, isTransient, toDiskError } from '../disk-failures.ts'
+import { type PartitionDirName, partitionDirName, suffixedDirName } from '../folder-names.ts'
+import { forEachLimited } from '../for-each-some.ts'
 import type { Log } from '../log.ts'
 import type { LogConfig } from '../log-config.ts'
 import { type DirectoryDescription, describeDirectory } from '../log-directory-description.ts'
-import { createLog, type OpenFacts, openLog } from '../log-open.ts'
+import { createLog, type LogCheckpoints, openLog } from '../log-open.ts'
 import { isAhead } from '../namesakes.ts'
 import { OpenFiles } from '../open-files.ts'
-import { clearTheWay, nameCopy, wholeTopicOf } from '../partition-folder.ts'
+import { fullTopicName, moveStrayDirAside, renameFutureDir } from '../partition-folder.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { PayloadStreams } from '../payload-streams.ts'
 import { RecentAppends } from '../recent-appends.ts'
@@ -73,7 +73,7 @@ export interface LoadedLogs {
 }
 
 /** Makes a log recover from its first segment. */
-const UNCHECKPOINTED: OpenFacts = {
+const UNCHECKPOINTED: LogCheckpoints = {
   wasClean: false,
   recoveryPoint: null,
   cleanedOffset: Number.MAX_SAFE_INTEGER,
@@ -88,7 +88,7 @@ export class LogManager {
   readonly #directories: LogDirectory[]
   readonly #logs = new Map<string, Log>()
   readonly #directoryOf = new WeakMap<Log, LogDirectory>()
-  readonly #deletedFolders: DeletedFolders
+  readonly #deletedFolders: PartitionDeleter
   readonly #strays: StrayLogs
   readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
@@ -99,7 +99,7 @@ export class LogManager {
   constructor(world: StorageWorld, options: LogManagerOptions) {
     this.#world = world
     this.#options = options
-    this.#deletedFolders = new DeletedFolders(world, this)
+    this.#deletedFolders = new PartitionDeleter(world, this)
     this.#strays = new StrayLogs(world.disk)
     const pools = {
       files: new OpenFiles(world.disk, options.openFilesMax),
@@ -172,22 +172,22 @@ export class LogManager {
     }
   }
 
-  #openFolder(directory: LogDirectory, name: string, parsed: FolderName, duplicates: string[]): void {
+  #openFolder(directory: LogDirectory, name: string, parsed: PartitionDirName, duplicates: string[]): void {
     const { path, environment } = directory
     const { partition, kind } = parsed
-    const topic = wholeTopicOf(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
-    const key = folderName(topic, partition)
+    const topic = fullTopicName(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
+    const key = partitionDirName(topic, partition)
     const identity = { topic, partition, folder: joinPath(path, name) }
     const facts = directory.factsOf(name)
     const log = openLog(environment, identity, this.#options.configOf(topic), facts)
     if (log === null) return
     const checkpointedOffset = Math.max(facts.recoveryPoint ?? 0, facts.highWatermark ?? 0)
-    if (log.logEndOffset < checkpointedOffset && !log.state.isNew) this.#shortened.add(log)
+    if (log.logEndOffset < checkpointedOffset && !log.state.hasNewMarker) this.#shortened.add(log)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error('partition stands in two directories', { directory: path, folder: name })
     }
-    if (log.state.isNew && !directory.wasClean) directory.cleanerOffsets.delete(key)
+    if (log.state.hasNewMarker && !directory.wasClean) directory.cleanerOffsets.delete(key)
     if (kind === 'live') this.#add(directory, log)
     else {
       directory.futureLogs.set(key, log)
@@ -208,7 +208,7 @@ export class LogManager {
     if (stray === null) return
     if (current !== null) this.takeAway(current, 'stray')
     const { directory, path } = stray
-    const folder = joinPath(directory.path, folderName(topic, partition))
+    const folder = joinPath(directory.path, partitionDirName(topic, partition))
     directory.tryIo(() => {
       this.#world.disk.rename(path, folder)
       this.#world.disk.syncDirectorySync(directory.path)
@@ -225,13 +225,13 @@ export class LogManager {
 
   #add(directory: LogDirectory, log: Log): void {
     this.#directoryOf.set(log, directory)
-    directory.logs.set(folderName(log.topic, log.partition), log)
+    directory.logs.set(partitionDirName(log.topic, log.partition), log)
     this.#offer(log)
   }
 
   /** Of two topics that had the name only the owner knows which one has it now. */
   #offer(log: Log): void {
-    const key = folderName(log.topic, log.partition)
+    const key = partitionDirName(log.topic, log.partition)
     const known = this.#logs.get(key)
     if (known === undefined || isAhead(log, known)) this.#logs.set(key, log)
   }
@@ -263,12 +263,12 @@ export class LogManager {
   }
 
   log(topic: string, partition: number): Log | null {
-    return this.#logs.get(folderName(topic, partition)) ?? null
+    return this.#logs.get(partitionDirName(topic, partition)) ?? null
   }
 
   /** The copy that is being made of a partition in another directory. */
   futureLog(topic: string, partition: number): Log | null {
-    const key = folderName(topic, partition)
+    const key = partitionDirName(topic, partition)
     for (const directory of this.#directories) {
       const log = directory.futureLogs.get(key)
       if (log !== undefined) return log
@@ -292,15 +292,19 @@ export class LogManager {
     }
     const directory = this.#choose(directoryId)
     if (directory === null) return { ok: false, reason: 'no-directory', message: 'no working log directory' }
-    const identity = { topic, partition, folder: joinPath(directory.path, folderName(topic, partition)) }
+    const identity = {
+      topic,
+      partition,
+      folder: joinPath(directory.path, partitionDirName(topic, partition)),
+    }
     let made: string | null = null
     try {
       const { disk } = this.#world
       if (disk.status(identity.folder)?.kind === 'directory' && isForeignDirectory(disk, identity.folder))
         return { ok: false, reason: 'exists', message: `${identity.folder} holds other files; move it away` }
-      clearTheWay(this.#world, directory.path, topic, partition)
+      moveStrayDirAside(this.#world, directory.path, topic, partition)
       made = identity.folder
-      const hasNamesake = directory.staleLines.has(folderName(topic, partition))
+      const hasNamesake = directory.staleLines.has(partitionDirName(topic, partition))
       const config = this.#options.configOf(topic)
       const log = createLog(directory.environment, identity, config, topicId, 0, hasNamesake)
       this.#add(directory, log)
@@ -313,9 +317,9 @@ export class LogManager {
   /** `made`: what there is of the new folder; null where the way was not clear. */
   #creationFailed(directory: LogDirectory, made: string | null, error: DiskError): CreateOutcome {
     const isLeft = made !== null && !directory.isOffline
-    const failure = isLeft ? attempt(() => removeUnfinished(this.#world.disk, made)) : null
+    const failure = isLeft ? catchDiskError(() => removeUnfinished(this.#world.disk, made)) : null
     // Where no log can be made for want of a descriptor, none is left to remove a folder with either.
-    if (failure !== null && !isPassing(failure)) directory.fail(failure)
+    if (failure !== null && !isTransient(failure)) directory.fail(failure)
     if (error.code === 'EIO' || error.code === 'EROFS') directory.fail(error)
     return { ok: false, reason: 'disk-failed', message: error.message }
   }
@@ -356,7 +360,7 @@ export class LogManager {
   }
 
   #namesakes(log: Log): Log[] {
-    const key = folderName(log.topic, log.partition)
+    const key = partitionDirName(log.topic, log.partition)
     return this.#directories.flatMap(({ logs }) => logs.get(key) ?? []).filter((other) => other !== log)
   }
 
@@ -364,20 +368,20 @@ export class LogManager {
   #retire(log: Log, kind: 'delete' | 'stray'): void {
     const directory = this.#directoryOf.get(log)
     if (directory === undefined) return
-    const key = folderName(log.topic, log.partition)
+    const key = partitionDirName(log.topic, log.partition)
     if (directory.logs.get(key) === log) {
       directory.logs.delete(key)
-      directory.staleLines.gone(key)
+      directory.staleLines.onLogRemoved(key)
       directory.cleanerOffsets.delete(key)
       if (this.#logs.get(key) === log) this.#logs.delete(key)
     }
     if (directory.futureLogs.get(key) === log) {
       directory.futureLogs.delete(key)
       // Where it was to begin may be told there already.
-      directory.staleLines.gone(key)
+      directory.staleLines.onLogRemoved(key)
     }
     log.retire()
-    this.#deletedFolders.moveAway(directory, log, kind)
+    this.#deletedFolders.moveAside(directory, log, kind)
   }
 
   /** As `#retire`, and its name does not come back after a power cut: another log goes on in its place. */
@@ -390,13 +394,13 @@ export class LogManager {
     } catch (thrown) {
       // For want of room or descriptors it may come back: a start that finds both takes the newer one.
       const error = toDiskError(thrown)
-      if (!isPassing(error)) directory.fail(error)
+      if (!isTransient(error)) directory.fail(error)
     }
   }
 
   /** Begins a copy of a partition in another directory (AlterReplicaLogDirs, KIP-113). */
   createFuture(topic: string, partition: number, path: string): CreateOutcome {
-    const key = folderName(topic, partition)
+    const key = partitionDirName(topic, partition)
     const current = this.log(topic, partition)
     const directory = this.#directories.find((candidate) => candidate.path === path)
     if (current === null || directory === undefined || directory.isOffline) {
@@ -406,7 +410,7 @@ export class LogManager {
       return { ok: false, reason: 'exists', message: `${key} is in ${path} or on its way` }
     }
     const uniqueId = this.#world.random.bytes(16).toString('hex')
-    const folder = joinPath(directory.path, suffixedFolderName(topic, partition, 'future', uniqueId))
+    const folder = joinPath(directory.path, suffixedDirName(topic, partition, 'future', uniqueId))
     try {
       const identity = { topic, partition, folder }
       const log = createLog(
@@ -429,12 +433,12 @@ export class LogManager {
    * log that the owner must use from now on; null when there was no copy, or its folder cannot be renamed now.
    */
   promoteFuture(topic: string, partition: number): Log | null {
-    const key = folderName(topic, partition)
+    const key = partitionDirName(topic, partition)
     const future = this.futureLog(topic, partition)
     const directory = future === null ? undefined : this.#directoryOf.get(future)
     if (future === null || directory === undefined) return null
     const old = this.log(topic, partition)
-    if (directory.isOffline || !nameCopy(this.#world, directory, future)) return null
+    if (directory.isOffline || !renameFutureDir(this.#world, directory, future)) return null
     directory.futureLogs.delete(key)
     if (old !== null) this.#retireForGood(old)
     future.setHighWatermark(old?.highWatermark ?? future.logEndOffset)
@@ -464,7 +468,7 @@ export class LogManager {
   /** Saves the checkpoints now. */
   checkpoint(): Promise<void> {
     return new Promise((resolve) => {
-      forEachSome(
+      forEachLimited(
         this.#directories,
         this.#directories.length,
         (directory, next) => directory.checkpoint(next),
@@ -477,7 +481,7 @@ export class LogManager {
   stop(brokerEpoch: number): Promise<void> {
     this.#isRunning = false
     return new Promise((resolve) => {
-      forEachSome(
+      forEachLimited(
         this.#directories,
         this.#directories.length,
         (directory, next) => directory.stop(brokerEpoch, next),

@@ -98,7 +98,7 @@ class Fixture {
 describe('ControllerDuties', () => {
   it('retries a failed fencing, and meanwhile lets another process register with that id', async () => {
     const fixture = new Fixture()
-    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.duties.renewSession(fixture.incarnation(2))
     const before = fixture.submitted
     fixture.clock.advance(SESSION_MS + 1)
     await Promise.resolve()
@@ -114,7 +114,7 @@ describe('ControllerDuties', () => {
     fixture.resign(3)
     const { endPoints } = fixture.image.brokers.get(3) ?? { endPoints: [] }
     for (const { host, port } of endPoints) fixture.refused.add(`${host}:${port}`)
-    fixture.duties.connectionLost(3)
+    fixture.duties.onDisconnected(3)
     await setImmediate()
     const before = fixture.submitted
     fixture.lead()
@@ -129,14 +129,14 @@ describe('ControllerDuties', () => {
 
   it('reads pending heartbeats after a pause before it fences a broker', async () => {
     const fixture = new Fixture()
-    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    for (const broker of [1, 2, 3]) fixture.duties.renewSession(fixture.incarnation(broker))
     const before = fixture.submitted
     // Overdue timers run before the sockets are read.
     fixture.clock.nowMs += SESSION_MS + 200
     fixture.clock.advance(0)
-    fixture.duties.heardOf(fixture.incarnation(1))
+    fixture.duties.renewSession(fixture.incarnation(1))
     fixture.clock.advance(10)
-    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.duties.renewSession(fixture.incarnation(2))
     fixture.clock.advance(10)
     expect(fixture.submitted).toBe(before)
     fixture.clock.advance(SESSION_MS / 2)
@@ -148,12 +148,12 @@ describe('ControllerDuties', () => {
     ['after which a heartbeat arrives before any timer runs', SESSION_MS + 200, [1]],
   ])('detects a pause %s', async (_, frozenMs, heardFirst) => {
     const fixture = new Fixture()
-    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    for (const broker of [1, 2, 3]) fixture.duties.renewSession(fixture.incarnation(broker))
     const before = fixture.submitted
     fixture.clock.nowMs += frozenMs
-    for (const broker of heardFirst) fixture.duties.heardOf(fixture.incarnation(broker))
+    for (const broker of heardFirst) fixture.duties.renewSession(fixture.incarnation(broker))
     fixture.clock.advance(10)
-    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    for (const broker of [1, 2, 3]) fixture.duties.renewSession(fixture.incarnation(broker))
     fixture.clock.advance(SESSION_MS / 2)
     expect(fixture.submitted).toBe(before)
   })
@@ -163,14 +163,14 @@ describe('ControllerDuties', () => {
     const before = fixture.submitted
     fixture.clock.nowMs += SESSION_MS + 200
     fixture.clock.advance(1_500)
-    for (const broker of [1, 2, 3]) fixture.duties.heardOf(fixture.incarnation(broker))
+    for (const broker of [1, 2, 3]) fixture.duties.renewSession(fixture.incarnation(broker))
     fixture.clock.advance(1_500)
     expect(fixture.submitted).toBe(before)
   })
 
   it('keeps a session live after a pause until the grace period ends', () => {
     const fixture = new Fixture()
-    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.duties.renewSession(fixture.incarnation(2))
     fixture.clock.nowMs += SESSION_MS + 200
     expect(fixture.duties.hasLiveSession(2)).toBe(true)
     fixture.clock.advance(SESSION_MS)
@@ -231,7 +231,7 @@ describe('ControllerDuties', () => {
       const fixture = new Fixture()
       const broker = fixture.image.brokers.get(2)
       if (broker === undefined) throw new Error('no broker 2')
-      fixture.duties.heardOf(fixture.incarnation(2))
+      fixture.duties.renewSession(fixture.incarnation(2))
       expect(fixture.duties.hasLiveSession(2)).toBe(true)
       const { brokers: all } = fixture.image
       const brokers = how === 'fenced' ? all.with(2, { ...broker, fenced: true }) : all.without(2)
@@ -245,12 +245,12 @@ describe('ControllerDuties', () => {
     const unfenced = fixture.image
     const broker = unfenced.brokers.get(2)
     if (broker === undefined) throw new Error('no broker 2')
-    fixture.duties.heardOf(fixture.incarnation(2))
+    fixture.duties.renewSession(fixture.incarnation(2))
     await fixture.applyImage({ ...unfenced, brokers: unfenced.brokers.with(2, { ...broker, fenced: true }) })
     await fixture.applyImage(unfenced)
     expect(fixture.duties.hasLiveSession(2)).toBe(false)
     fixture.clock.advance(SESSION_MS / 2)
-    for (const other of [1, 3]) fixture.duties.heardOf(fixture.incarnation(other))
+    for (const other of [1, 3]) fixture.duties.renewSession(fixture.incarnation(other))
     const before = fixture.submitted
     fixture.clock.advance(SESSION_MS / 2 + 1)
     expect(fixture.submitted).toBe(before + 1)
@@ -269,7 +269,7 @@ describe('ControllerDuties', () => {
       brokers: fixture.image.brokers.with(2, { ...broker, endPoints }),
     })
     fixture.probed.length = 0
-    fixture.duties.connectionLost(2)
+    fixture.duties.onDisconnected(2)
     expect(fixture.probed).toEqual(['host-2:9092'])
   })
 
@@ -287,11 +287,11 @@ describe('ControllerDuties', () => {
     })
     const before = fixture.submitted
     fixture.refused.add('localhost:29092')
-    fixture.duties.connectionLost(2)
+    fixture.duties.onDisconnected(2)
     await setImmediate()
     expect(fixture.submitted).toBe(before)
     fixture.refused.add('host-2:9092')
-    fixture.duties.connectionLost(2)
+    fixture.duties.onDisconnected(2)
     await setImmediate()
     expect(fixture.submitted).toBe(before + 1)
   })

@@ -27,7 +27,7 @@ function open(next: () => Promise<Buffer>, failure: Error | null = null): Contro
   const node = { nodeId: 1, statics: new Map<string, string>() }
   const random = { bytes: (sizeBytes: number) => Buffer.alloc(sizeBytes), below: () => 0 }
   const canReach = () => Promise.resolve(true)
-  const facts = { quorum, node, random, canReach, hasLiveSession: () => false, heardOf() {} }
+  const facts = { quorum, node, random, canReach, hasLiveSession: () => false, renewSession() {} }
   return new Controller(facts, [untyped(brokerHeartbeatCommand)], silentLog)
 }
 

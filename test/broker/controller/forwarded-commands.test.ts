@@ -12,7 +12,14 @@ import { QuorumCluster, type QuorumNode } from '../quorum/support/quorum-cluster
 function controllerOf({ id, quorum, cluster }: QuorumNode): Controller {
   const node = { nodeId: id, statics: new Map<string, string>() }
   const canReach = () => Promise.resolve(true)
-  const facts = { quorum, node, random: cluster.random, canReach, hasLiveSession: () => false, heardOf() {} }
+  const facts = {
+    quorum,
+    node,
+    random: cluster.random,
+    canReach,
+    hasLiveSession: () => false,
+    renewSession() {},
+  }
   return new Controller(facts, [untyped(createTopicsCommand)], silentLog)
 }
 

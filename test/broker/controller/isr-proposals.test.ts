@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { alterPartitionCommand } from '../../../src/broker/controller/alter-partition-command.ts'
 import type { Controller } from '../../../src/broker/controller/controller.ts'
-import { IsrProposals } from '../../../src/broker/controller/isr-proposals.ts'
+import { AlterPartitionManager } from '../../../src/broker/controller/isr-proposals.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
 import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
 import { topicByName } from '../../../src/coordination/metadata/image.ts'
@@ -23,7 +23,7 @@ class Bench {
   readonly asked: AlterPartitionRequest[] = []
   answers: ((answer: AlterPartitionResponseInput) => void)[] = []
   image: MetadataImage = withTopic(cluster(null, null, null), 't', { assignments: [[1, 2, 3]] })
-  readonly proposals = new IsrProposals({
+  readonly proposals = new AlterPartitionManager({
     controller: {
       call: (_command: typeof alterPartitionCommand, _version: number, request: AlterPartitionRequest) => {
         this.asked.push(request)
@@ -111,7 +111,7 @@ describe('ISR proposals', () => {
     const codes: number[] = []
     bench.proposals.proposeIsr(bench.proposal(0, (code) => codes.push(code)))
     bench.clock.advance(0)
-    bench.proposals.controllerChanged()
+    bench.proposals.onControllerChanged()
     bench.clock.advance(0)
     expect([bench.partitions(0), bench.partitions(1)]).toEqual([[0], [0]])
     await bench.answer(REFUSED)
@@ -122,7 +122,7 @@ describe('ISR proposals', () => {
     await bench.answer(0)
     bench.clock.advance(1_000)
     expect(bench.partitions(2)).toEqual([1])
-    bench.proposals.controllerChanged()
+    bench.proposals.onControllerChanged()
     expect(bench.asked).toHaveLength(3)
   })
 

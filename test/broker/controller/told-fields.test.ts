@@ -1,6 +1,6 @@
 /** Sluice's tagged fields in controller requests survive encoding, and are absent from Kafka's requests. */
 import { describe, expect, it } from 'vitest'
-import { readRelaxedFlush, tellFlushing } from '../../../src/broker/controller/told-flushing.ts'
+import { readRelaxedFlush, writeRelaxedFlush } from '../../../src/broker/controller/told-flushing.ts'
 import { readLostReplicas, writeLostReplicas } from '../../../src/broker/controller/told-losses.ts'
 import { compile, encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { alterPartition } from '../../../src/protocol/messages/alter-partition.ts'
@@ -39,7 +39,7 @@ describe('BrokerRegistration', () => {
       listeners: [],
       features: [],
       rack: null,
-      _unknownTaggedFields: tellFlushing(statics),
+      _unknownTaggedFields: writeRelaxedFlush(statics),
     }
     const sent = encodeToBuffer(brokerRegistration.request, 4, request)
     const received = compile(brokerRegistration.request, 4).decode(sent)

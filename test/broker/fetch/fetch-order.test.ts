@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { readFetchSequence, tellOrder } from '../../../src/broker/fetch/fetch-order.ts'
+import { readFetchSequence, writeFetchSequence } from '../../../src/broker/fetch/fetch-order.ts'
 
 it('round-trips the sequence number', () => {
-  expect(readFetchSequence(tellOrder(1))).toBe(1)
-  expect(readFetchSequence(tellOrder(2 ** 40))).toBe(2 ** 40)
+  expect(readFetchSequence(writeFetchSequence(1))).toBe(1)
+  expect(readFetchSequence(writeFetchSequence(2 ** 40))).toBe(2 ** 40)
 })
 
 it('reads 0 if the field is missing or malformed', () => {

@@ -113,7 +113,7 @@ describe('FetchSessions (KIP-227)', () => {
     const opened = sessions.open(request(0, 0, { 0: 1, 1: 1, 2: 1 }), VERSION, 0)
     if (opened.kind !== 'full' || opened.session === null) return expect.unreachable()
     const first = [...opened.session.wanted.values()][0]
-    if (first !== undefined) sessions.answered(opened.session, first, true)
+    if (first !== undefined) sessions.onResponded(opened.session, first, true)
     expect([...opened.session.wanted.values()].map(({ index }) => index)).toEqual([1, 2, 0])
   })
 

@@ -1,6 +1,6 @@
 /** Config changes that one broker receives and a controller on another node decides. */
 import { describe, expect, it } from 'vitest'
-import type { ControllerFacts } from '../../../src/broker/controller/command.ts'
+import type { ControllerContext } from '../../../src/broker/controller/command.ts'
 import { alterConfigsCommand } from '../../../src/broker/handlers/alter-configs.ts'
 import { incrementalAlterConfigsCommand } from '../../../src/broker/handlers/incremental-alter-configs.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
@@ -28,14 +28,14 @@ function leaderless(): MetadataImage {
 class Bench {
   image = leaderless()
 
-  get facts(): ControllerFacts {
+  get facts(): ControllerContext {
     const submit = <Reply>(command: MetadataCommand<Reply>): Promise<Reply> => {
       const { records, reply } = command(this.image, 1_000)
       this.image = applied(this.image, records)
       return Promise.resolve(reply)
     }
     const quorum = { submit, whenServed: () => Promise.resolve(), appliedOffset: 0 }
-    return { quorum, node, takenBy: 2 } as unknown as ControllerFacts
+    return { quorum, node, receivedBy: 2 } as unknown as ControllerContext
   }
 
   get leader(): number | undefined {
@@ -47,12 +47,12 @@ describe('a per-broker config', () => {
   const name = 'unclean.leader.election.enable'
   const resource = { resourceType: BROKER, resourceName: '2' }
 
-  it('triggers no unclean election that the controller\'s config forbids', async () => {
+  it("triggers no unclean election that the controller's config forbids", async () => {
     const bench = new Bench()
     expect(bench.leader).toBe(-1)
     const configs = [{ name, configOperation: 0, value: 'true' }]
     const request = { resources: [{ ...resource, configs }], validateOnly: false }
-    const { responses } = await incrementalAlterConfigsCommand.carryOut(request, bench.facts, 1)
+    const { responses } = await incrementalAlterConfigsCommand.execute(request, bench.facts, 1)
     expect(responses[0]?.errorCode).toBe(0)
     expect(bench.leader).toBe(-1)
   })
@@ -60,7 +60,7 @@ describe('a per-broker config', () => {
   it('triggers no unclean election through AlterConfigs either', async () => {
     const bench = new Bench()
     const request = { resources: [{ ...resource, configs: [{ name, value: 'true' }] }], validateOnly: false }
-    const { responses } = await alterConfigsCommand.carryOut(request, bench.facts, 2)
+    const { responses } = await alterConfigsCommand.execute(request, bench.facts, 2)
     expect(responses[0]?.errorCode).toBe(0)
     expect(bench.leader).toBe(-1)
   })

@@ -16,29 +16,32 @@ afterEach(async () => {
 it.each([
   ['more bytes than arrive', 2],
   ['as many bytes as arrive', 1],
-])('wakes on the next record even if retention removed old segments meanwhile, %s', async (_case, segments) => {
-  const made = await ReplicaCluster.start({
-    assignments: [[1]],
-    racks: [null],
-    logConfig: { segmentBytes: 300, retentionMs: -1 },
-  })
-  cluster = made
-  const producer = await made.connect(1)
-  const produce = () => made.settle(produceTo(producer, made.topicId, { value: 'v'.repeat(200) }))
-  for (let i = 0; i < 3; i++) await produce()
-  const log = made.node(1).partition().log as Log
-  log.deleteRecordsBefore(segments)
-  const consumer = await made.connect(1)
-  const waiting = made.settle(fetchFrom(consumer, made.topicId, { offset: 3, maxWaitMs: 30_000 }))
-  await made.run(20)
-  expect(log.upkeep.applyRetention(made.clock.nowMs)).toBeGreaterThan(0)
-  const sinceMs = made.clock.nowMs
-  const produced = produce()
-  const { part } = await waiting
-  await produced
-  expect(part?.records?.length).toBeGreaterThan(0)
-  expect(made.clock.nowMs - sinceMs).toBeLessThan(100)
-})
+])(
+  'wakes on the next record even if retention removed old segments meanwhile, %s',
+  async (_case, segments) => {
+    const made = await ReplicaCluster.start({
+      assignments: [[1]],
+      racks: [null],
+      logConfig: { segmentBytes: 300, retentionMs: -1 },
+    })
+    cluster = made
+    const producer = await made.connect(1)
+    const produce = () => made.settle(produceTo(producer, made.topicId, { value: 'v'.repeat(200) }))
+    for (let i = 0; i < 3; i++) await produce()
+    const log = made.node(1).partition().log as Log
+    log.deleteRecordsBefore(segments)
+    const consumer = await made.connect(1)
+    const waiting = made.settle(fetchFrom(consumer, made.topicId, { offset: 3, maxWaitMs: 30_000 }))
+    await made.run(20)
+    expect(log.cleanup.applyRetention(made.clock.nowMs)).toBeGreaterThan(0)
+    const sinceMs = made.clock.nowMs
+    const produced = produce()
+    const { part } = await waiting
+    await produced
+    expect(part?.records?.length).toBeGreaterThan(0)
+    expect(made.clock.nowMs - sinceMs).toBeLessThan(100)
+  },
+)
 
 it('does not reread the log for every batch when min_bytes is large', async () => {
   const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null] })

@@ -1,6 +1,6 @@
 /** A lagging node has until the request's timeout to catch up and become a voter. */
 import { describe, expect, it } from 'vitest'
-import type { ControllerFacts } from '../../../src/broker/controller/command.ts'
+import type { ControllerContext } from '../../../src/broker/controller/command.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand } from '../../../src/broker/handlers/raft-voters.ts'
 import { VotersRefused } from '../../../src/broker/quorum/voters/voter-change-error.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -33,8 +33,8 @@ async function add(refusals: number) {
       waits.push([offset, [...nodeIds()], deadlineMs])
     },
   }
-  const facts = { quorum, canReach: async () => true } as unknown as ControllerFacts
-  const answer = await addRaftVoterCommand.carryOut(request, facts, 1)
+  const facts = { quorum, canReach: async () => true } as unknown as ControllerContext
+  const answer = await addRaftVoterCommand.execute(request, facts, 1)
   return { code: answer.errorCode, waits }
 }
 
@@ -70,7 +70,7 @@ describe('removing a voter', () => {
         throw new VotersRefused(reason)
       },
     }
-    const facts = { quorum } as unknown as ControllerFacts
-    expect((await removeRaftVoterCommand.carryOut(request, facts, 1)).errorCode).toBe(code)
+    const facts = { quorum } as unknown as ControllerContext
+    expect((await removeRaftVoterCommand.execute(request, facts, 1)).errorCode).toBe(code)
   })
 })

@@ -127,7 +127,7 @@ describe('paused Produce requests', () => {
   async function holding() {
     const all = await open()
     all.listeners.admit()
-    all.listeners.holdRecords(HELD_MS)
+    all.listeners.pauseProduce(HELD_MS)
     return all
   }
 
@@ -137,7 +137,7 @@ describe('paused Produce requests', () => {
     writer.feed(Buffer.concat([PRODUCE, PRODUCE, REQUEST]))
     dial().feed(REQUEST)
     expect(served.map(({ frame }) => frame[1])).toEqual([3])
-    listeners.takeRecords()
+    listeners.resumeProduce()
     expect(served.map(({ frame }) => frame[1])).toEqual([3, 0, 0])
     writer.feed(PRODUCE)
     for (const exchange of served.slice(1)) exchange.complete([])
@@ -160,7 +160,7 @@ describe('paused Produce requests', () => {
     const writer = dial()
     writer.feed(Buffer.concat(Array(limits.waitingRequestsPerConnectionMax).fill(PRODUCE)))
     expect(writer.paused).toBe(true)
-    listeners.takeRecords()
+    listeners.resumeProduce()
     expect(writer.paused).toBe(false)
   })
 })

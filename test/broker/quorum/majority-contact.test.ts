@@ -15,7 +15,7 @@ class Bench {
     this.clock,
   )
 
-  turn(others: readonly (readonly [id: number, round: number, answeredRound: number])[], highWatermark = 5) {
+  turn(others: readonly (readonly [id: number, round: number, ackedRound: number])[], highWatermark = 5) {
     const voterOf = (id: number) => ({ id, directoryId: `disk-${id}`, endpoints: [] })
     this.#turned({
       role: 'leader',
@@ -25,13 +25,13 @@ class Bench {
       highWatermark,
       log: { endOffset: highWatermark, epoch: 3 },
       voters: [1, ...others.map(([id]) => id)].map(voterOf),
-      progress: others.map(([id, round, answeredRound]) => ({
+      progress: others.map(([id, round, ackedRound]) => ({
         replica: voterOf(id),
         isVoter: true,
         matchedOffset: 0,
         appliedOffset: 0,
         round,
-        answeredRound,
+        ackedRound,
       })),
     })
   }

@@ -43,7 +43,7 @@ class Nodes {
     await peers.serve(
       `node-${id}`,
       1,
-      { accept: (stream) => links.accept(stream), answer: () => Promise.reject(new Error('no calls')) },
+      { accept: (stream) => links.accept(stream), onCall: () => Promise.reject(new Error('no calls')) },
       null,
     )
     const aim = (...ids: readonly number[]): void =>
@@ -189,7 +189,7 @@ describe('streams between nodes', () => {
     expect([noise.isClosed(), twice.isClosed(), silent.isClosed()]).toEqual([true, true, false])
     nodes.run(limits.peerHelloMs)
     expect(silent.isClosed()).toBe(true)
-    const strangers = Array.from({ length: limits.peerStreamsUnnamedMax + 3 }, () =>
+    const strangers = Array.from({ length: limits.peerPendingHandshakesMax + 3 }, () =>
       nodes.rawStream('node-1'),
     )
     nodes.run()

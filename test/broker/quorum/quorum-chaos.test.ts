@@ -3,7 +3,7 @@
  * and failing disks, want of file descriptors, and a disk at a time that is lost for good.
  */
 import { describe, expect, it } from 'vitest'
-import { VoterKeeper } from '../../../src/broker/controller/voter-keeper.ts'
+import { VoterRepairer } from '../../../src/broker/controller/voter-keeper.ts'
 import { UNKNOWN_DIRECTORY } from '../../../src/coordination/raft/message.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import {
@@ -170,7 +170,7 @@ class Chaos {
     node.disk.capacityBytes = Number.POSITIVE_INFINITY
     node.disk.fault = () => null
     await node.start()
-    new VoterKeeper(node.quorum, { clock: this.cluster.clock, log: silentLog }, new Map()).keep()
+    new VoterRepairer(node.quorum, { clock: this.cluster.clock, log: silentLog }, new Map()).start()
   }
 
   /** All is well again: everybody serves the same, and everything that was acknowledged. */

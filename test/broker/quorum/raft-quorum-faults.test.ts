@@ -393,8 +393,8 @@ describe('snapshots', () => {
     const bytes = id === undefined ? null : leader.snapshots().read(id)
     if (id === undefined || bytes === null) return expect.unreachable('there is no snapshot')
     // A stop came after the snapshot had its name and before the log was cut.
-    await cluster.settled(short.snapshots().keepPiece(id, 0, bytes))
-    await cluster.settled(short.snapshots().installKept(id))
+    await cluster.settled(short.snapshots().writeFetchedChunk(id, 0, bytes))
+    await cluster.settled(short.snapshots().installFetched(id))
     await short.start()
     expect([short.log.logStartOffset, short.log.logEndOffset]).toEqual([id.endOffset, id.endOffset])
     expect(short.quorum.appliedOffset).toBe(id.endOffset)

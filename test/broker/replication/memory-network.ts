@@ -3,7 +3,7 @@
  * between two of them can be cut.
  */
 import type { Clock } from '../../../src/runtime/clock.ts'
-import type { Connection, HttpAnswer, Listener, Network, Receiver } from '../../../src/runtime/network.ts'
+import type { Connection, HttpResponse, Listener, Network, Receiver } from '../../../src/runtime/network.ts'
 
 const LATENCY_MS = 1
 
@@ -103,7 +103,7 @@ export class MemoryNetwork {
     return {
       listen: (_host, port, accept) => this.#listen(host, port, accept),
       connect: (to, port) => this.#connect(host, to, port),
-      serveHttp: (_host: string, _port: number, _answer: (path: string) => HttpAnswer) =>
+      serveHttp: (_host: string, _port: number, _answer: (path: string) => HttpResponse) =>
         Promise.reject(new Error('no HTTP here')),
       localAddresses: () => [host],
     }

@@ -319,8 +319,8 @@ describe('replicas that come back', () => {
         if (read.ok) read.release()
       },
     )
-    await made.until(() => log.damage !== null)
-    await made.until(() => log.damage === null && log.logEndOffset === 10)
+    await made.until(() => log.corruption !== null)
+    await made.until(() => log.corruption === null && log.logEndOffset === 10)
     await made.until(() => log.highWatermark === 10)
     expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
     expect(made.node(2).metric('sluice_replication_cuts_below_high_watermark_total')).toBe(1)

@@ -19,7 +19,7 @@ function damaged(): { -readonly [field in keyof FollowedLog]: FollowedLog[field]
     logEndOffset: 8,
     highWatermark: 8,
     latestLeaderEpoch: 0,
-    damage: { offset: 5 },
+    corruption: { offset: 5 },
     isTrusted: true,
     endOffsetForLeaderEpoch: () => ({ leaderEpoch: 0, endOffset: 8 }),
     leaderEpochOf: () => 0,

@@ -79,7 +79,7 @@ export class HistoryBroker implements StoryWorld {
 
   /** It lacks what it had, and the quorum may not know. */
   get isRuined(): boolean {
-    return this.hasLostDisk || this.isOffline || this.node.log.damage !== null
+    return this.hasLostDisk || this.isOffline || this.node.log.corruption !== null
   }
 
   say(line: string): void {

@@ -277,7 +277,7 @@ export class RandomHistory {
   }
 
   #wipe(broker: HistoryBroker): void {
-    if (this.#dice.below(3) > 0 || this.#everyBroker.some(({ node }) => node.log.damage !== null)) return
+    if (this.#dice.below(3) > 0 || this.#everyBroker.some(({ node }) => node.log.corruption !== null)) return
     this.#end(broker, true)
     this.say(`${broker.id} loses its disk`)
     broker.loseDisk()
@@ -368,7 +368,7 @@ export class RandomHistory {
     const { leader, isr, replicas, addingReplicas, eligibleLeaderReplicas } = this.#controller.partition
     const trusted = [...isr, ...eligibleLeaderReplicas]
     // The others had fallen behind when the only whole copy went bad.
-    if (trusted.every((id) => this.#brokers.get(id)?.node.log.damage !== null)) return null
+    if (trusted.every((id) => this.#brokers.get(id)?.node.log.corruption !== null)) return null
     if (leader < 0) return 'nobody leads though all are there'
     if (isr.length < replicas.length || addingReplicas.length > 0) return 'not all replicas come into sync'
     const ends = new Set(

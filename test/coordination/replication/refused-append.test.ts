@@ -22,7 +22,7 @@ it.each(['append-taken-back', 'append-refused'] as const)(
       logEndOffset: 5,
       highWatermark: 5,
       latestLeaderEpoch: 0,
-      damage: null,
+      corruption: null,
       isTrusted: true,
       endOffsetForLeaderEpoch: () => ({ leaderEpoch: 0, endOffset: 5 }),
       leaderEpochOf: () => 0,

@@ -26,7 +26,7 @@ export class StoryLog implements FollowedLog {
   /** What a process that starts anew knows of both. */
   checkpointedHighWatermark = 0
   checkpointedPersistedOffset = 0
-  damage: { readonly offset: number; readonly hidesEnd: boolean } | null = null
+  corruption: { readonly offset: number; readonly isEndUnknown: boolean } | null = null
   isTrusted = false
   records: StoryRecord[] = []
   #epochs: EpochStart[] = []
@@ -66,10 +66,10 @@ export class StoryLog implements FollowedLog {
     this.durableOffset = this.#end
   }
 
-  /** `hidesEnd`: nobody can tell any more how far the log had gone. */
-  rot(offset: number, hidesEnd: boolean): void {
-    if (hidesEnd) this.truncateTo(offset)
-    this.damage = { offset, hidesEnd }
+  /** `isEndUnknown`: nobody can tell any more how far the log had gone. */
+  rot(offset: number, isEndUnknown: boolean): void {
+    if (isEndUnknown) this.truncateTo(offset)
+    this.corruption = { offset, isEndUnknown }
   }
 
   truncateTo(offset: number): void {
@@ -81,7 +81,7 @@ export class StoryLog implements FollowedLog {
     this.#lowerCheckpoint()
     this.highWatermark = Math.min(this.highWatermark, this.#end)
     this.logStartOffset = Math.min(this.logStartOffset, this.#end)
-    if (this.damage !== null && offset <= this.damage.offset) this.damage = null
+    if (this.corruption !== null && offset <= this.corruption.offset) this.corruption = null
   }
 
   restartAt(offset: number): void {
@@ -93,7 +93,7 @@ export class StoryLog implements FollowedLog {
     this.durableOffset = offset
     this.#lowerCheckpoint()
     this.highWatermark = offset
-    this.damage = null
+    this.corruption = null
   }
 
   /** A log is never shorter than its recovery point claims. */

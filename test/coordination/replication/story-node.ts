@@ -96,7 +96,7 @@ export class StoryNode {
     this.follower ??= new PartitionFollower({ log, backOffMsMax: BACK_OFF_MS_MAX })
     if (!this.hasSlowDisk) this.persist()
     this.follow({ type: 'leader-known', leader: partition.leader, leaderEpoch: partition.leaderEpoch })
-    if (log.damage !== null) this.follow({ type: 'log-damaged' })
+    if (log.corruption !== null) this.follow({ type: 'log-damaged' })
   }
 
   #becomeLeader(partition: LeaderPartition): void {
@@ -124,7 +124,7 @@ export class StoryNode {
     const refusal =
       leader === null
         ? errorCode.NOT_LEADER_OR_FOLLOWER
-        : log.damage !== null
+        : log.corruption !== null
           ? errorCode.KAFKA_STORAGE_ERROR
           : acks === 'all'
             ? leader.appendRefusal
@@ -209,7 +209,7 @@ export class StoryNode {
     if (at.leaderEpoch < known) return this.#refuse(errorCode.FENCED_LEADER_EPOCH)
     if (at.leaderEpoch > known) return this.#refuse(errorCode.UNKNOWN_LEADER_EPOCH)
     if (leader === null || partition === null) return this.#refuse(errorCode.NOT_LEADER_OR_FOLLOWER)
-    if (log.damage?.hidesEnd === true) return this.#refuse(errorCode.KAFKA_STORAGE_ERROR)
+    if (log.corruption?.isEndUnknown === true) return this.#refuse(errorCode.KAFKA_STORAGE_ERROR)
     if (!partition.replicas.includes(replica)) return this.#refuse(errorCode.UNKNOWN_LEADER_EPOCH)
     if (brokerEpoch < (this.#world.brokerEpochs.get(replica) ?? -1n))
       return this.#refuse(errorCode.NOT_LEADER_OR_FOLLOWER)
@@ -221,7 +221,7 @@ export class StoryNode {
     if (at.offset > log.logEndOffset) return this.#refuse(errorCode.OFFSET_OUT_OF_RANGE)
     const unfit = this.#believe(replica, brokerEpoch, at)
     if (unfit !== 0) return this.#refuse(unfit)
-    const wholeOffset = log.damage?.offset ?? log.logEndOffset
+    const wholeOffset = log.corruption?.offset ?? log.logEndOffset
     if (at.offset >= wholeOffset && at.offset < log.logEndOffset)
       return this.#refuse(errorCode.KAFKA_STORAGE_ERROR)
     const whole = log.records.filter(({ offset }) => offset >= at.offset && offset < wholeOffset)
@@ -230,7 +230,7 @@ export class StoryNode {
 
   #believe(replica: number, brokerEpoch: bigint, { persisted, offset, order = 0 }: Position): number {
     const nowMs = this.#world.nowMs
-    const isLogDamaged = this.log.damage !== null
+    const isLogDamaged = this.log.corruption !== null
     const fetched = { fetchOffset: persisted, logEndOffset: offset, order, isLogDamaged }
     this.lead({ type: 'follower-fetched', replica, brokerEpoch, ...fetched, nowMs })
     return this.leader?.isTrustedWrongly(replica, offset) === true ? errorCode.INELIGIBLE_REPLICA : 0
@@ -323,10 +323,10 @@ export class StoryNode {
     for (const ack of this.#takeAcks(Number.POSITIVE_INFINITY))
       this.#world.say(`ack all to ${ack.endOffset}: connection lost`)
     const { log } = this
-    const { damage } = log
+    const { corruption } = log
     if (losesUnpersisted) log.truncateTo(log.durableOffset)
     // The next start finds it too.
-    log.damage = damage
+    log.corruption = corruption
     log.highWatermark = Math.min(log.checkpointedHighWatermark, log.logEndOffset)
     log.persistedOffset = Math.min(log.checkpointedPersistedOffset, log.logEndOffset)
   }

@@ -20,10 +20,10 @@ interface ConnectedPair {
 }
 
 /** A server and a client connected to it. */
-async function connectedPair(handle: PeerHandlers['answer']): Promise<ConnectedPair> {
+async function connectedPair(handle: PeerHandlers['onCall']): Promise<ConnectedPair> {
   const [near, far] = [createGrpcPeers(), createGrpcPeers()]
   const accept = (): never => expect.unreachable('nobody opens a stream')
-  const server = await far.serve(HOST, 0, { accept, answer: handle }, null)
+  const server = await far.serve(HOST, 0, { accept, onCall: handle }, null)
   open.push(() => near.close())
   open.push(() => server.close())
   const address = { host: HOST, port: server.port }

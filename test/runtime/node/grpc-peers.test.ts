@@ -67,7 +67,7 @@ interface Served {
   readonly accepted: Array<{ readonly stream: PeerStream; readonly collector: Collector }>
 }
 
-async function serve(handle: PeerHandlers['answer'], tls: PeerTls | null = null): Promise<Served> {
+async function serve(handle: PeerHandlers['onCall'], tls: PeerTls | null = null): Promise<Served> {
   const accepted: Served['accepted'] = []
   const server = await peers().serve(
     HOST,
@@ -79,7 +79,7 @@ async function serve(handle: PeerHandlers['answer'], tls: PeerTls | null = null)
         stream.send(Buffer.from('welcome'))
         return collector
       },
-      answer: handle,
+      onCall: handle,
     },
     tls,
   )
@@ -248,7 +248,7 @@ describe('peers over gRPC', () => {
     const again = await peers().serve(
       HOST,
       server.port,
-      { accept: () => new Collector(), answer: echo },
+      { accept: () => new Collector(), onCall: echo },
       null,
     )
     open.push(() => again.close())
@@ -258,7 +258,7 @@ describe('peers over gRPC', () => {
   })
 
   it('listen on all interfaces for an empty host', async () => {
-    const server = await peers().serve('', 0, { accept: () => new Collector(), answer: echo }, null)
+    const server = await peers().serve('', 0, { accept: () => new Collector(), onCall: echo }, null)
     open.push(() => server.close())
     const answer = await peers().call({ host: HOST, port: server.port }, null, Buffer.from('a'), 5_000)
     expect(String(answer)).toBe('re: a')
@@ -266,7 +266,7 @@ describe('peers over gRPC', () => {
 
   it('report why they cannot listen', async () => {
     const { server } = await serve(echo)
-    const handlers = { accept: () => new Collector(), answer: echo }
+    const handlers = { accept: () => new Collector(), onCall: echo }
     await expect(peers().serve(HOST, server.port, handlers, null)).rejects.toThrow(
       `cannot listen for peers on ${HOST}:${server.port}`,
     )

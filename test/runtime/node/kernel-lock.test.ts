@@ -10,14 +10,14 @@ import {
   lockFile,
   releaseKernelLock,
 } from '../../../src/runtime/node/kernel-lock.ts'
-import { temporaryFolder } from '../../../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/temporary-folder.ts'
 
 const addon: { tryLock(): boolean } = createRequire(import.meta.url)('fs-native-extensions')
 const methods = { 'add-on': lockFile, SQLite: lockDatabase }
 
-let folder: ReturnType<typeof temporaryFolder>
+let folder: ReturnType<typeof temporaryDirectory>
 beforeEach(() => {
-  folder = temporaryFolder('sluice-lock-')
+  folder = temporaryDirectory('sluice-lock-')
 })
 afterEach(() => {
   vi.restoreAllMocks()

@@ -130,7 +130,7 @@ export class Ledger {
     if (log.isOffline) throw new Error('the log is offline')
     // What is being deleted need not be whole: its owner deletes it again before anybody reads it.
     if (promised.exists === 'maybe' && startMax === Number.POSITIVE_INFINITY) return
-    if (log.damage !== null) throw new Error(`the log is damaged: ${log.damage.reason}`)
+    if (log.corruption !== null) throw new Error(`the log is damaged: ${log.corruption.reason}`)
     if (log.logStartOffset < startMin || log.logStartOffset > startMax)
       throw new Error(`the log begins at ${log.logStartOffset}, not in ${startMin}…${startMax}`)
     if (log.logEndOffset < promised.durableOffset)

@@ -14,9 +14,9 @@ import {
 import { encodeMetadataRecord } from '../../../src/protocol/stored/metadata.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { readSmallFile } from '../../../src/storage/atomic-file.ts'
-import { attempt } from '../../../src/storage/disk-failures.ts'
+import { catchDiskError } from '../../../src/storage/disk-failures.ts'
 import type { Log } from '../../../src/storage/log.ts'
-import { deafListener } from '../../../src/storage/log-listener.ts'
+import { noopListener } from '../../../src/storage/log-listener.ts'
 import { MetadataSnapshots, snapshotBatches } from '../../../src/storage/metadata-snapshots.ts'
 import { MemoryNetwork } from '../../broker/quorum/support/memory-peers.ts'
 import { appendAgain, type Operation, prepareLogs } from './operation.ts'
@@ -123,9 +123,9 @@ async function writeSnapshot(scene: Scene, endOffset: number): Promise<void> {
   scene.ledger.dropping(0, endOffset)
   log.setHighWatermark(log.logEndOffset)
   log.deleteRecordsBefore(endOffset)
-  const failure = attempt(() => snapshots.removeOlderThan({ endOffset, epoch: 1 }))
+  const failure = catchDiskError(() => snapshots.removeOlderThan({ endOffset, epoch: 1 }))
   if (failure !== null) scene.told.push(failure.message)
-  log.upkeep.applyRetention(scene.world.clock.nowMs)
+  log.cleanup.applyRetention(scene.world.clock.nowMs)
   void scene.world.manager.checkpoint()
   await scene.pass(60)
 }
@@ -163,9 +163,9 @@ async function install(scene: Scene, endOffset: number): Promise<void> {
   const bytes = Buffer.concat([...snapshotBatches(3, values(5), 0, scene.world.clock.nowMs)])
   const middle = bytes.length >> 1
   const keeping = (async () => {
-    await snapshots.keepPiece(id, 0, bytes.subarray(0, middle))
-    await snapshots.keepPiece(id, middle, bytes.subarray(middle))
-    return await snapshots.installKept(id)
+    await snapshots.writeFetchedChunk(id, 0, bytes.subarray(0, middle))
+    await snapshots.writeFetchedChunk(id, middle, bytes.subarray(middle))
+    return await snapshots.installFetched(id)
   })().then(
     (kept) => kept !== null,
     (error: Error) => {
@@ -236,7 +236,7 @@ export const startAmidInstallation: Operation = {
     const log = scene.log()
     if (log === null || log.isOffline) return
     // What the snapshot stands for is on its way out, and promised to nobody.
-    log.setListener(deafListener)
+    log.setListener(noopListener)
     await openQuorum(scene, log)
     scene.follow(0)
   },

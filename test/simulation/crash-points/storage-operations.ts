@@ -1,7 +1,7 @@
 /** The operations of logs and log directories. */
 import { decodeRecordSet } from '../../../src/client/record-set.ts'
 import { firstSteps, nothing } from '../../../src/runtime/crash-survival.ts'
-import { attempt } from '../../../src/storage/disk-failures.ts'
+import { catchDiskError } from '../../../src/storage/disk-failures.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { snapshotProducers } from '../../../src/storage/log-files.ts'
 import { ReplicaMove } from '../../../src/storage/replica-move.ts'
@@ -57,7 +57,7 @@ export const producerSnapshot: Operation = {
   },
   async run(scene) {
     const log = logOf(scene)
-    const failure = attempt(() => snapshotProducers(log.state))
+    const failure = catchDiskError(() => snapshotProducers(log.state))
     if (failure !== null) scene.told.push(failure.message)
     void scene.world.manager.checkpoint()
     await scene.pass(40)
@@ -88,7 +88,7 @@ export const retention: Operation = {
   async run(scene) {
     const log = logOf(scene)
     scene.ledger.dropping(0, log.logEndOffset)
-    log.upkeep.applyRetention(scene.world.clock.nowMs)
+    log.cleanup.applyRetention(scene.world.clock.nowMs)
     if (scene.failures.length === 0 && log.logStartOffset === 0) scene.told.push('nothing was dropped')
     await scene.pass(60)
   },
@@ -111,12 +111,12 @@ export const compaction: Operation = {
   },
   async run(scene) {
     const log = logOf(scene)
-    const plan = log.upkeep.planCleaning(null)
+    const plan = log.cleanup.planCleaning(null)
     if (plan === null) {
       scene.told.push('nothing can be cleaned')
       return
     }
-    const cleaning = log.upkeep.clean(plan).then((result) => {
+    const cleaning = log.cleanup.clean(plan).then((result) => {
       const { cleanedOffset } = result ?? { cleanedOffset: null }
       if (cleanedOffset === null) scene.told.push('the cleaning was given up')
       else scene.world.manager.directoryOf(log)?.cleanerMoved('t-0', cleanedOffset)
@@ -184,7 +184,7 @@ export const deletion: Operation = {
     const log = scene.log()
     const wholeCount = scene.ledger.notes.get(DELETING)
     // Nobody takes a damaged log for whole, and an empty one is as good as a new one.
-    if (wholeCount === undefined || log === null || log.damage !== null || log.logEndOffset === 0) return
+    if (wholeCount === undefined || log === null || log.corruption !== null || log.logEndOffset === 0) return
     // The partition may be given back to this broker, which would vouch for all that was in it.
     const { records } = decodeRecordSet(scene.world.read(log, log.logStartOffset), log.logStartOffset)
     if (String(records.length) !== wholeCount)

@@ -7,10 +7,10 @@ import type { ManagedWorld } from './managed-world.ts'
 export async function clean(world: ManagedWorld, log: Log): Promise<CompactionResult | null> {
   const name = 't-0'
   const directory = world.manager.directoryOf(log)
-  const plan = log.upkeep.planCleaning(directory?.cleanerOffsets.get(name) ?? null)
+  const plan = log.cleanup.planCleaning(directory?.cleanerOffsets.get(name) ?? null)
   if (plan === null || !plan.isDue) return null
   let isDone = false
-  const running = log.upkeep.clean(plan).finally(() => {
+  const running = log.cleanup.clean(plan).finally(() => {
     isDone = true
   })
   for (let i = 0; !isDone && i < 10_000; i++) {

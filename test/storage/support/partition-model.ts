@@ -189,7 +189,7 @@ export class PartitionModel {
    */
   check(log: Log, bytes: Buffer): void {
     if (log.isOffline) throw new Error('the log is offline')
-    if (log.damage !== null) throw new Error(`the log is corrupt: ${log.damage.reason}`)
+    if (log.corruption !== null) throw new Error(`the log is corrupt: ${log.corruption.reason}`)
     const { logStartOffset: start, logEndOffset: end } = log
     if (end < this.durableOffset)
       throw new Error(`the log ends at ${end}, ${this.durableOffset} was acknowledged`)

@@ -10,7 +10,7 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import type { DiskFault, DiskOperation, MemoryDisk } from '../../../src/runtime/memory-disk.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import type { LogConfig } from '../../../src/storage/log-config.ts'
-import { LogMaintenance } from '../../../src/storage/log-maintenance.ts'
+import { CleanupScheduler } from '../../../src/storage/log-maintenance.ts'
 import { ReplicaMove } from '../../../src/storage/replica-move.ts'
 import { SYNC_FAILED_FILE } from '../../../src/storage/tail-rewrite.ts'
 import { checkLookups } from './lookups.ts'
@@ -46,7 +46,7 @@ export class RandomHistory {
   readonly #config: Partial<LogConfig>
   #world: ManagedWorld
   #model = new PartitionModel()
-  #cleanup: LogMaintenance
+  #cleanup: CleanupScheduler
   #topics = 0
   #leaderEpoch = 0
   #isTruncating = false
@@ -94,7 +94,7 @@ export class RandomHistory {
     return world
   }
 
-  #maintain(): LogMaintenance {
+  #maintain(): CleanupScheduler {
     const { manager, clock } = this.#world
     const options = {
       retentionCheckIntervalMs: 0,
@@ -102,7 +102,7 @@ export class RandomHistory {
       cleans: true,
       producerCheckIntervalMs: 0,
     }
-    return new LogMaintenance(manager, clock, silentLog, options)
+    return new CleanupScheduler(manager, clock, silentLog, options)
   }
 
   /** Runs before every disk call. */

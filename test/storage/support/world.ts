@@ -1,22 +1,22 @@
 /** A small deterministic environment for storage tests: a memory disk, a manual clock and logs. */
 import type { Clock, Timer } from '../../../src/runtime/clock.ts'
 import type { DiskError } from '../../../src/runtime/disk.ts'
-import { FloodWarnings } from '../../../src/runtime/flood-warnings.ts'
+import { RateLimitedWarning } from '../../../src/runtime/flood-warnings.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { MemoryDisk } from '../../../src/runtime/memory-disk.ts'
 import type { AppendOptions, AppendOutcome } from '../../../src/storage/append-outcome.ts'
 import { BufferPool } from '../../../src/storage/buffer-pool.ts'
-import { GroupSync } from '../../../src/storage/group-sync.ts'
+import { DirectorySyncer } from '../../../src/storage/group-sync.ts'
 import type { Log } from '../../../src/storage/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
 import type { LogEnvironment } from '../../../src/storage/log-environment.ts'
-import { createLog, type OpenFacts, openLog } from '../../../src/storage/log-open.ts'
+import { createLog, type LogCheckpoints, openLog } from '../../../src/storage/log-open.ts'
 import { OpenFiles } from '../../../src/storage/open-files.ts'
 import { PayloadStreams } from '../../../src/storage/payload-streams.ts'
 import type { LogSlice, ReadOptions, ReadOutcome } from '../../../src/storage/read-outcome.ts'
 import { RecentAppends } from '../../../src/storage/recent-appends.ts'
-import { SyncSlots } from '../../../src/storage/sync-slots.ts'
+import { Semaphore } from '../../../src/storage/sync-slots.ts'
 
 interface Scheduled {
   readonly atMs: number
@@ -105,14 +105,18 @@ export class TestWorld {
     return {
       clock: this.clock,
       disk: this.disk,
-      events: silentLog,
+      logger: silentLog,
       files: new OpenFiles(this.disk, 100),
       recentAppends: new RecentAppends(),
       payloads: new PayloadStreams(this.clock, undefined),
       buffers: new BufferPool(),
-      appendsTakenBack: new FloodWarnings(this.clock, silentLog, 'append taken back'),
-      syncs: new SyncSlots(limits.syncsPerDirectoryMax),
-      folderNames: new GroupSync(this.disk, DIRECTORY),
+      rollbackWarnings: new RateLimitedWarning(
+        this.clock,
+        silentLog,
+        'Rolled back appends after a failed write',
+      ),
+      syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      directorySyncer: new DirectorySyncer(this.disk, DIRECTORY),
       directoryPath: DIRECTORY,
       directoryFailed: (error) => {
         this.failures.push(error)
@@ -124,7 +128,7 @@ export class TestWorld {
       },
       lowerCleanedOffset: (_topic, _partition, _offset, done) => done(),
       saveLogStarts: (done) => done(),
-      logCut: () => {},
+      onTruncated: () => {},
       checkpointsChanged: () => {},
     }
   }
@@ -141,7 +145,7 @@ export class TestWorld {
     return log
   }
 
-  open(facts: Partial<OpenFacts>, config: Partial<LogConfig> = {}): Log {
+  open(facts: Partial<LogCheckpoints>, config: Partial<LogConfig> = {}): Log {
     const log = openLog(
       this.environment,
       { topic: 't', partition: 0, folder: `${DIRECTORY}/t-0` },

@@ -184,7 +184,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     const timer = this.#options.world.calendar.schedule(delayMs, () => {
       if (this.#timers.get(key) === timer) this.#timers.delete(key)
       // Retry, or a timeout that fires while the log rejects appends would be lost.
-      if (!this.execute(event)) this.#setTimer(key, limits.groupTimerRetryMs, event)
+      if (!this.execute(event)) this.#setTimer(key, limits.coordinatorTimerRetryMs, event)
     })
     this.#timers.set(key, timer)
   }
@@ -251,7 +251,7 @@ export class Coordinator<T extends CoordinatorTypes> {
 
   #scheduleLoadRetry(): void {
     const loadId = this.#loadId
-    this.#options.world.clock.schedule(limits.groupLoadRetryMs, () => {
+    this.#options.world.clock.schedule(limits.coordinatorLoadRetryMs, () => {
       if (loadId === this.#loadId) this.#load()
     })
   }

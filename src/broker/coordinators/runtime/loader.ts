@@ -50,9 +50,9 @@ class Loader<State> {
   }
 
   step(): void {
-    const { damage, isOffline } = this.#log
-    if (damage !== null || isOffline) {
-      const reason = damage?.reason ?? 'the log directory is offline'
+    const { corruption, isOffline } = this.#log
+    if (corruption !== null || isOffline) {
+      const reason = corruption?.reason ?? 'the log directory is offline'
       this.#done({ ok: false, reason, isRetriable: false })
       return
     }

@@ -61,7 +61,7 @@ export function continueAfter<Response, Result>(
 ): void {
   work.then(next, (error: unknown) => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    call.broker.world.log.error('a request failed by a bug', { error: text })
+    call.broker.world.log.error('Request failed with an internal error', { error: text })
     call.disconnect('internal error')
   })
 }

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { ControllerLease } from '../../controller/controller-lease.ts'
-import type { ProducerIds } from '../../controller/producer-id-manager.ts'
+import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
@@ -27,7 +27,7 @@ export interface BrokerServices {
   readonly controllerLease: ControllerLease
   readonly partitions: PartitionRegistry
   readonly moves: ReplicaMoves
-  readonly producerIds: ProducerIds
+  readonly producerIds: ProducerIdManager
   readonly groups: GroupCoordinators
   readonly fetchSessions: FetchSessions
   readonly leaderDoubts: LeaderDoubts

@@ -10,7 +10,7 @@ import { UNKNOWN_DIRECTORY } from '../../../coordination/raft/message.ts'
 import { type Disk, type DiskError, joinPath } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { AtomicFile, readSmallFile } from '../../../storage/atomic-file.ts'
-import { isPassing } from '../../../storage/disk-failures.ts'
+import { isTransient } from '../../../storage/disk-failures.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export const QUORUM_STATE_FILE = 'quorum-state'
@@ -116,7 +116,7 @@ export class QuorumStateFile {
       (error) => {
         if (this.#isClosed) return
         if (error === null) this.#tell(covered)
-        else if (isPassing(error)) this.#putLater(error)
+        else if (isTransient(error)) this.#putLater(error)
         else this.#failed(error)
       },
     )

@@ -92,7 +92,7 @@ export class RaftLog implements LogListener {
   }
 
   get isBroken(): boolean {
-    return this.#log.isOffline || this.#log.damage !== null
+    return this.#log.isOffline || this.#log.corruption !== null
   }
 
   /** The epoch of the entry before `offset`; -1 when the log does not hold it. */
@@ -331,8 +331,8 @@ export class RaftLog implements LogListener {
       this.#isCutting = true
       cut(() => {
         // What should stay is bad, and nothing is gone: what lies there would pass for the entries that follow.
-        if (this.#log.damage !== null) {
-          this.offline(this.#log.damage.reason)
+        if (this.#log.corruption !== null) {
+          this.offline(this.#log.corruption.reason)
           return
         }
         this.#isCutting = false

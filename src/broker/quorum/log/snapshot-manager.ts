@@ -12,7 +12,7 @@ import { snapshotRecords } from '../../../coordination/metadata/snapshot.ts'
 import type { SnapshotId, Voter } from '../../../coordination/raft/message.ts'
 import { encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { Snapshot, SnapshotPiece } from '../../../storage/metadata-snapshots.ts'
+import type { Snapshot, SnapshotChunk } from '../../../storage/metadata-snapshots.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from '../raft-quorum-options.ts'
 import { historyOfRecord, votersOfRecord, votersRecords } from '../voters/voter-records.ts'
 import { metadataRecordOf } from './metadata-batches.ts'
@@ -148,9 +148,9 @@ export class SnapshotKeeper {
   }
 
   /** A piece for another node; null when it cannot be had any more. */
-  readPiece(id: SnapshotId, position: number): Promise<SnapshotPiece | null> {
+  readPiece(id: SnapshotId, position: number): Promise<SnapshotChunk | null> {
     this.#sentMs.set(id.endOffset, this.#world.clock.monotonicMs())
-    return this.#storage.snapshots.readPiece(id, position, limits.quorumSnapshotPieceBytesMax)
+    return this.#storage.snapshots.readChunk(id, position, limits.quorumSnapshotChunkBytesMax)
   }
 
   /** A piece of the leader's snapshot. */
@@ -160,7 +160,7 @@ export class SnapshotKeeper {
       // Without the pieces before it this one is of no use.
       if (this.#keptIsTorn) return
       try {
-        await this.#storage.snapshots.keepPiece(id, position, bytes)
+        await this.#storage.snapshots.writeFetchedChunk(id, position, bytes)
       } catch (error) {
         this.#keptIsTorn = true
         const reason = error instanceof Error ? error.message : String(error)
@@ -178,7 +178,7 @@ export class SnapshotKeeper {
     if (this.#keptIsTorn) return null
     let snapshot: Snapshot | null
     try {
-      snapshot = await this.#storage.snapshots.installKept(id)
+      snapshot = await this.#storage.snapshots.installFetched(id)
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
       this.#world.log.warn('a metadata snapshot was not installed', { reason })

@@ -52,7 +52,7 @@ export function serveDiscovery(
         const timer = clock.schedule(HELLO_TIMEOUT_MS, () => stream.close())
         return { received() {}, closed: () => timer.cancel() }
       },
-      answer: () => Promise.reject(new Error('This node has not joined a quorum yet')),
+      onCall: () => Promise.reject(new Error('This node has not joined a quorum yet')),
     },
     tls,
   )

@@ -79,7 +79,7 @@ export class PeerLinks implements ConversationOwner {
     const conversation = new PeerConversation(this.#voice, this.#world.clock, null, this)
     this.#unnamed.add(conversation)
     conversation.start(stream)
-    if (this.#isClosed || this.#unnamed.size > limits.peerStreamsUnnamedMax) conversation.close(null)
+    if (this.#isClosed || this.#unnamed.size > limits.peerPendingHandshakesMax) conversation.close(null)
     return conversation
   }
 

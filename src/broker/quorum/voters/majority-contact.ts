@@ -48,8 +48,8 @@ export class MajorityContact {
     if (this.#mark?.epoch === epoch) {
       const { rounds, atMs } = this.#mark
       // Whoever was not known then has been sent nothing before.
-      const hasAnswered = ({ replica, isVoter, answeredRound }: ReplicaProgress): boolean =>
-        isVoter && answeredRound > (rounds.get(replica.id) ?? 0)
+      const hasAnswered = ({ replica, isVoter, ackedRound }: ReplicaProgress): boolean =>
+        isVoter && ackedRound > (rounds.get(replica.id) ?? 0)
       const answers = voters.map(({ id }) => {
         const other = others.get(id)
         return id === this.#nodeId || (other !== undefined && hasAnswered(other))

@@ -1,7 +1,7 @@
 /**
  * Changes of the voters that operators wait for, by the number under which the Raft node knows each.
  */
-import type { VoterChangeRefusal } from '../../../coordination/raft/effect.ts'
+import type { VoterChangeRejection } from '../../../coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../coordination/raft/event.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
 import { VotersRefused } from './voter-change-error.ts'
@@ -30,7 +30,7 @@ export class VoterChanges {
   }
 
   /** `refusal` null: the change is committed. */
-  settled(token: number, refusal: VoterChangeRefusal | null): void {
+  settled(token: number, refusal: VoterChangeRejection | null): void {
     const waiting = this.#waiting.get(token)
     this.#waiting.delete(token)
     if (refusal === null) waiting?.resolve()

@@ -4,7 +4,7 @@
  * Only one voter changes at a time, so that every old majority overlaps every new one. Replacing a voter's
  * directory is a removal and an addition, and takes two changes. A majority of the new set must be reachable.
  */
-import type { VoterChangeRefusal } from '../effect.ts'
+import type { VoterChangeRejection } from '../effect.ts'
 import { raftLimits } from '../limits.ts'
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../message.ts'
 import { tally } from '../quorum/tally.ts'
@@ -50,7 +50,7 @@ function addedVoters(voters: readonly Voter[], proposed: readonly Voter[]): Vote
 }
 
 /** Returns why the change is rejected, or null if it is valid. */
-export function validateVoterChange(context: VoterChangeContext): VoterChangeRefusal | null {
+export function validateVoterChange(context: VoterChangeContext): VoterChangeRejection | null {
   const { voters, proposed, caughtUp } = context
   if (!context.hasCommitted) return 'not-leader'
   if (context.isChanging) return 'change-in-progress'

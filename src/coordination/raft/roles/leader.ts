@@ -50,7 +50,7 @@ export class LeaderRole implements Role {
       matchedOffset: peer.matchedOffset,
       appliedOffset: peer.appliedOffset,
       round: peer.round,
-      answeredRound: peer.ackedRound,
+      ackedRound: peer.ackedRound,
     }))
   }
 

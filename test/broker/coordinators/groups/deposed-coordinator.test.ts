@@ -1,6 +1,6 @@
 /** An isolated coordinator does not know that it was replaced, or what its successor has committed. */
 import { expect, it } from 'vitest'
-import { moveOffsets } from '../../../../src/client/admin-groups.ts'
+import { resetOffsets } from '../../../../src/client/admin-groups.ts'
 import { createTopic } from '../../../../src/client/admin-topics.ts'
 import { committedOffsets } from '../../../../src/client/consumer.ts'
 import { hostTurn } from '../../../../src/runtime/node/host-turn.ts'
@@ -31,7 +31,7 @@ it.each([true, false])(
     const commit = (offset: number) =>
       simulation.settled(
         writer.retrying(() =>
-          moveOffsets(writer, group, [{ ...PARTITION, offset }]).catch((error: unknown) => {
+          resetOffsets(writer, group, [{ ...PARTITION, offset }]).catch((error: unknown) => {
             writer.forgetCoordinator(group)
             throw error
           }),

@@ -197,7 +197,7 @@ it('removes a member whose session expired while appends were rejected', () => {
   storage.clock.advance(request.sessionTimeoutMs)
   expect(members()).toBe(1)
   inSync([1, 2])
-  storage.clock.advance(limits.groupTimerRetryMs)
+  storage.clock.advance(limits.coordinatorTimerRetryMs)
   expect(members()).toBe(0)
 })
 
@@ -241,7 +241,7 @@ it('retries the load after running out of file descriptors', () => {
   const next = coordinate()
   expect(next.unavailableCode).toBe(COORDINATOR_LOAD_IN_PROGRESS)
   storage.disk.fault = () => null
-  storage.clock.advance(limits.groupLoadRetryMs)
+  storage.clock.advance(limits.coordinatorLoadRetryMs)
   storage.settle()
   expect([next.phase, next.state.groups.size]).toEqual(['serving', 1])
 })

@@ -35,8 +35,8 @@ it('fails on a corrupt log instead of rolling offsets back', async () => {
   // Overwrite the batch length.
   world.disk.corrupt('/data/t-0/00000000000000000000.log', 8, Buffer.alloc(4))
   await world.start()
-  const { logEndOffset, damage } = world.log()
-  expect([logEndOffset, damage?.hidesEnd]).toEqual([0, true])
+  const { logEndOffset, corruption } = world.log()
+  expect([logEndOffset, corruption?.isEndUnknown]).toEqual([0, true])
   expect(loaded(world)).toMatchObject({ ok: false })
 })
 

@@ -13,7 +13,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../../../../src/runtime/peers.ts'
-import type { Presence } from '../../../../src/runtime/presence.ts'
+import type { ProbeResult } from '../../../../src/runtime/presence.ts'
 
 const LATENCY_MS = 1
 
@@ -142,7 +142,7 @@ export class MemoryNetwork {
   }
 
   /** A process that is deaf is frozen: connections to it are taken still. */
-  #probe(from: string, to: string, limitMs: number): Promise<Presence> {
+  #probe(from: string, to: string, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
       const isCut = this.#cut.has(`${from}>${to}`) || this.#cut.has(`${to}>${from}`)
       const presence = this.#servers.has(to) ? 'listening' : 'refused'
@@ -198,7 +198,7 @@ export class MemoryNetwork {
           fail(false)
           return
         }
-        handlers.answer(Buffer.from(request)).then(
+        handlers.onCall(Buffer.from(request)).then(
           (answer) =>
             this.carry(to, from, () => {
               if (this.#servers.get(to) !== handlers) fail(true)
