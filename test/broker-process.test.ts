@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { startBrokerProcess } from '../src/broker-process.ts'
-import { temporaryDirectory } from '../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
 import type { Signal, Terminal } from '../src/runtime/terminal.ts'
 
 async function* nothing(): AsyncGenerator<Buffer> {}

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 

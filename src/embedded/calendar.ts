@@ -10,7 +10,7 @@
  * if every node had gone silent.
  */
 import type { Clock } from '../runtime/clock.ts'
-import { IncarnationClock } from './life-clock.ts'
+import { IncarnationClock } from './incarnation-clock.ts'
 
 export interface IncarnationClocks {
   readonly clock: IncarnationClock
@@ -47,7 +47,10 @@ export class Calendar {
   /** Creates the clocks of a new incarnation on top of `machine`. */
   clocksOver(machine: Clock): IncarnationClocks {
     const clock = new IncarnationClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.#passedMs }))
-    const calendar = new IncarnationClock(machine, () => ({ wallMs: this.aheadMs, monotonicMs: this.aheadMs }))
+    const calendar = new IncarnationClock(machine, () => ({
+      wallMs: this.aheadMs,
+      monotonicMs: this.aheadMs,
+    }))
     const clocks: IncarnationClocks = {
       clock,
       calendar,

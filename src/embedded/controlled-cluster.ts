@@ -3,10 +3,10 @@
  * is recorded in the history.
  */
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
-import type { EventHistory } from './chronicle.ts'
 import { type Duration, durationMs } from './duration.ts'
+import type { ApiName } from './error-responses.ts'
+import type { EventHistory } from './event-history.ts'
 import type { DelayFault, FailFault, Fault, FaultRules } from './fault-rules.ts'
-import type { ApiName } from './refusals.ts'
 import type { TestCluster } from './test-cluster.ts'
 
 /** How much of an `advance` also moves the failure detection clock. Every such timeout has fired by then. */
@@ -121,7 +121,8 @@ export class ControlledCluster implements TestCluster {
 
   #node(id: number): ControlledNode {
     const node = this.#world.nodes.find((candidate) => candidate.id === id)
-    if (node === undefined) throw new RangeError(`there is no node ${id}; the nodes are ${this.nodes.join(', ')}`)
+    if (node === undefined)
+      throw new RangeError(`there is no node ${id}; the nodes are ${this.nodes.join(', ')}`)
     return node
   }
 }

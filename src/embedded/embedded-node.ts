@@ -19,10 +19,10 @@ import { hostOf } from '../simulation/simulated-node.ts'
 import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
 import type { VirtualPeers } from '../simulation/virtual-peers.ts'
 import type { Calendar, IncarnationClocks } from './calendar.ts'
-import { ClientPort } from './client-door.ts'
+import { ClientPort } from './client-port.ts'
 import { LiveEvents } from './live-events.ts'
 import { NodeNetwork } from './node-network.ts'
-import type { NodeStorage, IncarnationStorage } from './node-storage.ts'
+import type { IncarnationStorage, NodeStorage } from './node-storage.ts'
 
 const QUORUM_PORT = 9093
 const DESCRIPTORS = 10_000
@@ -118,7 +118,8 @@ export class EmbeddedNode {
   }
 
   #createIncarnation(): Incarnation {
-    const { clock, hostTurn, realNetwork, calendar, network, peers, hostAt, logOf, brokerOptions } = this.#environment
+    const { clock, hostTurn, realNetwork, calendar, network, peers, hostAt, logOf, brokerOptions } =
+      this.#environment
     const clocks = calendar.clocksOver(clock)
     const events = new LiveEvents(clocks.clock, hostTurn)
     const ends: HostLife = { host: this.host, source: events }

@@ -6,7 +6,7 @@
  * that topic.
  */
 import { type ErrorName, errorCode } from '../protocol/errors.ts'
-import { type ApiName, errorResponders } from './refusals.ts'
+import { type ApiName, errorResponders } from './error-responses.ts'
 import { type TopicApiName, topicLists } from './topic-lists.ts'
 
 export type FaultCode = Exclude<ErrorName, 'NONE'>
@@ -72,7 +72,9 @@ export class FaultRules {
   /** Throws a RangeError for an unknown API or error code. */
   fail<A extends ApiName>(api: A, fault: FailFault<A>): Fault {
     if (!Object.hasOwn(errorCode, fault.code) || (fault.code as ErrorName) === 'NONE')
-      throw new RangeError(`"${fault.code}" is not a Kafka error code; use a name such as NOT_LEADER_OR_FOLLOWER`)
+      throw new RangeError(
+        `"${fault.code}" is not a Kafka error code; use a name such as NOT_LEADER_OR_FOLLOWER`,
+      )
     return this.#add(api, fault, {
       code: errorCode[fault.code],
       carriedOut: fault.carriedOut ?? false,
@@ -80,7 +82,8 @@ export class FaultRules {
   }
 
   delay<A extends ApiName>(api: A, fault: DelayFault<A>): Fault {
-    if (!Number.isFinite(fault.ms) || fault.ms < 0) throw new RangeError(`ms: ${fault.ms} is not a valid delay`)
+    if (!Number.isFinite(fault.ms) || fault.ms < 0)
+      throw new RangeError(`ms: ${fault.ms} is not a valid delay`)
     return this.#add(api, fault, { delayMs: fault.ms })
   }
 

@@ -15,15 +15,15 @@ import { errorCode } from '../protocol/errors.ts'
 import type { FetchRequest } from '../protocol/messages/fetch.ts'
 import type { MetadataRequest } from '../protocol/messages/metadata.ts'
 import type { ProduceRequest } from '../protocol/messages/produce.ts'
+import { type ApiName, type ErrorContext, errorResponders } from './error-responses.ts'
 import type { FaultRules, InjectedError } from './fault-rules.ts'
-import { type ApiName, type ErrorContext, errorResponders } from './refusals.ts'
 import {
-  responseTopics,
-  responseWith,
-  requestedTopics,
   hasTopics,
   type NameOf,
+  requestedTopics,
   requestWith,
+  responseTopics,
+  responseWith,
   type TopicApiName,
 } from './topic-lists.ts'
 
@@ -214,7 +214,9 @@ class FailedRequest {
 
   #errorResponse(request: unknown): unknown {
     const errorBody = errorResponders[this.#api].respond(request, this.#errorContext)
-    return this.#errorContext.code === errorCode.NOT_LEADER_OR_FOLLOWER ? this.#withLeaders(errorBody) : errorBody
+    return this.#errorContext.code === errorCode.NOT_LEADER_OR_FOLLOWER
+      ? this.#withLeaders(errorBody)
+      : errorBody
   }
 
   /** Adds the leader hints that accompany NOT_LEADER_OR_FOLLOWER (KIP-951). */

@@ -7,7 +7,7 @@
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
 import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
-import type { ClientPort } from './client-door.ts'
+import type { ClientPort } from './client-port.ts'
 
 /** A client connection that ends with the incarnation that accepted it. */
 class ClientSocket implements Connection {

@@ -5,8 +5,8 @@
  */
 import type { Clock } from '../runtime/clock.ts'
 import { type Disk, joinPath } from '../runtime/disk.ts'
-import { MemoryDisk } from '../runtime/memory-disk.ts'
-import { IncarnationDisk } from './life-disk.ts'
+import { MemoryDisk } from '../runtime/memory/memory-disk.ts'
+import { IncarnationDisk } from './incarnation-disk.ts'
 
 /** The disk of one incarnation. */
 export interface IncarnationStorage {

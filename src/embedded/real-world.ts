@@ -10,14 +10,13 @@ import { createNodeDisk } from '../runtime/node/disk.ts'
 import { hostTurn } from '../runtime/node/host-turn.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
-import { temporaryDirectory } from '../runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../runtime/node/temporary-directory.ts'
 import { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import { VirtualLinks } from '../simulation/virtual-links.ts'
 import { VirtualNetwork } from '../simulation/virtual-network.ts'
 import { VirtualPeers } from '../simulation/virtual-peers.ts'
 import { Calendar } from './calendar.ts'
-import { EventHistory } from './chronicle.ts'
 import {
   brokerConfigs,
   delaysOf,
@@ -27,12 +26,13 @@ import {
 } from './cluster-options.ts'
 import { type ClusterWorld, PASSING_MS_MAX } from './controlled-cluster.ts'
 import { EmbeddedNode, type NodeEnvironment } from './embedded-node.ts'
+import { errorLog } from './error-log.ts'
+import { EventHistory } from './event-history.ts'
 import { FaultRules } from './fault-rules.ts'
 import { faultyHandlers } from './faulty-handlers.ts'
 import { hasInitialData, makeInitialData } from './initial-data.ts'
 import { LiveEvents } from './live-events.ts'
 import { directoryStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
-import { errorLog } from './trouble-log.ts'
 
 /**
  * Longer than the first election takes with cold code. An earlier timeout would only disrupt that election.

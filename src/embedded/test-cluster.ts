@@ -3,8 +3,8 @@
  * time. Real and simulated clusters share this interface.
  */
 import type { Duration } from './duration.ts'
+import type { ApiName } from './error-responses.ts'
 import type { DelayFault, FailFault, Fault } from './fault-rules.ts'
-import type { ApiName } from './refusals.ts'
 
 export interface TestCluster extends AsyncDisposable {
   /** The ids of all nodes, running or not, starting at 1. */

@@ -8,8 +8,8 @@ export type {
   TopicOptions,
 } from './cluster-options.ts'
 export type { Duration } from './duration.ts'
+export type { ApiName } from './error-responses.ts'
 export type { DelayFault, FailFault, Fault, FaultCode } from './fault-rules.ts'
-export type { ApiName } from './refusals.ts'
 export { type StartedCluster, type StartOptions, startCluster } from './start-cluster.ts'
 export { type SimulatedCluster, startSimulation } from './start-simulation.ts'
 export type { TestCluster } from './test-cluster.ts'

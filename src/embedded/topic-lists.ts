@@ -3,7 +3,7 @@
  *
  * An entry identifies its topic by name or, in newer versions, by id.
  */
-import type { ApiName } from './refusals.ts'
+import type { ApiName } from './error-responses.ts'
 
 interface TopicLists {
   readonly requestFields: readonly string[]

@@ -4,7 +4,7 @@
  * The owner of a stream must close it if `unsentBytes` grows too large. A closed stream never reconnects.
  * Production uses gRPC, and tests and the simulator use memory.
  */
-import type { ProbeResult } from './presence.ts'
+import type { ProbeResult } from './probe.ts'
 
 export interface PeerAddress {
   readonly host: string

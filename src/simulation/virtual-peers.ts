@@ -14,7 +14,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../runtime/peers.ts'
-import type { ProbeResult } from '../runtime/presence.ts'
+import type { ProbeResult } from '../runtime/probe.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 import type { HostLife } from './virtual-network.ts'
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { freePort } from '../cluster/free-port.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })

@@ -12,7 +12,7 @@ import * as consumerGroup from '../../src/protocol/stored/groups/consumer-group.
 import * as shareGroup from '../../src/protocol/stored/groups/share-group.ts'
 import * as streamsGroup from '../../src/protocol/stored/groups/streams-group.ts'
 import * as cluster from '../../src/protocol/stored/metadata/cluster-records.ts'
-import * as settings from '../../src/protocol/stored/metadata/settings-records.ts'
+import * as settings from '../../src/protocol/stored/metadata/config-records.ts'
 import * as topics from '../../src/protocol/stored/metadata/topic-records.ts'
 import * as principal from '../../src/protocol/stored/principal.ts'
 import * as producerSnapshot from '../../src/protocol/stored/producer-snapshot.ts'

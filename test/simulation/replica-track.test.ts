@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { setBaseOffset } from '../../src/protocol/records/batch.ts'
-import { MemoryDisk } from '../../src/runtime/memory-disk.ts'
+import { MemoryDisk } from '../../src/runtime/memory/memory-disk.ts'
 import { ReplicaTrack } from '../../src/simulation/witness/replica-track.ts'
 import { testBatch } from '../storage/support/batches.ts'
 

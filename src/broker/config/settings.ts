@@ -9,7 +9,7 @@ import {
   configResourceType,
   topicDefinitions,
 } from '../../coordination/configs/definition.ts'
-import { configuredFlushPolicy } from '../../coordination/configs/relaxed-flushing.ts'
+import { configuredFlushPolicy } from '../../coordination/configs/flush-policy.ts'
 import {
   type BrokerConfigLayers,
   type ConfigLookup,
@@ -23,7 +23,7 @@ import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { CompressionType, LogConfig } from '../../storage/log-config.ts'
+import type { CompressionType, LogConfig } from '../../storage/log/log-config.ts'
 
 const NO_CONFIGS: ConfigLookup = new Map<string, string>()
 

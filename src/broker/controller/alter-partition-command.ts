@@ -4,7 +4,7 @@
 import { decideAlterPartition } from '../../coordination/metadata/decide/alter-partition.ts'
 import { alterPartition } from '../../protocol/messages/alter-partition.ts'
 import { decisionCommand } from './command.ts'
-import { readLostReplicas } from './told-losses.ts'
+import { readLostReplicas } from './lost-replicas-tag.ts'
 
 export const alterPartitionCommand = decisionCommand(alterPartition, {
   decide: (image, request, { node }) =>

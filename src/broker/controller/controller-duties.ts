@@ -17,11 +17,11 @@ import { decideGrowInternalTopics } from '../../coordination/metadata/decide/gro
 import type { PartitionChange } from '../../coordination/metadata/delta.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { probeAddress } from '../../runtime/presence.ts'
+import { probeAddress } from '../../runtime/probe.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { ownControllerLeaseMs } from './controller-lease.ts'
-import { finalizeFeatures } from './settle-features.ts'
+import { finalizeFeatures } from './finalize-features.ts'
 
 /** If a probe times out, the session timeout decides. */
 const PROBE_TIMEOUT_MS = 500

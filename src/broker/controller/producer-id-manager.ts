@@ -4,7 +4,7 @@
  */
 
 import type { BrokerServices } from '../handlers/common/services.ts'
-import { allocateProducerIdsCommand } from './broker-life-commands.ts'
+import { allocateProducerIdsCommand } from './broker-lifecycle-commands.ts'
 
 export type ProducerIdOutcome = { readonly producerId: bigint } | { readonly errorCode: number }
 

@@ -6,7 +6,7 @@
  * result holds pooled buffers until `release`.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import type { AbortedTransaction, ReadOutcome } from '../../storage/read-outcome.ts'
+import type { AbortedTransaction, ReadOutcome } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { FetchTarget } from './fetch-sessions.ts'

@@ -8,7 +8,10 @@ import {
   type DescribeLogDirsResponseInput,
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
-import type { DirectoryDescription, ReplicaDescription } from '../../storage/log-directory-description.ts'
+import type {
+  DirectoryDescription,
+  ReplicaDescription,
+} from '../../storage/directories/log-directory-description.ts'
 import { METADATA_TOPIC } from '../node/broker-storage.ts'
 import { serve } from './common/handler.ts'
 

@@ -11,7 +11,7 @@ import { type FetchRequest, type FetchResponseInput, fetch } from '../../protoco
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { fetchResponseTopics } from '../fetch/fetch-answer.ts'
+import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import type { FetchContext, FetchSession, FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession } from '../fetch/follower-session.ts'

@@ -5,9 +5,9 @@
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
+import { checkCordons } from './common/cordon-check.ts'
 import { replyAsync, serve } from './common/handler.ts'
-import { checkCordons } from './cordon-check.ts'
-import { alterConfigsErrorResponse } from './refused-resources.ts'
 
 export const incrementalAlterConfigsCommand = decisionCommand(incrementalAlterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.

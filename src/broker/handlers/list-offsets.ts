@@ -14,7 +14,7 @@ import {
   type ListOffsetsResponseInput,
   listOffsets,
 } from '../../protocol/messages/list-offsets.ts'
-import type { TimestampedOffset } from '../../storage/read-outcome.ts'
+import type { TimestampedOffset } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type Call, serve } from './common/handler.ts'
 
@@ -93,7 +93,12 @@ function isSupported(timestamp: bigint, version: number): boolean {
 }
 
 /** Calls `done` synchronously unless a file must be read. */
-function lookUp(partition: Partition, requested: PartitionRequest, options: LookupOptions, done: (respond: PartitionResponse) => void): void {
+function lookUp(
+  partition: Partition,
+  requested: PartitionRequest,
+  options: LookupOptions,
+  done: (respond: PartitionResponse) => void,
+): void {
   const { log } = partition
   const upperOffset = upperOffsetFor(partition, options)
   // The previous leader may have committed more than this leader's high watermark shows.
@@ -151,7 +156,8 @@ function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInpu
         return
       }
       const partition = call.broker.partitions.byName(topic.name, requested.partitionIndex)
-      const code = typeof partition === 'number' ? partition : partition.leaderError(requested.currentLeaderEpoch)
+      const code =
+        typeof partition === 'number' ? partition : partition.leaderError(requested.currentLeaderEpoch)
       if (typeof partition === 'number' || code !== 0) {
         responses[index] = failure(requested, code)
         return

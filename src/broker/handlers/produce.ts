@@ -11,14 +11,14 @@ import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, isTransactional } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
-import { validateHeaders } from '../../storage/append-inspection.ts'
-import type { AppendOutcome } from '../../storage/append-outcome.ts'
+import type { AppendOutcome } from '../../storage/log/append-outcome.ts'
 import {
   type InlineBudget,
   type Validation,
   validateInline,
   validateStreaming,
-} from '../../storage/append-validation.ts'
+} from '../../storage/log/append-validation.ts'
+import { validateHeaders } from '../../storage/log/header-validation.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { type Call, continueAfter, serve } from './common/handler.ts'

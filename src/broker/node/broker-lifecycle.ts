@@ -20,10 +20,10 @@ import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Endpoint } from '../config/endpoints.ts'
-import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-life-commands.ts'
+import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-lifecycle-commands.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
-import { writeRelaxedFlush } from '../controller/told-flushing.ts'
+import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const PLAINTEXT = 0

@@ -25,7 +25,7 @@ import {
 } from '../../storage/directories/directory-inspection.ts'
 import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
 import { OfflineLogReader } from '../../storage/directories/offline-log-reader.ts'
-import { MetadataSnapshots } from '../../storage/metadata-snapshots.ts'
+import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
 import { metadataRecordsOf, votersIn } from '../quorum/log/metadata-batches.ts'
 import { readQuorumState } from '../quorum/log/quorum-state-file.ts'
 import { loadedSnapshot } from '../quorum/log/snapshot-manager.ts'

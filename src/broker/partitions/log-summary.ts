@@ -2,7 +2,7 @@
 import { replicationLimits } from '../../coordination/replication/limits.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import type { PartitionLog } from '../../storage/partition-log.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
 
 const TAG = 10_002
 /** End offset, persisted offset and high watermark, as int64. */

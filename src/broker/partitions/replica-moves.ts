@@ -5,7 +5,7 @@
  * copy has taken the original's place. A move that fails or is called off leaves the original as it was.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import { ReplicaMove } from '../../storage/replica-move.ts'
+import { ReplicaMove } from '../../storage/directories/replica-move.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from './partition.ts'
 

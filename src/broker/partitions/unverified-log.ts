@@ -6,7 +6,7 @@ import {
   type VerificationFacts,
 } from '../../coordination/replication/log-verification.ts'
 import type { Log } from '../../runtime/log.ts'
-import type { PartitionLog } from '../../storage/partition-log.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
 
 export class UnverifiedLog {
   readonly #nodeId: number

@@ -4,8 +4,8 @@
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
-import type { MetadataSnapshots } from '../../storage/metadata-snapshots.ts'
-import type { PartitionLog } from '../../storage/partition-log.ts'
+import type { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
 
 /** A voter as the configuration names it (`controller.quorum.voters`): its disk is not known from there. */
 export interface ConfiguredVoter extends PeerAddress {

@@ -18,7 +18,7 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { World } from '../../runtime/world.ts'
-import type { RecordsMemory } from '../../storage/append-outcome.ts'
+import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionCopier } from '../partitions/partition-watchers.ts'

@@ -14,7 +14,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Connection as Socket } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
-import type { RecordsMemory } from '../../storage/append-outcome.ts'
+import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { FrameReceiver } from '../network/frame-receiver.ts'
 import type { Slab, SlabPool } from '../network/slab-pool.ts'
 

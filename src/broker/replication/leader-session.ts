@@ -5,7 +5,7 @@
  * Any doubt begins a new session with a full request. It sends nothing itself.
  */
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
-import { writePersistedOffset } from '../fetch/persisted-offset.ts'
+import { writePersistedOffset } from '../fetch/persisted-offset-tag.ts'
 import { encodeLogSummary } from '../partitions/log-summary.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 

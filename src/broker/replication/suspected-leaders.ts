@@ -8,7 +8,7 @@
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { SlotSet } from '../../runtime/seats.ts'
+import { SlotSet } from '../../runtime/slot-set.ts'
 import type { Call } from '../handlers/common/handler.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 

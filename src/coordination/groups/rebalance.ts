@@ -5,7 +5,6 @@
  * for static members, which need not rejoin.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import { joinGroupResponse, joinGroupError, syncGroupError } from './answers.ts'
 import {
   type ClassicGroup,
   hasAllMembersJoined,
@@ -17,7 +16,15 @@ import {
   withoutMember,
 } from './classic-group.ts'
 import { timerKey } from './decision.ts'
-import { cancelTimer, type GroupDraft, persistGroup, renewSession, setTimer, suspendSession } from './work.ts'
+import {
+  cancelTimer,
+  type GroupDraft,
+  persistGroup,
+  renewSession,
+  setTimer,
+  suspendSession,
+} from './draft.ts'
+import { joinGroupError, joinGroupResponse, syncGroupError } from './responses.ts'
 
 /** Moves the group to PreparingRebalance, which makes every member rejoin. */
 export function prepareRebalance(draft: GroupDraft): void {

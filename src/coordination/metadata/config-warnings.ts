@@ -1,6 +1,6 @@
 /** Finds configs that have no effect or that put acknowledged records at risk. Each warning names its remedy. */
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
-import { relaxesFlushing } from '../configs/relaxed-flushing.ts'
+import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { numberValue } from '../configs/typed-value.ts'
 import { dynamicBrokerConfigWarning, topicConfigWarning } from '../configs/unsupported-configs.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'

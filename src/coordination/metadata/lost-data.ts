@@ -10,7 +10,7 @@
  */
 
 import { configResourceType } from '../configs/definition.ts'
-import { relaxesFlushing } from '../configs/relaxed-flushing.ts'
+import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { type BrokerConfigLayers, type ConfigLookup, emptyLayers } from '../configs/resolve.ts'
 import { type BrokerImage, configsOf, type MetadataImage } from './image.ts'
 

@@ -6,9 +6,9 @@
  */
 import type { RaftEffect } from './effect.ts'
 import type { RaftEvent } from './event.ts'
-import { LogReceiver } from './following.ts'
+import { LogReceiver } from './log-receiver.ts'
 import type { RaftMessage } from './message.ts'
-import { isValidMessage } from './message-check.ts'
+import { isValidMessage } from './message-validation.ts'
 import { NodeState } from './node-state.ts'
 import type { RaftInitialState, RaftMachine, RaftStatus } from './raft-machine.ts'
 import type { Role, RoleEvent, Transition } from './role.ts'

@@ -4,7 +4,7 @@
  * A role returns a transition instead of constructing its successor, so roles do not depend on each other.
  */
 import type { RaftEvent } from './event.ts'
-import type { LogReceiver } from './following.ts'
+import type { LogReceiver } from './log-receiver.ts'
 import type { ReplicaKey, SnapshotId } from './message.ts'
 import type { RaftRole } from './raft-machine.ts'
 import type { VoteRequest } from './voting.ts'

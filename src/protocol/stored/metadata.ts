@@ -31,7 +31,7 @@ import {
   removeDelegationTokenRecord,
   removeUserScramCredentialRecord,
   userScramCredentialRecord,
-} from './metadata/settings-records.ts'
+} from './metadata/config-records.ts'
 import {
   clearElrRecord,
   partitionChangeRecord,
@@ -41,7 +41,7 @@ import {
 } from './metadata/topic-records.ts'
 
 export type * from './metadata/cluster-records.ts'
-export type * from './metadata/settings-records.ts'
+export type * from './metadata/config-records.ts'
 export type * from './metadata/topic-records.ts'
 
 /** The type id and schema of each record. */

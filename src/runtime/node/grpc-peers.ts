@@ -27,12 +27,12 @@ import type {
   PeerStream,
   PeerTls,
 } from '../peers.ts'
-import { type ProbeResult, probeAddress } from '../presence.ts'
+import { type ProbeResult, probeAddress } from '../probe.ts'
 import { createNodeClock } from './clock.ts'
 import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
 import { clientCredentials, serverCredentials } from './grpc-credentials.ts'
+import { explainPeerError } from './grpc-errors.ts'
 import { nodeNetwork } from './network.ts'
-import { explainPeerError } from './peer-trouble.ts'
 
 const EXCHANGE = '/sluice.quorum.v1.SluiceQuorum/Exchange'
 

@@ -6,7 +6,7 @@
  * noticed by the end is made good as a scrub of the disk would, so that replicas can be compared.
  */
 import type { DiskErrorCode } from '../../runtime/disk.ts'
-import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory-disk.ts'
+import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { unharmed } from '../witness/replica-track.ts'
 import type { Arsenal } from './arsenal.ts'

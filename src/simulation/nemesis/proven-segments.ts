@@ -5,10 +5,10 @@
  * nobody tell rot from a write that was never acknowledged. It reads a disk that nobody uses.
  */
 import { baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
-import type { MemoryDisk } from '../../runtime/memory-disk.ts'
+import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { readSmallFile } from '../../storage/atomic-file.ts'
-import { decodePartitionOffsets } from '../../storage/checkpoint.ts'
-import { NEW_LOG_FILE } from '../../storage/stale-lines.ts'
+import { decodePartitionOffsets } from '../../storage/checkpoint-format.ts'
+import { NEW_LOG_FILE } from '../../storage/directories/stale-checkpoints.ts'
 import { DATA } from '../simulated-node.ts'
 
 export interface ProvenSegment {

@@ -5,7 +5,7 @@
  * What happens between two looks it may miss, so what it notes is true but not all there is. It tells no node anything.
  */
 import { joinPath } from '../../runtime/disk.ts'
-import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint.ts'
+import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { History, ReplicaSight } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'

@@ -16,8 +16,8 @@ import {
   storedCrc,
 } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
-import type { MemoryDisk } from '../../runtime/memory-disk.ts'
-import { PARTITION_METADATA_FILE } from '../../storage/log-files.ts'
+import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
+import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
 import type { SeenBatch } from '../history.ts'
 
 const SWAP = '.swap'

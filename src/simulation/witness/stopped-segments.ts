@@ -5,8 +5,8 @@
  */
 import { maxTimestamp } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
-import { parseSegmentFileName, segmentFileName } from '../../storage/segment-names.ts'
-import { readTimestamp } from '../../storage/time-index.ts'
+import { parseSegmentFileName, segmentFileName } from '../../storage/segment/segment-names.ts'
+import { readTimestamp } from '../../storage/segment/time-index.ts'
 import type { StoppedSegment } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { contentOf, wholeBatches } from './replica-track.ts'

@@ -7,8 +7,8 @@
 import type { Disk, DiskError } from '../../runtime/disk.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile, readSmallFile, replaceFileSync } from '../atomic-file.ts'
-import { decodePartitionOffsets, encodePartitionOffsets, type PartitionOffset } from '../checkpoint.ts'
-import { partitionDirName } from '../folder-names.ts'
+import { decodePartitionOffsets, encodePartitionOffsets, type PartitionOffset } from '../checkpoint-format.ts'
+import { partitionDirName } from './partition-dir-names.ts'
 
 const FILES = {
   recoveryPoint: 'recovery-point-offset-checkpoint',

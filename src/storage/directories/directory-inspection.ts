@@ -1,11 +1,11 @@
 /** Reads what a log directory holds without locking or changing it. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
-import { parsePartitionDirName } from '../folder-names.ts'
-import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log-files.ts'
-import { parseSegmentFileName } from '../segment-names.ts'
-import { NEW_LOG_FILE } from '../stale-lines.ts'
+import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
+import { parseSegmentFileName } from '../segment/segment-names.ts'
 import { decodeMetaProperties, META_PROPERTIES_FILE, type MetaProperties } from './meta-properties.ts'
+import { parsePartitionDirName } from './partition-dir-names.ts'
+import { NEW_LOG_FILE } from './stale-checkpoints.ts'
 
 export const METADATA_TOPIC = '__cluster_metadata'
 export const METADATA_LOG_NAME = `${METADATA_TOPIC}-0`

@@ -5,34 +5,34 @@
  * removed before anything is opened and written after everything is closed (trap 6).
  */
 import { type DirectoryLock, type DiskError, joinPath } from '../../runtime/disk.ts'
-import { RateLimitedWarning } from '../../runtime/flood-warnings.ts'
 import { limits } from '../../runtime/limits.ts'
+import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
 import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
-import type { PartitionOffset } from '../checkpoint.ts'
-import { CLEAN_SHUTDOWN_FILE, decodeCleanShutdown, encodeCleanShutdown } from '../clean-shutdown.ts'
-import { catchDiskError, isTransient, toDiskError } from '../disk-failures.ts'
-import { partitionDirName } from '../folder-names.ts'
-import { forEachLimited } from '../for-each-some.ts'
-import { DirectorySyncer } from '../group-sync.ts'
-import type { Log } from '../log.ts'
-import type { LogEnvironment } from '../log-environment.ts'
-import type { LogCheckpoints } from '../log-open.ts'
-import { PooledFile } from '../open-files.ts'
-import { NEW_LOG_FILE, StaleCheckpoints } from '../stale-lines.ts'
-import { Semaphore } from '../sync-slots.ts'
-import { SYNC_FAILED_FILE } from '../tail-rewrite.ts'
+import type { PartitionOffset } from '../checkpoint-format.ts'
+import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
+import { forEachLimited } from '../for-each-limited.ts'
+import type { Log } from '../log/log.ts'
+import type { LogEnvironment } from '../log/log-environment.ts'
+import { CLEAN_SHUTDOWN_FILE, decodeCleanShutdown, encodeCleanShutdown } from '../recovery/clean-shutdown.ts'
+import type { LogCheckpoints } from '../recovery/log-open.ts'
+import { SYNC_FAILED_FILE } from '../recovery/tail-rewrite.ts'
+import { PooledFile } from '../segment/open-files.ts'
+import { Semaphore } from '../semaphore.ts'
 import {
   type CheckpointedOffsets,
   type CheckpointKind,
   DirectoryCheckpoints,
 } from './directory-checkpoints.ts'
+import { DirectorySyncer } from './directory-syncer.ts'
 import {
   decodeMetaProperties,
   encodeMetaProperties,
   META_PROPERTIES_FILE,
   type MetaProperties,
 } from './meta-properties.ts'
+import { partitionDirName } from './partition-dir-names.ts'
+import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
 
 export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log'>
 

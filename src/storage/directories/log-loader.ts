@@ -2,10 +2,10 @@
 import { joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
-import { type PartitionDirName, parsePartitionDirName } from '../folder-names.ts'
-import { forEachLimited } from '../for-each-some.ts'
+import { forEachLimited } from '../for-each-limited.ts'
 import { isForeignDirectory } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
+import { type PartitionDirName, parsePartitionDirName } from './partition-dir-names.ts'
 
 type LoaderWorld = Pick<World, 'clock' | 'disk' | 'log'>
 

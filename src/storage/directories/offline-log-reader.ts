@@ -1,9 +1,9 @@
 /** Reads the log of a stopped broker without recovering or changing it. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { BufferPool } from '../buffer-pool.ts'
-import { OpenFiles, PooledFile } from '../open-files.ts'
-import { parseSegmentFileName, segmentFileName } from '../segment-names.ts'
-import { type ScanOptions, type ScanResult, scanSegment } from '../segment-scan.ts'
+import { BufferPool } from '../segment/buffer-pool.ts'
+import { OpenFiles, PooledFile } from '../segment/open-files.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
+import { type ScanOptions, type ScanResult, scanSegment } from '../segment/segment-scan.ts'
 
 export class OfflineLogReader {
   readonly #disk: Disk

@@ -1,6 +1,6 @@
 /** The `-stray` directories found at startup. One of them may be the only copy of an assigned replica. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { readTopicId } from '../log-files.ts'
+import { readTopicId } from '../log/metadata-files.ts'
 import { hasRecords } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
 

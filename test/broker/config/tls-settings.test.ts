@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { readPeerTls } from '../../../src/broker/config/tls-material.ts'
 import { type TlsSettings, tlsSettings } from '../../../src/broker/config/tls-settings.ts'
-import { MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 
 const FILES = {
   'ssl.keystore.type': 'PEM',

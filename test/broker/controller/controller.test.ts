@@ -1,6 +1,6 @@
 /** Routing of a command to the active controller. */
 import { describe, expect, it } from 'vitest'
-import { brokerHeartbeatCommand } from '../../../src/broker/controller/broker-life-commands.ts'
+import { brokerHeartbeatCommand } from '../../../src/broker/controller/broker-lifecycle-commands.ts'
 import { untyped } from '../../../src/broker/controller/command.ts'
 import { Controller } from '../../../src/broker/controller/controller.ts'
 import type { ClusterQuorum } from '../../../src/broker/quorum/metadata-quorum.ts'

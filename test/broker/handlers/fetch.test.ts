@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { Partition } from '../../../src/broker/partitions/partition.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
-import type { Log } from '../../../src/storage/log.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
 import { fetchFrom, produceTo } from '../replication/replication-requests.ts'
 

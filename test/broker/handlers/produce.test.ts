@@ -3,7 +3,7 @@ import { Producer } from '../../../src/client/producer.ts'
 import { startSimulation } from '../../../src/embedded/testing.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { isCrcValid } from '../../../src/protocol/records/batch.ts'
-import type { Log } from '../../../src/storage/log.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
 import { batch, produceTo } from '../replication/replication-requests.ts'
 

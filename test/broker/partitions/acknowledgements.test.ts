@@ -1,7 +1,7 @@
 /** What is synced and visible at the moment when a producer is acknowledged. */
 import { expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
-import { relaxesFlushing } from '../../../src/coordination/configs/relaxed-flushing.ts'
+import { relaxesFlushing } from '../../../src/coordination/configs/flush-policy.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { partitionOn } from '../support/partition.ts'

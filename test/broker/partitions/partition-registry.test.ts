@@ -7,7 +7,7 @@ import { deltaBetween } from '../../../src/coordination/metadata/image-delta.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
-import { defaultLogConfig } from '../../../src/storage/log-config.ts'
+import { defaultLogConfig } from '../../../src/storage/log/log-config.ts'
 import { cluster as clusterOf, fitting, withTopic } from '../../coordination/metadata/support.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
@@ -120,8 +120,8 @@ it('is nowhere yet where it was assigned to other brokers before, so no director
     },
     delete() {},
     setAside() {},
-lostRecords: () => false,
-hasFailed: true,
+    lostRecords: () => false,
+    hasFailed: true,
   }
   const settings = { number: () => 0, logConfig: () => defaultLogConfig, leaderSettings: () => SETTINGS }
   const registry = new PartitionRegistry(2, store, settings, new TestClock(), new MetricsRegistry())

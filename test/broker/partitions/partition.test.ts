@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
-import { ReplicaMove } from '../../../src/storage/replica-move.ts'
+import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { partitionOn, SETTINGS } from '../support/partition.ts'

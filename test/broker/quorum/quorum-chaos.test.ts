@@ -3,7 +3,7 @@
  * and failing disks, want of file descriptors, and a disk at a time that is lost for good.
  */
 import { describe, expect, it } from 'vitest'
-import { VoterRepairer } from '../../../src/broker/controller/voter-keeper.ts'
+import { VoterRepairer } from '../../../src/broker/controller/voter-repairer.ts'
 import { UNKNOWN_DIRECTORY } from '../../../src/coordination/raft/message.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import {

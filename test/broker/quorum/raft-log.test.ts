@@ -4,7 +4,7 @@ import { epochSpans, RaftLog } from '../../../src/broker/quorum/log/raft-log.ts'
 import type { QuorumWorld } from '../../../src/broker/quorum/raft-quorum-options.ts'
 import { setBaseOffset, setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import type { Log } from '../../../src/storage/log.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
 import { TestWorld } from '../../storage/support/world.ts'
 import { MemoryNetwork } from './support/memory-peers.ts'
 

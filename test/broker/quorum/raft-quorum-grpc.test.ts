@@ -8,13 +8,13 @@ import { defaultQuorumTimeouts } from '../../../src/broker/quorum/raft-quorum-op
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { createGrpcPeers } from '../../../src/runtime/node/grpc-peers.ts'
 import { nodeRandom } from '../../../src/runtime/node/random.ts'
 import type { PeerAddress, PeerNetwork } from '../../../src/runtime/peers.ts'
 import { LogManager } from '../../../src/storage/directories/log-manager.ts'
-import { MetadataSnapshots } from '../../../src/storage/metadata-snapshots.ts'
+import { MetadataSnapshots } from '../../../src/storage/log/metadata-snapshots.ts'
 import { setting } from './support/quorum-cluster.ts'
 
 const IDS = [1, 2, 3]

@@ -1,6 +1,6 @@
 /** Mapping a group to its coordinator: Java's hash and the partition's leader. */
 import { describe, expect, it } from 'vitest'
-import { coordinatorPartition, javaHashCode } from '../../../src/coordination/groups/coordinator-partition.ts'
+import { coordinatorPartition, javaHashCode } from '../../../src/coordination/coordinator-partition.ts'
 import { findCoordinator } from '../../../src/coordination/groups/describe/find-coordinator.ts'
 import { cluster, withTopic } from '../metadata/support.ts'
 

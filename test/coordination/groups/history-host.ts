@@ -14,9 +14,9 @@ import type {
   GroupsContext,
   GroupsDecision,
 } from '../../../src/coordination/groups/decision.ts'
+import { errorReply } from '../../../src/coordination/groups/error-reply.ts'
 import { parkedTokens, timersAfterLoad } from '../../../src/coordination/groups/loaded.ts'
 import { storedValueVersion } from '../../../src/coordination/groups/record.ts'
-import { errorReply } from '../../../src/coordination/groups/refusals.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../src/protocol/stored/groups.ts'

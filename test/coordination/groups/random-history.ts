@@ -10,7 +10,7 @@ import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { Random } from '../random.ts'
 import { type ClientCommand, HistoryHost } from './history-host.ts'
 import { HistoryMember, type MemberFacts, type Surroundings } from './history-member.ts'
-import { GroupModel } from './history-promises.ts'
+import { GroupModel } from './history-model.ts'
 
 interface Message {
   readonly dueMs: number

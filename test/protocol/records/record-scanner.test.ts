@@ -5,7 +5,7 @@ import { BATCH_HEADER_BYTES } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { decodeRecords } from '../../../src/protocol/records/record.ts'
 import { RecordScanner } from '../../../src/protocol/records/record-scanner.ts'
-import { keyedVisitor } from '../../../src/storage/key-offsets.ts'
+import { keyedVisitor } from '../../../src/storage/cleanup/offset-map.ts'
 
 const bytes = fc.option(fc.uint8Array({ maxLength: 90 }).map((array) => Buffer.from(array)))
 const headers = fc.array(fc.record({ key: fc.string(), value: bytes }), { maxLength: 3 })

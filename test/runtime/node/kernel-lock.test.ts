@@ -10,7 +10,7 @@ import {
   lockFile,
   releaseKernelLock,
 } from '../../../src/runtime/node/kernel-lock.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-folder.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 
 const addon: { tryLock(): boolean } = createRequire(import.meta.url)('fs-native-extensions')
 const methods = { 'add-on': lockFile, SQLite: lockDatabase }

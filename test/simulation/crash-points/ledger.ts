@@ -5,7 +5,7 @@
  * there, whole and once, and nothing may be there that was never appended.
  */
 import { decodeRecordSet } from '../../../src/client/record-set.ts'
-import type { Log } from '../../../src/storage/log.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
 import { batchesIn } from '../../storage/support/golden.ts'
 
 export interface AppendedRecord {

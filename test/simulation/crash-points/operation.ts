@@ -3,7 +3,7 @@
  *
  * The list is closed: each has a row in the table.
  */
-import type { DiskFault, DiskOperation } from '../../../src/runtime/memory-disk.ts'
+import type { DiskFault, DiskOperation } from '../../../src/runtime/memory/memory-disk.ts'
 import type { LoadedLogs } from '../../../src/storage/directories/log-manager.ts'
 import type { Scene, Setting } from './scene.ts'
 

@@ -1,10 +1,10 @@
 /**
  * One broker's storage on a disk of which every call can be stopped at, and the ledger of what it acknowledged.
  */
-import type { MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import type { LoadedLogs } from '../../../src/storage/directories/log-manager.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import type { LogConfig } from '../../../src/storage/log-config.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { TestClock } from '../../storage/support/world.ts'

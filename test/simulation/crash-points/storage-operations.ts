@@ -1,10 +1,10 @@
 /** The operations of logs and log directories. */
 import { decodeRecordSet } from '../../../src/client/record-set.ts'
-import { firstSteps, nothing } from '../../../src/runtime/crash-survival.ts'
-import { catchDiskError } from '../../../src/storage/disk-failures.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import { snapshotProducers } from '../../../src/storage/log-files.ts'
-import { ReplicaMove } from '../../../src/storage/replica-move.ts'
+import { firstSteps, nothing } from '../../../src/runtime/memory/crash-survival.ts'
+import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
+import { catchDiskError } from '../../../src/storage/disk-errors.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { snapshotProducers } from '../../../src/storage/log/metadata-files.ts'
 import { appendAgain, type Operation, prepareLogs } from './operation.ts'
 import type { Scene } from './scene.ts'
 

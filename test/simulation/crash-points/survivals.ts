@@ -15,8 +15,8 @@ import {
   nothing,
   SECTOR_BYTES,
   type Survival,
-} from '../../../src/runtime/crash-survival.ts'
-import type { MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+} from '../../../src/runtime/memory/crash-survival.ts'
+import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 
 const PRODUCT_MAX = 64
 const SUBSETS_OF_MAX = 6

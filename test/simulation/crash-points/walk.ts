@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
-import type { DiskFault, DiskOperation, MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+import type { DiskFault, DiskOperation, MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { Ledger } from './ledger.ts'
 import { appendAgain, type Behaviour, type Operation } from './operation.ts'
 import { frozenCopy, Scene, type Setting } from './scene.ts'

@@ -1,6 +1,6 @@
 /** Runs compaction on demand. */
-import type { CompactionResult } from '../../../src/storage/compaction.ts'
-import type { Log } from '../../../src/storage/log.ts'
+import type { CompactionResult } from '../../../src/storage/cleanup/compaction.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
 import type { ManagedWorld } from './managed-world.ts'
 
 /** Runs a compaction to completion, advancing the clock as needed. */

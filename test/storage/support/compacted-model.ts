@@ -1,8 +1,8 @@
 /** A model of what a consumer should read from a compacted log. */
 
-import { payloadOf } from '../../../src/storage/batch-records.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import { readTransactionMarker } from '../../../src/storage/transaction-marker-record.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { readTransactionMarker } from '../../../src/storage/producers/transaction-marker.ts'
+import { payloadOf } from '../../../src/storage/segment/batch-records.ts'
 import { markerBatch, testBatch } from './batches.ts'
 import type { ManagedWorld } from './managed-world.ts'
 import { visitRecords } from './visit-records.ts'

@@ -9,8 +9,8 @@ import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
 import { nodeRandom } from '../../../src/runtime/node/random.ts'
 import { LogManager } from '../../../src/storage/directories/log-manager.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
 
 const GOLDEN = join(import.meta.dirname, '../../golden/log-dirs')
 

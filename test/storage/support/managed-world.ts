@@ -1,11 +1,11 @@
 /** A log manager on the memory disk, for tests with crashes, power losses and restarts. */
 import { silentLog } from '../../../src/runtime/log.ts'
-import { type DiskOperation, MemoryDisk } from '../../../src/runtime/memory-disk.ts'
+import { type DiskOperation, MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import type { Random } from '../../../src/runtime/random.ts'
-import type { AppendOutcome } from '../../../src/storage/append-outcome.ts'
 import { type LoadedLogs, LogManager } from '../../../src/storage/directories/log-manager.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import { defaultLogConfig, type LogConfig } from '../../../src/storage/log-config.ts'
+import type { AppendOutcome } from '../../../src/storage/log/append-outcome.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
 import { TestClock } from './world.ts'
 
 /** A seeded random number generator (mulberry32). */

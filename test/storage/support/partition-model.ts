@@ -5,8 +5,8 @@
  * may survive or not. Rolled-back batches may reappear until a sync covers their position, because nothing
  * reported them as permanently removed.
  */
-import type { Log } from '../../../src/storage/log.ts'
-import { sequenceAfter } from '../../../src/storage/producer-entry.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { sequenceAfter } from '../../../src/storage/producers/producer-entry.ts'
 
 export interface ModelBatch {
   readonly baseOffset: number

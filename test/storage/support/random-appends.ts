@@ -4,8 +4,8 @@
  */
 
 import { errorCode } from '../../../src/protocol/errors.ts'
-import type { Log } from '../../../src/storage/log.ts'
-import { sequenceAfter } from '../../../src/storage/producer-entry.ts'
+import type { Log } from '../../../src/storage/log/log.ts'
+import { sequenceAfter } from '../../../src/storage/producers/producer-entry.ts'
 import { markerBatch, type TestBatch, testBatch } from './batches.ts'
 import type { ModelBatch, ModelProducer, PartitionModel } from './partition-model.ts'
 

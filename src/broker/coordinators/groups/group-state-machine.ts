@@ -8,9 +8,9 @@ import type {
   GroupsContext,
   GroupsDecision,
 } from '../../../coordination/groups/decision.ts'
+import { errorReply } from '../../../coordination/groups/error-reply.ts'
 import { timersAfterLoad } from '../../../coordination/groups/loaded.ts'
 import { type GroupRecord, storedValueVersion } from '../../../coordination/groups/record.ts'
-import { errorReply } from '../../../coordination/groups/refusals.ts'
 import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'

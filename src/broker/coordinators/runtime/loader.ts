@@ -16,7 +16,7 @@ import { decodeRecords } from '../../../protocol/records/record.ts'
 import { batchPayload } from '../../../protocol/records/record-set.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { PartitionLog } from '../../../storage/partition-log.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Replayer } from './state-machine.ts'
 
 export type LoadResult<State> =

@@ -6,7 +6,7 @@
  */
 import type { Log } from '../../../runtime/log.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
-import type { PartitionLog } from '../../../storage/partition-log.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ClusterQuorum } from '../metadata-quorum.ts'
 import { metadataRecordsOf } from './metadata-batches.ts'
 import { metadataLogPieces } from './metadata-log-reader.ts'

@@ -4,8 +4,8 @@
  * Hands out whole batches. Rejects with an error for people where the log cannot be read.
  */
 import { limits } from '../../../runtime/limits.ts'
-import type { PartitionLog } from '../../../storage/partition-log.ts'
-import type { LogSlice } from '../../../storage/read-outcome.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { LogSlice } from '../../../storage/log/read-outcome.ts'
 
 export interface MetadataLogPiece {
   readonly batches: Buffer

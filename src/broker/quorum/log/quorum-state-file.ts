@@ -10,7 +10,7 @@ import { UNKNOWN_DIRECTORY } from '../../../coordination/raft/message.ts'
 import { type Disk, type DiskError, joinPath } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { AtomicFile, readSmallFile } from '../../../storage/atomic-file.ts'
-import { isTransient } from '../../../storage/disk-failures.ts'
+import { isTransient } from '../../../storage/disk-errors.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export const QUORUM_STATE_FILE = 'quorum-state'

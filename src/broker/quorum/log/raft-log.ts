@@ -9,9 +9,9 @@ import type { EntrySpan } from '../../../coordination/raft/message.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { baseOffset, batchSizeBytes } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { LogListener } from '../../../storage/log-listener.ts'
-import type { PartitionLog } from '../../../storage/partition-log.ts'
-import type { LogSlice } from '../../../storage/read-outcome.ts'
+import type { LogListener } from '../../../storage/log/log-listener.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { LogSlice } from '../../../storage/log/read-outcome.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export interface RaftLogListener {

@@ -1,10 +1,10 @@
 /** Heartbeat, versions 0–4: renews the member's session and reports whether it must rejoin. */
 import { errorCode } from '../../../protocol/errors.ts'
-import { heartbeatResponse } from '../answers.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
+import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
 import { memberOf } from '../membership.ts'
+import { heartbeatResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
-import { replyOnly, toDecision, renewSession, draftOf } from '../work.ts'
 
 export function decideHeartbeat(
   state: GroupsState,

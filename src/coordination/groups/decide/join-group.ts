@@ -8,7 +8,6 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import { protocolLimits } from '../../../protocol/limits.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { joinGroupResponse, joinGroupError, memberList } from '../answers.ts'
 import {
   type ClassicGroup,
   hasSameProtocols,
@@ -21,22 +20,23 @@ import {
   withoutMember,
 } from '../classic-group.ts'
 import { type GroupsContext, type GroupsDecision, type JoinGroupCommand, timerKey } from '../decision.ts'
-import { memberOf } from '../membership.ts'
-import { failParkedRequests, completeJoinIfAllJoined, prepareRebalance } from '../rebalance.ts'
-import type { GroupsState } from '../state.ts'
 import {
-  replyOnly,
-  setSessionTimer,
-  toDecision,
-  removePendingMember,
+  draftOf,
   type GroupDraft,
   persistGroup,
   persistStaticMemberId,
+  removePendingMember,
   renewSession,
+  replyOnly,
+  setSessionTimer,
   setTimer,
   suspendSession,
-  draftOf,
-} from '../work.ts'
+  toDecision,
+} from '../draft.ts'
+import { memberOf } from '../membership.ts'
+import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
+import { joinGroupError, joinGroupResponse, memberList } from '../responses.ts'
+import type { GroupsState } from '../state.ts'
 
 /** First version in which a dynamic member needs an id to join. */
 const FIRST_VERSION_REQUIRING_MEMBER_ID = 4
@@ -62,7 +62,8 @@ export function decideJoinGroup(
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return reject(command, errorCode.UNKNOWN_MEMBER_ID)
   const group = existing ?? newGroup(request.groupId)
-  if (!hasCapacity(group, request.memberId, config.groupSizeMax)) return tooManyMembers(group, command, context)
+  if (!hasCapacity(group, request.memberId, config.groupSizeMax))
+    return tooManyMembers(group, command, context)
   const draft = draftOf(group, context)
   const code = request.memberId === '' ? joinNew(draft, command) : joinKnown(draft, command)
   if (code !== 0) return reject(command, code)
@@ -173,7 +174,8 @@ function joinKnown(draft: GroupDraft, command: JoinGroupCommand): number {
       break
     case 'Stable':
       // A leader rejoins to trigger a new assignment.
-      if (isUnchanged && draft.group.leaderId !== member.id) return replyWithCurrentGeneration(draft, command, member)
+      if (isUnchanged && draft.group.leaderId !== member.id)
+        return replyWithCurrentGeneration(draft, command, member)
       break
     case 'Empty':
       return errorCode.UNKNOWN_MEMBER_ID

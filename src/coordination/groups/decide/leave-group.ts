@@ -7,10 +7,10 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { LeaveGroupResponseInput } from '../../../protocol/messages/leave-group.ts'
 import type { GroupsContext, GroupsDecision, LeaveGroupCommand } from '../decision.ts'
+import { draftOf, type GroupDraft, removePendingMember, replyOnly, toDecision } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, rebalanceAfterRemoval, removeMember } from '../rebalance.ts'
 import type { GroupsState } from '../state.ts'
-import { replyOnly, toDecision, removePendingMember, type GroupDraft, draftOf } from '../work.ts'
 
 /** First version with an error code per member. */
 const ERRORS_BY_MEMBER = 3

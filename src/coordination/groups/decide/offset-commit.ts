@@ -13,10 +13,10 @@ import type {
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { ClassicGroup } from '../classic-group.ts'
 import type { GroupsContext, GroupsDecision, OffsetCommitCommand } from '../decision.ts'
+import { draftOf, renewSession } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import type { GroupRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
-import { renewSession, draftOf } from '../work.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
@@ -70,7 +70,9 @@ function validateCommit(
   if (group === undefined) {
     if (state.foreign.has(request.groupId)) return errorCode.UNKNOWN_MEMBER_ID
     if (generation < 0) return 0
-    return apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND ? errorCode.GROUP_ID_NOT_FOUND : errorCode.ILLEGAL_GENERATION
+    return apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND
+      ? errorCode.GROUP_ID_NOT_FOUND
+      : errorCode.ILLEGAL_GENERATION
   }
   if (generation < 0 && group.phase === 'Empty') return 0
   if (generation < 0 && memberId === '' && groupInstanceId === null) return errorCode.UNKNOWN_MEMBER_ID

@@ -7,10 +7,10 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import { isConsumerGroup, isSubscribedTo } from '../classic-group.ts'
 import type { GroupsContext, GroupsDecision, OffsetDeleteCommand } from '../decision.ts'
+import { replyOnly } from '../draft.ts'
 import type { GroupRecord } from '../record.ts'
 import { committedOffset, type GroupsState } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
-import { replyOnly } from '../work.ts'
 
 export function decideOffsetDelete(
   state: GroupsState,

@@ -5,21 +5,21 @@
  * current assignment again.
  */
 import { errorCode } from '../../../protocol/errors.ts'
-import { syncGroupResponse, syncGroupError } from '../answers.ts'
 import { type ClassicGroup, type Member, noBytes, withMember } from '../classic-group.ts'
 import { type GroupsContext, type GroupsDecision, type SyncGroupCommand, timerKey } from '../decision.ts'
-import { memberOf } from '../membership.ts'
-import type { GroupsState } from '../state.ts'
 import {
-  replyOnly,
   cancelTimer,
-  toDecision,
+  draftOf,
   type GroupDraft,
   persistGroup,
   renewSession,
+  replyOnly,
   suspendSession,
-  draftOf,
-} from '../work.ts'
+  toDecision,
+} from '../draft.ts'
+import { memberOf } from '../membership.ts'
+import { syncGroupError, syncGroupResponse } from '../responses.ts'
+import type { GroupsState } from '../state.ts'
 
 /** First version that requires the protocol type and name (KIP-559). */
 const FIRST_VERSION_WITH_PROTOCOL = 5

@@ -5,17 +5,17 @@
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { GroupEvent, GroupsContext, GroupsDecision } from '../decision.ts'
+import { draftOf, noChange, toDecision } from '../draft.ts'
 import {
   completeJoin,
   completeJoinIfAllJoined,
   endInitialDelay,
+  failParkedSyncs,
   prepareRebalance,
   rebalanceAfterRemoval,
-  failParkedSyncs,
   removeMember,
 } from '../rebalance.ts'
 import type { GroupsState } from '../state.ts'
-import { toDecision, noChange, draftOf } from '../work.ts'
 
 type Timed<T extends GroupEvent['type']> = Extract<GroupEvent, { readonly type: T }>
 

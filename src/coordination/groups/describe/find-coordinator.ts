@@ -10,9 +10,9 @@ import type {
   FindCoordinatorRequest,
   FindCoordinatorResponseInput,
 } from '../../../protocol/messages/find-coordinator.ts'
+import { coordinatorPartition } from '../../coordinator-partition.ts'
 import { clientEndpoint, type EndpointView, isReachable } from '../../metadata/describe/endpoint.ts'
 import { type MetadataImage, topicByName } from '../../metadata/image.ts'
-import { coordinatorPartition } from '../coordinator-partition.ts'
 
 /** The protocol's key types. */
 export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const
@@ -62,7 +62,12 @@ export function findCoordinator(
   return { throttleTimeMs: 0, ...only }
 }
 
-function coordinatorOf(image: MetadataImage, kind: number, key: string, view: EndpointView): CoordinatorResult {
+function coordinatorOf(
+  image: MetadataImage,
+  kind: number,
+  key: string,
+  view: EndpointView,
+): CoordinatorResult {
   const name = coordinatorTopic(kind)
   if (name === undefined) return noCoordinator(key, errorCode.INVALID_REQUEST)
   // A share partition key is `group:topicId:partition`.

@@ -11,7 +11,7 @@ import type { NodeState } from '../node-state.ts'
 import { withDirectories } from '../voter-set.ts'
 import type { Peer } from './peer.ts'
 import type { Peers } from './peers.ts'
-import { areSameVoters, validateVoterChange } from './voter-change.ts'
+import { areSameVoters, validateVoterChange } from './voter-change-validation.ts'
 
 export class VoterChanges {
   readonly #node: NodeState

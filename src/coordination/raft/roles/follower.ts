@@ -5,8 +5,9 @@
  * address, and skips the timeout only if the connection is refused. A frozen or slow leader still accepts
  * connections and gets the full timeout.
  */
-import type { LogReceiver } from '../following.ts'
+
 import { raftLimits } from '../limits.ts'
+import type { LogReceiver } from '../log-receiver.ts'
 import type { NodeState } from '../node-state.ts'
 import type { InitialTimer, Role, RoleEvent, Transition } from '../role.ts'
 import { handlePreVote, type VoteRequest } from '../voting.ts'

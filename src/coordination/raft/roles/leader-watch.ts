@@ -3,7 +3,7 @@
  * role handles a timeout itself.
  */
 import type { TimerWait } from '../effect.ts'
-import type { LogReceiver } from '../following.ts'
+import type { LogReceiver } from '../log-receiver.ts'
 import type { NodeState } from '../node-state.ts'
 import type { InitialTimer, RoleEvent } from '../role.ts'
 

@@ -5,12 +5,12 @@
  * no majority responds between two quorum checks. It never truncates its log.
  */
 
-import { LogReceiver } from '../following.ts'
 import type { Peer } from '../leader/peer.ts'
 import { Peers } from '../leader/peers.ts'
 import { Replication } from '../leader/replication.ts'
 import { LeadershipTransfer, mostUpToDate } from '../leader/transfer.ts'
 import { VoterChanges } from '../leader/voter-changes.ts'
+import { LogReceiver } from '../log-receiver.ts'
 import type { RaftMessage, ReplicaKey } from '../message.ts'
 import type { NodeState } from '../node-state.ts'
 import { majorityOffset } from '../quorum/majority-offset.ts'

@@ -3,7 +3,7 @@
  *
  * It never runs for election. When its election timer expires, it queries the voters for the leader.
  */
-import type { LogReceiver } from '../following.ts'
+import type { LogReceiver } from '../log-receiver.ts'
 import type { NodeState } from '../node-state.ts'
 import type { InitialTimer, Role, RoleEvent, Transition } from '../role.ts'
 import { LeaderWatch } from './leader-watch.ts'

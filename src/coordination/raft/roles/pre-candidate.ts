@@ -6,7 +6,7 @@
  * vote.
  */
 import { Ballot, type VoteResponse } from '../ballot.ts'
-import { LogReceiver } from '../following.ts'
+import { LogReceiver } from '../log-receiver.ts'
 import type { NodeState } from '../node-state.ts'
 import type { Role, RoleEvent, Transition } from '../role.ts'
 

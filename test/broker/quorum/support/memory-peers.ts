@@ -13,7 +13,7 @@ import {
   type PeerServer,
   type PeerStream,
 } from '../../../../src/runtime/peers.ts'
-import type { ProbeResult } from '../../../../src/runtime/presence.ts'
+import type { ProbeResult } from '../../../../src/runtime/probe.ts'
 
 const LATENCY_MS = 1
 

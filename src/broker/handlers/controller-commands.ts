@@ -1,0 +1,40 @@
+/** The commands that the active controller executes for other nodes. Only these can be forwarded. */
+
+import { alterPartitionCommand } from '../controller/alter-partition-command.ts'
+import {
+  allocateProducerIdsCommand,
+  brokerHeartbeatCommand,
+  brokerRegistrationCommand,
+} from '../controller/broker-lifecycle-commands.ts'
+import { type ControllerCommand, untyped } from '../controller/command.ts'
+import { alterConfigsCommand } from './alter-configs.ts'
+import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
+import { createPartitionsCommand } from './create-partitions.ts'
+import { createTopicsCommand } from './create-topics.ts'
+import { deleteTopicsCommand } from './delete-topics.ts'
+import { describeQuorumCommand } from './describe-quorum.ts'
+import { electLeadersCommand } from './elect-leaders.ts'
+import { incrementalAlterConfigsCommand } from './incremental-alter-configs.ts'
+import { addRaftVoterCommand, removeRaftVoterCommand, updateRaftVoterCommand } from './raft-voters.ts'
+import { unregisterBrokerCommand } from './unregister-broker.ts'
+import { updateFeaturesCommand } from './update-features.ts'
+
+export const controllerCommands: readonly ControllerCommand[] = [
+  untyped(createTopicsCommand),
+  untyped(deleteTopicsCommand),
+  untyped(createPartitionsCommand),
+  untyped(alterConfigsCommand),
+  untyped(incrementalAlterConfigsCommand),
+  untyped(electLeadersCommand),
+  untyped(alterPartitionReassignmentsCommand),
+  untyped(unregisterBrokerCommand),
+  untyped(updateFeaturesCommand),
+  untyped(describeQuorumCommand),
+  untyped(addRaftVoterCommand),
+  untyped(removeRaftVoterCommand),
+  untyped(updateRaftVoterCommand),
+  untyped(alterPartitionCommand),
+  untyped(brokerRegistrationCommand),
+  untyped(brokerHeartbeatCommand),
+  untyped(allocateProducerIdsCommand),
+]

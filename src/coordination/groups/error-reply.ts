@@ -1,0 +1,34 @@
+/**
+ * Builds the error response for any group request, for example while the coordinator is loading or is on
+ * another broker.
+ */
+
+import { offsetCommitError } from './decide/offset-commit.ts'
+import type { GroupCommand, GroupReply } from './decision.ts'
+import { joinGroupError, syncGroupError } from './responses.ts'
+
+type RequestCommand = Extract<GroupCommand, { readonly token: number }>
+
+export function errorReply(command: RequestCommand, code: number): GroupReply {
+  const { token } = command
+  switch (command.type) {
+    case 'join-group': {
+      const body = joinGroupError(code, command.apiVersion, command.request.memberId)
+      return { token, api: 'join-group', body }
+    }
+    case 'sync-group':
+      return { token, api: 'sync-group', body: syncGroupError(code) }
+    case 'heartbeat':
+      return { token, api: 'heartbeat', body: { throttleTimeMs: 0, errorCode: code } }
+    case 'leave-group':
+      return { token, api: 'leave-group', body: { throttleTimeMs: 0, errorCode: code, members: [] } }
+    case 'offset-commit':
+      return { token, api: 'offset-commit', body: offsetCommitError(command.request, code) }
+    case 'offset-delete':
+      return { token, api: 'offset-delete', body: { throttleTimeMs: 0, errorCode: code, topics: [] } }
+    case 'delete-groups': {
+      const results = command.groupIds.map((groupId) => ({ groupId, errorCode: code }))
+      return { token, api: 'delete-groups', body: { throttleTimeMs: 0, results } }
+    }
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * Schedules retention, compaction and producer expiration for all logs.
+ *
+ * The work runs in time slices, so it does not delay clients. Compaction takes one log at a time, dirtiest
+ * first.
+ */
+import type { Clock, Timer } from '../../runtime/clock.ts'
+import type { Log as EventLog } from '../../runtime/log.ts'
+import type { LogManager } from '../directories/log-manager.ts'
+import { partitionDirName } from '../directories/partition-dir-names.ts'
+import type { Log } from '../log/log.ts'
+import { TimeSlicer } from '../segment/segment-scan-async.ts'
+import type { CleaningPlan } from './compaction-plan.ts'
+
+export interface CleanupOptions {
+  /** `log.retention.check.interval.ms` */
+  readonly retentionCheckIntervalMs: number
+  /** The current `log.cleaner.backoff.ms`: the pause when no log needs compaction. */
+  readonly cleanerBackoffMs: () => number
+  /** `log.cleaner.enable` */
+  readonly cleans: boolean
+  /** `producer.id.expiration.check.interval.ms` */
+  readonly producerCheckIntervalMs: number
+}
+
+interface DueLog {
+  readonly log: Log
+  readonly plan: CleaningPlan
+}
+
+export class CleanupScheduler {
+  readonly #manager: LogManager
+  readonly #clock: Clock
+  readonly #logger: EventLog
+  readonly #options: CleanupOptions
+  #timers: Timer[] = []
+  #isRunning = false
+  #isCleaning = false
+
+  constructor(manager: LogManager, clock: Clock, logger: EventLog, options: CleanupOptions) {
+    this.#manager = manager
+    this.#clock = clock
+    this.#logger = logger
+    this.#options = options
+  }
+
+  start(): void {
+    this.#isRunning = true
+    const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
+    this.#repeat(
+      () => retentionCheckIntervalMs,
+      () => this.applyRetention(),
+    )
+    this.#repeat(
+      () => producerCheckIntervalMs,
+      () => this.expireProducers(),
+    )
+    if (cleans) this.#repeat(cleanerBackoffMs, () => this.clean())
+  }
+
+  stop(): void {
+    this.#isRunning = false
+    for (const timer of this.#timers) timer.cancel()
+    this.#timers = []
+  }
+
+  get isCleaning(): boolean {
+    return this.#isCleaning
+  }
+
+  /** Repeats `work`. Each interval starts when the previous run ends. */
+  #repeat(intervalMs: () => number, work: () => Promise<unknown>): void {
+    const timer = this.#clock.schedule(intervalMs(), () => {
+      this.#timers = this.#timers.filter((pending) => pending !== timer)
+      work().then(
+        () => this.#reschedule(intervalMs, work),
+        (error: unknown) => {
+          this.#logger.error('Log cleanup failed; it will run again at the next interval', {
+            error: String(error),
+          })
+          this.#reschedule(intervalMs, work)
+        },
+      )
+    })
+    this.#timers.push(timer)
+  }
+
+  #reschedule(intervalMs: () => number, work: () => Promise<unknown>): void {
+    if (this.#isRunning) this.#repeat(intervalMs, work)
+  }
+
+  async #forEachLog(work: (log: Log) => void): Promise<void> {
+    const slicer = new TimeSlicer(this.#clock)
+    for (const log of [...this.#manager.logs()]) {
+      work(log)
+      const pause = slicer.maybeYield()
+      if (pause !== null) await pause
+    }
+  }
+
+  /** Returns the number of bytes freed. */
+  async applyRetention(): Promise<number> {
+    let freedBytes = 0
+    await this.#forEachLog((log) => {
+      freedBytes += log.cleanup.applyRetention(this.#clock.wallMs())
+    })
+    return freedBytes
+  }
+
+  async expireProducers(): Promise<void> {
+    await this.#forEachLog((log) => {
+      log.expireProducers(this.#clock.wallMs())
+    })
+  }
+
+  /** Compacts every log that is due, dirtiest first. Returns the number of logs compacted. */
+  async clean(): Promise<number> {
+    if (this.#isCleaning) return 0
+    this.#isCleaning = true
+    const tried = new Set<Log>()
+    let cleaned = 0
+    try {
+      for (;;) {
+        const due = await this.#dirtiest(tried)
+        if (due === null) return cleaned
+        tried.add(due.log)
+        if (await this.#cleanLog(due)) cleaned++
+      }
+    } finally {
+      this.#isCleaning = false
+    }
+  }
+
+  async #dirtiest(tried: ReadonlySet<Log>): Promise<DueLog | null> {
+    let best: DueLog | null = null
+    await this.#forEachLog((log) => {
+      if (tried.has(log)) return
+      const plan = log.cleanup.planCleaning(this.#cleanedOffset(log))
+      if (plan?.isDue === true && plan.dirtyRatio > (best?.plan.dirtyRatio ?? -1)) best = { log, plan }
+    })
+    return best
+  }
+
+  #cleanedOffset(log: Log): number | null {
+    return (
+      this.#manager.directoryOf(log)?.cleanerOffsets.get(partitionDirName(log.topic, log.partition)) ?? null
+    )
+  }
+
+  async #cleanLog({ log, plan }: DueLog): Promise<boolean> {
+    const result = await log.cleanup.clean(plan)
+    if (result === null || result.cleanedOffset === null) return false
+    this.#manager
+      .directoryOf(log)
+      ?.cleanerMoved(partitionDirName(log.topic, log.partition), result.cleanedOffset)
+    this.#logger.info('Compacted log', {
+      topic: log.topic,
+      partition: log.partition,
+      cleanedOffset: result.cleanedOffset,
+      bytesBefore: result.bytesBefore,
+      bytesAfter: result.bytesAfter,
+      recordsDropped: result.recordsDropped,
+    })
+    return true
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Decides whether a log needs compaction, up to which offset, and which segments to merge. Does no I/O.
+ *
+ * This is the counterpart of Kafka's LogCleanerManager. It excludes the active segment, offsets at or above
+ * the last stable offset, and segments younger than `min.compaction.lag.ms`.
+ */
+
+import type { LogConfig } from '../log/log-config.ts'
+import { RELATIVE_OFFSET_MAX } from '../segment/offset-index.ts'
+
+export interface CleanableSegment {
+  readonly baseOffset: number
+  /** The base offset of the next segment. */
+  readonly nextOffset: number
+  readonly sizeBytes: number
+  readonly indexBytes: number
+  /** -1 when its records have no timestamp. */
+  readonly maxTimestampMs: number
+  /** The max timestamp of the first batch, or -1 if unknown. */
+  readonly firstTimestampMs: number
+}
+
+export interface CleaningInput {
+  readonly nowMs: number
+  readonly logStartOffset: number
+  /** All records below this offset are decided, replicated and durable. */
+  readonly stableOffset: number
+  /** Where the last compaction stopped, or null if the log was never compacted. */
+  readonly cleanedOffset: number | null
+  /** Every segment except the active one, oldest first. */
+  readonly sealed: readonly CleanableSegment[]
+  readonly activeBaseOffset: number
+  readonly config: Pick<
+    LogConfig,
+    | 'minCompactionLagMs'
+    | 'maxCompactionLagMs'
+    | 'minCleanableDirtyRatio'
+    | 'segmentBytes'
+    | 'segmentIndexBytes'
+  >
+}
+
+export interface CleaningPlan {
+  /** The first offset that no compaction has processed. */
+  readonly firstDirtyOffset: number
+  /** Exclusive. */
+  readonly endOffset: number
+  readonly dirtyRatio: number
+  /** The dirty ratio or `max.compaction.lag.ms` is exceeded. */
+  readonly isDue: boolean
+}
+
+export function planCleaning(input: CleaningInput): CleaningPlan {
+  const { sealed, config, nowMs, cleanedOffset, activeBaseOffset, logStartOffset } = input
+  const isUsable =
+    cleanedOffset !== null && cleanedOffset >= logStartOffset && cleanedOffset <= activeBaseOffset
+  const firstDirtyOffset = isUsable ? cleanedOffset : logStartOffset
+  let endOffset = Math.min(input.stableOffset, activeBaseOffset)
+  let cleanBytes = 0
+  let dirtyBytes = 0
+  let oldestDirtyMs = Number.POSITIVE_INFINITY
+  for (const segment of sealed) {
+    if (segment.nextOffset <= firstDirtyOffset) {
+      cleanBytes += segment.sizeBytes
+      continue
+    }
+    if (segment.baseOffset >= endOffset) break
+    const isWithinMinLag =
+      config.minCompactionLagMs > 0 && segment.maxTimestampMs > nowMs - config.minCompactionLagMs
+    if (isWithinMinLag) {
+      endOffset = Math.min(endOffset, Math.max(segment.baseOffset, firstDirtyOffset))
+      break
+    }
+    dirtyBytes += segment.sizeBytes
+    if (segment.firstTimestampMs >= 0) oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstTimestampMs)
+  }
+  endOffset = Math.max(endOffset, firstDirtyOffset)
+  const totalBytes = cleanBytes + dirtyBytes
+  const dirtyRatio = totalBytes === 0 || endOffset === firstDirtyOffset ? 0 : dirtyBytes / totalBytes
+  const exceedsMaxLag = nowMs - oldestDirtyMs > config.maxCompactionLagMs
+  const isDue = dirtyRatio > 0 && (dirtyRatio > config.minCleanableDirtyRatio || exceedsMaxLag)
+  return { firstDirtyOffset, endOffset, dirtyRatio, isDue }
+}
+
+/** Groups adjacent segments that fit into one. Covers every segment that starts below `endOffset`. */
+export function groupSegments<T extends CleanableSegment>(
+  sealed: readonly T[],
+  endOffset: number,
+  config: Pick<LogConfig, 'segmentBytes' | 'segmentIndexBytes'>,
+): T[][] {
+  const groups: T[][] = []
+  let group: T[] = []
+  let sizeBytes = 0
+  let indexBytes = 0
+  for (const segment of sealed) {
+    if (segment.baseOffset >= endOffset) break
+    const first = group[0]
+    const fits =
+      first !== undefined &&
+      sizeBytes + segment.sizeBytes <= config.segmentBytes &&
+      indexBytes + segment.indexBytes <= config.segmentIndexBytes &&
+      segment.nextOffset - first.baseOffset <= RELATIVE_OFFSET_MAX
+    if (!fits) {
+      group = []
+      groups.push(group)
+      sizeBytes = 0
+      indexBytes = 0
+    }
+    group.push(segment)
+    sizeBytes += segment.sizeBytes
+    indexBytes += segment.indexBytes
+  }
+  return groups
+}

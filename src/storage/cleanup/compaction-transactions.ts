@@ -1,0 +1,54 @@
+/**
+ * Tracks transactions during compaction, to find aborted batches and markers without data (KIP-98, KIP-534).
+ *
+ * Aborted data is removed at once. A marker stays until all data of its transaction is removed, and then for
+ * `delete.retention.ms`, so that a consumer that has read the data still finds the marker.
+ */
+import type { AbortedTransactionEntry } from '../segment/transaction-index.ts'
+
+export class CompactionTransactions {
+  /** Aborted transactions by first offset. Those from `#next` on have not started yet. */
+  readonly #upcoming: AbortedTransactionEntry[]
+  #next = 0
+  readonly #aborting = new Map<bigint, { readonly entry: AbortedTransactionEntry; hasData: boolean }>()
+  readonly #committing = new Set<bigint>()
+  /** Called at the marker of each aborted transaction that still has data. */
+  onAbortRetained: (entry: AbortedTransactionEntry) => void = () => {}
+
+  constructor(aborted: readonly AbortedTransactionEntry[]) {
+    this.#upcoming = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  #startAbortedUpTo(offset: number): void {
+    for (; this.#next < this.#upcoming.length; this.#next++) {
+      const entry = this.#upcoming[this.#next]
+      if (entry === undefined || entry.firstOffset > offset) return
+      if (!this.#aborting.has(entry.producerId))
+        this.#aborting.set(entry.producerId, { entry, hasData: false })
+    }
+  }
+
+  /** Returns true if the data batch belongs to an aborted transaction. */
+  onBatch(producerId: bigint, lastOffset: number, isTransactional: boolean): boolean {
+    this.#startAbortedUpTo(lastOffset)
+    if (!isTransactional) return false
+    const aborting = this.#aborting.get(producerId)
+    if (aborting === undefined) {
+      this.#committing.add(producerId)
+      return false
+    }
+    aborting.hasData = true
+    return true
+  }
+
+  /** Returns true if the marker's transaction has no data left. */
+  onMarker(producerId: bigint, lastOffset: number, isAbort: boolean): boolean {
+    this.#startAbortedUpTo(lastOffset)
+    if (!isAbort) return !this.#committing.delete(producerId)
+    const aborting = this.#aborting.get(producerId)
+    this.#aborting.delete(producerId)
+    if (aborting === undefined || !aborting.hasData) return true
+    this.onAbortRetained(aborting.entry)
+    return false
+  }
+}

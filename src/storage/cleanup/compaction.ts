@@ -1,0 +1,367 @@
+/**
+ * Compacts one log, keeping the latest record of each key.
+ *
+ * The first pass builds an offset map from the dirty range. The second copies the retained records, from the
+ * log start on, into new segments that replace the old ones. Both run in time slices, and abort safely if the
+ * log is truncated or deleted.
+ */
+import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
+import { DiskError } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { LogState } from '../log/log-state.ts'
+import type { LogSyncer } from '../log/log-syncer.ts'
+import { readTransactionMarker } from '../producers/transaction-marker.ts'
+import type { BatchInfo } from '../segment/batch-info.ts'
+import { wholeBatch } from '../segment/batch-records.ts'
+import { verifiedMaxTimestampMs } from '../segment/index-repair.ts'
+import { Segment } from '../segment/segment.ts'
+import { scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
+import { type BatchRetention, type FilteredBatch, filterBatch } from './compaction-filter.ts'
+import type { CleanableSegment } from './compaction-plan.ts'
+import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
+import { CompactionTransactions } from './compaction-transactions.ts'
+import { keyedVisitor, OffsetMap } from './offset-map.ts'
+import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
+
+/**
+ * A batch has a valid checksum but malformed records. Earlier versions appended such batches without validating them.
+ */
+export class MalformedBatchError extends Error {
+  readonly offset: number
+  constructor(offset: number, reason: string) {
+    super(reason)
+    this.name = 'UnreadableBatchError'
+    this.offset = offset
+  }
+}
+
+export interface CompactionResult {
+  /** The new cleaner checkpoint, or null if the compaction was aborted. */
+  readonly cleanedOffset: number | null
+  readonly bytesBefore: number
+  readonly bytesAfter: number
+  readonly recordsDropped: number
+}
+
+/** The result of the first pass. */
+interface DirtyKeys {
+  readonly keys: OffsetMap
+  /** The map covers the offsets below this one. All later records are retained. */
+  readonly endOffset: number
+}
+
+/** Describes every segment except the active one. Throws `DiskError`. */
+export function cleanableSegments(state: LogState): (CleanableSegment & { readonly segment: Segment })[] {
+  const { all } = state.segments
+  return all.slice(0, -1).map((segment, index) => ({
+    segment,
+    baseOffset: segment.baseOffset,
+    nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
+    sizeBytes: segment.sizeBytes,
+    indexBytes: segment.offsetIndex.entries.count * segment.offsetIndex.entries.entryBytes,
+    get maxTimestampMs() {
+      return verifiedMaxTimestampMs(state, segment)
+    },
+    get firstTimestampMs() {
+      return segment.firstTimestampMs
+    },
+  }))
+}
+
+export class Compaction {
+  readonly #state: LogState
+  readonly #syncer: LogSyncer
+  readonly #mayContinue: () => boolean
+  readonly #slicer: TimeSlicer
+  readonly #nowMs: number
+  /** The base offset of the segment that follows the current group. */
+  #groupEndOffset = -1
+  #recordsDropped = 0
+  #bytesBefore = 0
+  #bytesAfter = 0
+
+  constructor(state: LogState, syncer: LogSyncer, mayContinue: () => boolean) {
+    this.#state = state
+    this.#syncer = syncer
+    this.#mayContinue = mayContinue
+    this.#slicer = new TimeSlicer(state.environment.clock)
+    this.#nowMs = state.environment.clock.wallMs()
+  }
+
+  /** Rejects with `DiskError`, `BadBatchError` or `UnreadableBatchError`. */
+  async run(plan: CleaningPlan): Promise<CompactionResult> {
+    finishSwaps(this.#state)
+    const dirtyKeys = await this.#buildOffsetMap(plan)
+    if (dirtyKeys === null) return this.#result(null)
+    const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, this.#state.config)
+    // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
+    if (groups.flat().some(({ segment }) => segment.writtenBytes < segment.sizeBytes))
+      return this.#result(null)
+    // Include aborts above the cleanable range: the last segment is copied in full, and so is its index.
+    const transactions = new CompactionTransactions(
+      this.#state.segments.abortedTransactions(0, this.#state.logEndOffset),
+    )
+    for (const group of groups) {
+      const segments = group.map(({ segment }) => segment)
+      if (!(await this.#cleanGroup(segments, dirtyKeys, transactions))) return this.#result(null)
+    }
+    return this.#result(dirtyKeys.endOffset)
+  }
+
+  #result(cleanedOffset: number | null): CompactionResult {
+    return {
+      cleanedOffset,
+      bytesBefore: this.#bytesBefore,
+      bytesAfter: this.#bytesAfter,
+      recordsDropped: this.#recordsDropped,
+    }
+  }
+
+  /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
+  async #buildOffsetMap(plan: CleaningPlan): Promise<DirtyKeys | null> {
+    const { segments } = this.#state
+    const keys = new OffsetMap(plan.endOffset - plan.firstDirtyOffset)
+    const transactions = new CompactionTransactions(
+      this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
+    )
+    let endOffset = plan.firstDirtyOffset
+    let isFull = false
+    const dirty = segments.from(plan.firstDirtyOffset)
+    for (const segment of dirty) {
+      if (isFull || segment.baseOffset >= plan.endOffset) break
+      const visit = async (info: BatchInfo, chunk: Buffer, at: number): Promise<boolean> => {
+        const nextOffset = info.baseOffset + info.lastOffsetDelta + 1
+        if (info.baseOffset >= plan.endOffset || !this.#mayContinue()) return false
+        if (nextOffset > plan.endOffset) return false
+        const overflowOffset = await this.#mapBatch(
+          info,
+          chunk,
+          at,
+          plan.firstDirtyOffset,
+          keys,
+          transactions,
+        )
+        isFull = overflowOffset !== null
+        // Ending inside a batch lets the cleaner get past one that has more keys than the map holds.
+        endOffset = Math.max(endOffset, overflowOffset ?? nextOffset)
+        return !isFull
+      }
+      await scanSegmentAsync(this.#state, segment, this.#slicer, visit)
+      if (!this.#mayContinue() || segment.isRetired) return null
+    }
+    return { keys, endOffset }
+  }
+
+  /** Returns the offset of the first record whose key does not fit into the map, or null. */
+  async #mapBatch(
+    info: BatchInfo,
+    chunk: Buffer,
+    at: number,
+    fromOffset: number,
+    keys: OffsetMap,
+    transactions: CompactionTransactions,
+  ): Promise<number | null> {
+    const lastOffset = info.baseOffset + info.lastOffsetDelta
+    if (info.isControl) {
+      const marker = info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
+      if (marker !== null) transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
+      return null
+    }
+    if (transactions.onBatch(info.producerId, lastOffset, info.isTransactional)) return null
+    if (info.recordCount === 0) return null
+    let overflowOffset: number | null = null
+    const visitor = keyedVisitor(({ offset }, key) => {
+      if (key !== null && offset >= fromOffset && !keys.put(key, offset)) overflowOffset = offset
+      return overflowOffset === null
+    })
+    const scan = await this.#state.environment.payloads.scan(wholeBatch(chunk, at), visitor)
+    if (!scan.ok) throw new MalformedBatchError(info.baseOffset, scan.reason)
+    return overflowOffset
+  }
+
+  /** Second pass, for one group. Returns false if the log changed concurrently. */
+  async #cleanGroup(
+    group: readonly Segment[],
+    dirtyKeys: DirtyKeys,
+    transactions: CompactionTransactions,
+  ): Promise<boolean> {
+    const first = group[0]
+    if (first === undefined) return true
+    const { all } = this.#state.segments
+    this.#groupEndOffset = all[all.indexOf(first) + group.length]?.baseOffset ?? -1
+    const sizes = group.map(({ writtenBytes }) => writtenBytes)
+    // An append that is still queued for one of these segments would be written to a file that the swap
+    // deletes.
+    const isUnchanged = (segment: Segment, index: number): boolean =>
+      !segment.isRetired && segment.sizeBytes === sizes[index]
+    const isValid = (): boolean => this.#mayContinue() && group.every(isUnchanged)
+    const cleaned = this.#createCleanedSegment(group, first.baseOffset)
+    try {
+      const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)
+      transactions.onAbortRetained = (entry) => cleaned.transactionIndex.append(entry)
+      for (const segment of group) {
+        await scanSegmentAsync(this.#state, segment, this.#slicer, async (info, chunk, at) => {
+          if (!isValid()) return false
+          const batch = wholeBatch(chunk, at)
+          const retention = this.#retentionOf(info, chunk, at, dirtyKeys, transactions)
+          const filtered = await filterBatch(batch, retention, this.#state.environment.payloads)
+          return isValid() && this.#writeBatch(info, batch, filtered, output)
+        })
+        if (!isValid()) return false
+        this.#bytesBefore += segment.writtenBytes
+      }
+      await output.finish()
+      if (!isValid()) return false
+      this.#bytesAfter += cleaned.writtenBytes
+      return await swapSegments(this.#state, this.#syncer, group, cleaned, isValid)
+    } finally {
+      transactions.onAbortRetained = () => {}
+      if (!this.#state.segments.all.includes(cleaned)) removeCleaned(this.#state, cleaned)
+    }
+  }
+
+  #createCleanedSegment(group: readonly Segment[], baseOffset: number): Segment {
+    const { environment, dir } = this.#state
+    const noFiles = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasTransactionIndex: false }
+    const modifiedMs = Math.max(...group.map((segment) => segment.modifiedMs))
+    const cleaned = new Segment(
+      environment.files,
+      dir,
+      { baseOffset, sizeBytes: 0, modifiedMs, ...noFiles },
+      CLEANED,
+    )
+    for (const file of cleaned.pooledFiles()) environment.disk.remove(file.path)
+    cleaned.createFile()
+    return cleaned
+  }
+
+  #writeBatch(
+    info: BatchInfo,
+    batch: Buffer,
+    filtered: FilteredBatch,
+    output: CleanedOutput,
+  ): boolean | Promise<boolean> {
+    switch (filtered.kind) {
+      case 'fault':
+        throw new MalformedBatchError(info.baseOffset, filtered.reason)
+      case 'drop':
+        this.#recordsDropped += info.recordCount
+        return true
+      case 'keep':
+        return output.add(info, Buffer.from(batch))
+      case 'replace': {
+        const maxTimestampMs = maxTimestamp(filtered.bytes, 0)
+        const recordCount = filtered.bytes.readInt32BE(BatchField.RECORD_COUNT)
+        this.#recordsDropped += info.recordCount - recordCount
+        return output.add(
+          { ...info, sizeBytes: filtered.bytes.length, recordCount, maxTimestampMs },
+          filtered.bytes,
+        )
+      }
+    }
+  }
+
+  #retentionOf(
+    info: BatchInfo,
+    chunk: Buffer,
+    at: number,
+    dirtyKeys: DirtyKeys,
+    transactions: CompactionTransactions,
+  ): BatchRetention {
+    const lastOffset = info.baseOffset + info.lastOffsetDelta
+    const isDecided = lastOffset < dirtyKeys.endOffset
+    const horizonMs = deleteHorizonOf(chunk, at)
+    const isPastHorizon = horizonMs !== null && horizonMs <= this.#nowMs
+    const marker = info.isControl && info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
+    const isObsolete = info.isControl
+      ? marker !== null && transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
+      : transactions.onBatch(info.producerId, lastOffset, info.isTransactional)
+    const isRemovable = isDecided && isObsolete
+    // Keep the last batch before a segment boundary. Recovery runs before topic configs are known, and would
+    // treat an offset gap there as data loss.
+    const isAtBoundary = lastOffset + 1 === dirtyKeys.endOffset || lastOffset + 1 === this.#groupEndOffset
+    return {
+      discardsRecords: isRemovable && (!info.isControl || isPastHorizon),
+      keepsEmpty: this.#isLastOfProducer(info, lastOffset) || isAtBoundary || !isDecided,
+      isEmptyMarker: isRemovable && info.isControl,
+      isControl: info.isControl,
+      deleteHorizonMs: this.#nowMs + this.#state.config.deleteRetentionMs,
+      keepsRecord: ({ offset, hasValue }, key) => {
+        if (offset >= dirtyKeys.endOffset) return true
+        if (key === null || offset < dirtyKeys.keys.get(key)) return false
+        return hasValue || !isPastHorizon
+      },
+    }
+  }
+
+  /**
+   * A producer's last batch is retained, even if empty, to preserve its sequence number. Batches above the
+   * high watermark may still be truncated, so the last batch below it counts. If the producer state no longer
+   * has that batch, all of the producer's batches are retained until the next compaction.
+   */
+  #isLastOfProducer(info: BatchInfo, lastOffset: number): boolean {
+    if (!info.hasProducer) return false
+    const entry = this.#state.producers.entry(info.producerId)
+    if (entry === undefined) return false
+    if (entry.batches.length === 0) return info.isControl && info.producerEpoch === entry.producerEpoch
+    const last = entry.batches.findLast((batch) => batch.lastOffset < this.#state.highWatermark)
+    return last === undefined || last.lastOffset === lastOffset
+  }
+}
+
+/** When the batch's tombstones or empty marker may be removed, or null if that is not set yet. */
+function deleteHorizonOf(chunk: Buffer, at: number): number | null {
+  return hasDeleteHorizon(chunk, at) ? baseTimestamp(chunk, at) : null
+}
+
+/** Buffers retained batches and writes them in large chunks. */
+class CleanedOutput {
+  readonly #segment: Segment
+  readonly #indexIntervalBytes: number
+  #pending: Buffer[] = []
+  #pendingBytes = 0
+
+  constructor(segment: Segment, indexIntervalBytes: number) {
+    this.#segment = segment
+    this.#indexIntervalBytes = indexIntervalBytes
+  }
+
+  /** Returns a promise only when the caller must wait for a write. */
+  add(info: BatchInfo, bytes: Buffer): boolean | Promise<boolean> {
+    this.#segment.indexBatch(info, this.#segment.writtenBytes + this.#pendingBytes, this.#indexIntervalBytes)
+    this.#pending.push(bytes)
+    this.#pendingBytes += bytes.length
+    return this.#pendingBytes < limits.compactionChunkBytes ? true : this.#write().then(() => true)
+  }
+
+  async finish(): Promise<void> {
+    if (this.#pendingBytes > 0) await this.#write()
+    this.#segment.seal()
+    // The cleaned segment needs complete indexes, so a full disk aborts the compaction.
+    const { offsetIndex, timeIndex, transactionIndex, log } = this.#segment
+    if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.hasBufferedEntries))
+      throw new DiskError('ENOSPC', log.path, 'no disk space for the indexes of a cleaned segment')
+  }
+
+  #write(): Promise<void> {
+    const segment = this.#segment
+    const buffers = this.#pending
+    const sizeBytes = this.#pendingBytes
+    this.#pending = []
+    this.#pendingBytes = 0
+    return new Promise((resolve, reject) => {
+      segment.log.pin().write(buffers, segment.writtenBytes, (error) => {
+        segment.log.unpin()
+        if (error !== null) {
+          reject(error)
+          return
+        }
+        segment.writtenBytes += sizeBytes
+        segment.sizeBytes = segment.writtenBytes
+        segment.syncedBytes = segment.writtenBytes
+        segment.verifiedBytes = segment.writtenBytes
+        resolve()
+      })
+    })
+  }
+}

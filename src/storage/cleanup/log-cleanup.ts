@@ -1,0 +1,115 @@
+/** Runs retention and compaction on one log, and reports disk errors and corruption to that log. */
+import type { DiskError } from '../../runtime/disk.ts'
+import { isTransient, toDiskError } from '../disk-errors.ts'
+import type { LogState } from '../log/log-state.ts'
+import type { LogSyncer } from '../log/log-syncer.ts'
+import { syncEpochs } from '../log/metadata-files.ts'
+import { CorruptBatchError } from '../segment/segment-scan-async.ts'
+import { Compaction, type CompactionResult, cleanableSegments, MalformedBatchError } from './compaction.ts'
+import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
+import { applyRetention } from './retention.ts'
+
+export interface CleanedLog {
+  readonly state: LogState
+  readonly syncer: LogSyncer
+  readonly isOffline: boolean
+  /** Another process may soon own the files. */
+  readonly isClosing: boolean
+  /** A truncation is pending, and the checkpoints may already be lowered. */
+  readonly isTruncating: boolean
+  readonly corruption: unknown
+  readonly lastStableOffset: number
+  readonly durableOffset: number
+  roll(nowMs: number): void
+}
+
+export interface CleanupOwner {
+  diskFailed(error: DiskError): void
+  onCorruption(offset: number, reason: string): void
+  logStartMoved(): void
+}
+
+export class LogCleanup {
+  readonly #log: CleanedLog
+  readonly #owner: CleanupOwner
+  /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
+  #malformedOffset = -1
+
+  constructor(log: CleanedLog, owner: CleanupOwner) {
+    this.#log = log
+    this.#owner = owner
+  }
+
+  #tryRun<T>(work: () => T): T | null {
+    if (this.#log.isOffline || this.#log.isClosing) return null
+    try {
+      return work()
+    } catch (error) {
+      this.#onDiskError(toDiskError(error))
+      return null
+    }
+  }
+
+  #onDiskError(error: DiskError): void {
+    if (!isTransient(error)) this.#owner.diskFailed(error)
+  }
+
+  /** Returns the number of bytes freed. */
+  applyRetention(nowMs: number): number {
+    const { state } = this.#log
+    const startBefore = state.logStartOffset
+    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs))
+    if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
+    return freedBytes ?? 0
+  }
+
+  /** Returns null if the log is not compacted, or cannot be compacted now. */
+  planCleaning(cleanedOffset: number | null): CleaningPlan | null {
+    const { state, corruption, lastStableOffset, durableOffset } = this.#log
+    if (!state.config.compacts || corruption !== null) return null
+    if (this.#malformedOffset >= state.segments.first.baseOffset) return null
+    return this.#tryRun(() =>
+      planCleaning({
+        nowMs: state.environment.clock.wallMs(),
+        logStartOffset: state.logStartOffset,
+        stableOffset: Math.min(lastStableOffset, durableOffset),
+        cleanedOffset,
+        sealed: cleanableSegments(state),
+        activeBaseOffset: state.segments.active.baseOffset,
+        config: state.config,
+      }),
+    )
+  }
+
+  /** Returns null if the compaction was aborted. A corrupt batch marks the log as corrupt. */
+  async clean(plan: CleaningPlan): Promise<CompactionResult | null> {
+    const { state, syncer } = this.#log
+    const { truncationCount } = state
+    // Abort on truncation, or the cleaned segment would restore the truncated records.
+    const mayContinue = (): boolean => {
+      const { isOffline, isClosing, isTruncating } = this.#log
+      return !isOffline && !isClosing && !isTruncating && state.truncationCount === truncationCount
+    }
+    try {
+      if (!syncEpochs(state)) return null
+      return await new Compaction(state, syncer, mayContinue).run(plan)
+    } catch (error) {
+      if (error instanceof CorruptBatchError) this.#owner.onCorruption(error.offset, error.message)
+      else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)
+      else this.#onDiskError(toDiskError(error))
+      return null
+    }
+  }
+
+  /** Every replica has the same bytes, so marking the log as corrupt would leave no replica to serve it. */
+  #suspendCompaction({ offset, message: reason }: MalformedBatchError): void {
+    const { topic, partition, environment } = this.#log.state
+    this.#malformedOffset = offset
+    environment.logger.error('Suspended compaction: the log has a batch with malformed records', {
+      topic,
+      partition,
+      offset,
+      reason,
+    })
+  }
+}

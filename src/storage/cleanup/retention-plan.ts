@@ -1,0 +1,93 @@
+/**
+ * Decides which of a log's oldest segments to delete, by age, size or log start offset. Does no I/O.
+ *
+ * Only segments below the high watermark are deleted. The log rolls before it loses its last segment, so
+ * offsets are never reused.
+ */
+import type { LogConfig } from '../log/log-config.ts'
+
+export interface RetainedSegment {
+  readonly baseOffset: number
+  /** The base offset of the next segment, or the log end offset. */
+  readonly nextOffset: number
+  readonly sizeBytes: number
+  /** An upper bound for the record timestamps, or -1 if the records have none. */
+  readonly maxTimestampMs: number
+  /** The file's modification time, used if the records have no timestamp. */
+  readonly modifiedMs: number
+}
+
+export interface RetentionInput {
+  readonly nowMs: number
+  readonly logStartOffset: number
+  readonly highWatermark: number
+  /** Oldest first; the last one is active. */
+  readonly segments: readonly RetainedSegment[]
+  /** The log end offset is uncertain. */
+  readonly isCorrupt: boolean
+  readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
+}
+
+export interface RetentionPlan {
+  /** The number of oldest segments to delete. */
+  readonly deleteCount: number
+  /** The active segment is deleted too, so the log must roll first. */
+  readonly rollsFirst: boolean
+  /** The log start offset after the deletion. */
+  readonly logStartOffset: number
+}
+
+type SegmentPredicate = (segment: RetainedSegment, index: number) => boolean
+
+/**
+ * Extends the count from `start` over the segments that satisfy `isDeletable` and lie below the high
+ * watermark.
+ */
+function countFrom(input: RetentionInput, start: number, isDeletable: SegmentPredicate): number {
+  const { segments, highWatermark, isCorrupt } = input
+  let count = start
+  for (let index = start; index < segments.length; index++) {
+    const segment = segments[index]
+    if (segment === undefined || segment.nextOffset > highWatermark) break
+    // Keep an empty active segment. Keep a corrupt log's too: it may hold offsets that a new segment would
+    // reuse.
+    if (index === segments.length - 1 && (segment.sizeBytes === 0 || isCorrupt)) break
+    if (!isDeletable(segment, index)) break
+    count = index + 1
+  }
+  return count
+}
+
+export function planRetention(input: RetentionInput): RetentionPlan {
+  const { segments, config, nowMs, logStartOffset } = input
+  const lastIndex = segments.length - 1
+  // Segments below the log start offset (DeleteRecords) are deleted under any cleanup policy.
+  let count = countFrom(
+    input,
+    0,
+    (segment, index) => index < lastIndex && segment.nextOffset <= logStartOffset,
+  )
+  if (config.deletes && config.retentionBytes >= 0) {
+    let excess = -config.retentionBytes
+    for (const segment of segments) excess += segment.sizeBytes
+    for (let index = 0; index < count; index++) excess -= segments[index]?.sizeBytes ?? 0
+    count = countFrom(input, count, (segment) => {
+      if (excess < segment.sizeBytes) return false
+      excess -= segment.sizeBytes
+      return true
+    })
+  }
+  if (config.deletes && config.retentionMs >= 0) {
+    count = countFrom(input, count, (segment) => {
+      const ageMs = nowMs - (segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.modifiedMs)
+      return ageMs > config.retentionMs
+    })
+  }
+  const firstKept = segments[count]
+  const start = firstKept?.baseOffset ?? segments[lastIndex]?.nextOffset ?? logStartOffset
+  return {
+    deleteCount: count,
+    rollsFirst: count === segments.length,
+    logStartOffset: Math.max(logStartOffset, count > 0 ? start : logStartOffset),
+  }
+}

@@ -1,0 +1,103 @@
+/** Executes the retention plan of one log. */
+
+import type { LogState } from '../log/log-state.ts'
+import { advanceLogStart } from '../log/log-state.ts'
+import type { LogSyncer } from '../log/log-syncer.ts'
+import { syncOrDropEpochs } from '../log/metadata-files.ts'
+import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
+import { hasValidMaxTimestamp, rebuildIndexes } from '../segment/index-repair.ts'
+import type { Segment } from '../segment/segment.ts'
+import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
+import type { RetainedSegment } from './retention-plan.ts'
+import { planRetention, type RetentionPlan } from './retention-plan.ts'
+
+export interface RetainedLog {
+  readonly state: LogState
+  readonly syncer: LogSyncer
+  /** Null unless the log is corrupt. */
+  readonly corruption: unknown
+  roll(nowMs: number): void
+}
+
+/**
+ * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
+ * plans again.
+ */
+function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): RetentionPlan {
+  const verified = new Set<Segment>()
+  for (;;) {
+    const input = {
+      nowMs,
+      logStartOffset: state.logStartOffset,
+      highWatermark: state.highWatermark,
+      segments: retainedSegments(state),
+      isCorrupt,
+      config: state.config,
+    }
+    const plan = planRetention(input)
+    if (plan.deleteCount === 0) return plan
+    const ignoringAge = planRetention({ ...input, config: { ...state.config, retentionMs: -1 } })
+    const candidates = state.segments.all
+      .slice(ignoringAge.deleteCount, plan.deleteCount)
+      .filter((segment) => !verified.has(segment))
+    const suspect = candidates.filter(
+      (segment) => segment.writtenBytes > 0 && !hasValidMaxTimestamp(state, segment),
+    )
+    if (suspect.length === 0) return plan
+    for (const segment of suspect) rebuildIndexes(state, segment)
+    for (const segment of candidates) verified.add(segment)
+  }
+}
+
+/** Returns the number of bytes freed. Throws `DiskError`. */
+export function applyRetention(log: RetainedLog, nowMs: number): number {
+  const { state, syncer, corruption } = log
+  // Skip this round while appends are queued.
+  if (state.writtenOffset !== state.logEndOffset) return 0
+  const plan = verifiedPlan(state, corruption !== null, nowMs)
+  if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
+  if (plan.rollsFirst) log.roll(nowMs)
+  const { segments, environment } = state
+  const { active } = segments
+  if (!active.hasLog) {
+    // The name of the active segment preserves the log end offset, so it must be durable before the others
+    // are deleted.
+    active.createFile()
+    environment.disk.syncDirectorySync(state.dir)
+  }
+  syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
+  const deleted = segments.all.slice(0, plan.deleteCount)
+  let freedBytes = 0
+  for (const segment of deleted) {
+    freedBytes += segment.sizeBytes
+    syncer.forget(segment)
+  }
+  segments.removeAll(new Set(deleted))
+  // Raise the log start offset first. Deleting the files may fail, and no read may reach a removed segment.
+  advanceLogStart(state, plan.logStartOffset)
+  syncer.markDirChanged()
+  deleteSegmentFiles(state, deleted)
+  environment.checkpointsChanged()
+  environment.logger.info('Deleted segments past retention', {
+    topic: state.topic,
+    partition: state.partition,
+    segments: deleted.length,
+    bytes: freedBytes,
+    logStartOffset: state.logStartOffset,
+  })
+  return freedBytes
+}
+
+/** Timestamps are loaded lazily, because each one costs a read per segment. */
+function retainedSegments(state: LogState): RetainedSegment[] {
+  const { all } = state.segments
+  return all.map((segment, index) => ({
+    baseOffset: segment.baseOffset,
+    nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
+    sizeBytes: segment.sizeBytes,
+    modifiedMs: segment.modifiedMs,
+    get maxTimestampMs() {
+      return Math.max(segment.maxTimestampMs, segment.unindexedMaxTimestampMs)
+    },
+  }))
+}

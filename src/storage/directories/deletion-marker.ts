@@ -1,0 +1,41 @@
+/**
+ * Marks a partition directory as deleted when the disk is too full to rename it, so that its files can be
+ * removed at once.
+ *
+ * The partition may be reassigned to this broker, and a power loss may restore some of its segments. Without
+ * the marker, they would pass for a complete log that is eligible to lead. So the marker is synced before the
+ * first file is removed, and is itself removed last. It is a reserved topic id, and needs no extra space.
+ */
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { isTransient, toDiskError } from '../disk-errors.ts'
+import { encodePartitionMetadata, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
+
+/** A well-formed id, so that Kafka (4.3.1) treats the directory as stray instead of failing. */
+export const DELETED_TOPIC_ID = 'sluice-deleted-replicA'
+
+/** Overwrites the topic id with the marker. Throws `DiskError`. */
+export function markDeleted(disk: Disk, dir: string): void {
+  const file = disk.open(joinPath(dir, PARTITION_METADATA_FILE), 'create')
+  try {
+    // Do not truncate first: a directory with a partial or missing id could be adopted by any topic.
+    file.writeSync([encodePartitionMetadata(DELETED_TOPIC_ID)], 0)
+    file.syncSync()
+  } finally {
+    file.close()
+  }
+  disk.syncDirectorySync(dir)
+}
+
+/** Removes a marked directory. After a transient error, the next startup retries. Throws `DiskError`. */
+export function removeMarkedDir(disk: Disk, dir: string): void {
+  try {
+    // The process that wrote the marker may have died before syncing it, or its sync may have failed.
+    markDeleted(disk, dir)
+    for (const { name } of disk.list(dir))
+      if (name !== PARTITION_METADATA_FILE) disk.remove(joinPath(dir, name))
+    disk.syncDirectorySync(dir)
+    disk.removeDirectory(dir)
+  } catch (error) {
+    if (!isTransient(toDiskError(error))) throw error
+  }
+}

@@ -1,0 +1,85 @@
+/** Resolves which log owns a partition's directory name within a log directory. */
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import type { Random } from '../../runtime/random.ts'
+import { isTransient, toDiskError } from '../disk-errors.ts'
+import type { Log } from '../log/log.ts'
+import { readTopicId } from '../log/metadata-files.ts'
+import type { LogDirectory } from './log-directory.ts'
+import {
+  DIR_NAME_LENGTH_MAX,
+  type PartitionDirName,
+  partitionDirName,
+  suffixedDirName,
+} from './partition-dir-names.ts'
+import { removeNewMarker } from './stale-checkpoints.ts'
+
+interface DirWorld {
+  readonly disk: Disk
+  readonly random: Random
+}
+
+/**
+ * Renames an unknown directory that has the partition's name to `-stray`, so that a new log never writes into
+ * it. Throws `DiskError`.
+ */
+export function moveStrayDirAside(
+  { disk, random }: DirWorld,
+  directoryPath: string,
+  topic: string,
+  partition: number,
+): void {
+  const dir = joinPath(directoryPath, partitionDirName(topic, partition))
+  if (disk.status(dir) === null) return
+  const aside = suffixedDirName(topic, partition, 'stray', random.bytes(16).toString('hex'))
+  disk.rename(dir, joinPath(directoryPath, aside))
+}
+
+/**
+ * Renames a future log to the partition's directory. Returns false if the caller must retry, for example
+ * while the checkpoint files have entries of an earlier log, or if the log directory has failed.
+ */
+export function renameFutureDir(world: DirWorld, directory: LogDirectory, future: Log): boolean {
+  const { topic, partition, state } = future
+  const name = partitionDirName(topic, partition)
+  const dir = joinPath(directory.path, name)
+  try {
+    // After a failed sync, the directory already has its new name.
+    if (state.dir !== dir) {
+      if (directory.staleLines.has(name)) {
+        // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
+        directory.environment.checkpointsChanged()
+        directory.checkpoint()
+        return false
+      }
+      // For the same reason, remove a marker that startup added when it found the directory empty.
+      removeNewMarker(world.disk, state)
+      moveStrayDirAside(world, directory.path, topic, partition)
+      if (!future.renameDir(dir)) return false
+    }
+    world.disk.syncDirectorySync(directory.path)
+    return true
+  } catch (thrown) {
+    const error = toDiskError(thrown)
+    if (!isTransient(error)) directory.fail(error)
+    return false
+  }
+}
+
+/**
+ * Returns the full topic name of a directory. The name of a future directory may hold only a prefix of a long
+ * topic name. The current log with the same topic id has the rest. Throws `DiskError`.
+ */
+export function fullTopicName(
+  disk: Disk,
+  dir: string,
+  { topic, partition, kind }: PartitionDirName,
+  currentLogs: Iterable<Log>,
+): string {
+  const name = dir.slice(dir.lastIndexOf('/') + 1)
+  if (kind !== 'future' || name.length < DIR_NAME_LENGTH_MAX) return topic
+  const topicId = readTopicId(disk, dir)
+  for (const log of currentLogs)
+    if (log.partition === partition && log.topicId === topicId && log.topic.startsWith(topic))
+      return log.topic
+  return topic
+}

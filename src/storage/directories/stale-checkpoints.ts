@@ -1,0 +1,62 @@
+/**
+ * Protects a new log from the checkpoint entries of a deleted log with the same name.
+ *
+ * If the broker crashed before the next checkpoint, the old recovery point, high watermark and log start
+ * offset would hide the new log's records. So the new log has a marker file until the checkpoints are
+ * rewritten. After an unclean shutdown, startup ignores the entries of a marked log.
+ */
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import type { LogState } from '../log/log-state.ts'
+
+/** Marks a log that has no checkpoint entries of its own yet. */
+export const NEW_LOG_FILE = '.new'
+
+/** Throws `DiskError`. */
+export function markAsNew(disk: Disk, dir: string): void {
+  disk.open(joinPath(dir, NEW_LOG_FILE), 'create').close()
+}
+
+/** Call once the checkpoint files describe this log. Throws `DiskError`. */
+export function removeNewMarker(disk: Disk, state: LogState): void {
+  if (!state.hasNewMarker) return
+  disk.remove(joinPath(state.dir, NEW_LOG_FILE))
+  disk.syncDirectorySync(state.dir)
+  state.hasNewMarker = false
+}
+
+/**
+ * Removes the directory of a log whose creation failed. The marker goes last, or the stale entries would
+ * apply to what remains. Throws `DiskError`.
+ */
+export function removeUnfinished(disk: Disk, dir: string): void {
+  if (disk.status(dir) === null) return
+  for (const { name } of disk.list(dir)) if (name !== NEW_LOG_FILE) disk.remove(joinPath(dir, name))
+  disk.removeDirectory(dir)
+}
+
+export class StaleCheckpoints {
+  /** The directory names of the logs removed since the last checkpoint write started. */
+  #removed = new Set<string>()
+  /** The names that the write in flight is clearing. */
+  #beingCleared = new Set<string>()
+
+  onLogRemoved(name: string): void {
+    this.#removed.add(name)
+  }
+
+  /** Whether the checkpoint files may have entries of an earlier log with this name. */
+  has(name: string): boolean {
+    return this.#removed.has(name) || this.#beingCleared.has(name)
+  }
+
+  onWriteStarted(): void {
+    this.#beingCleared = this.#removed
+    this.#removed = new Set()
+  }
+
+  /** `isComplete` is false if any file could not be written. */
+  onWriteEnded(isComplete: boolean): void {
+    if (!isComplete) for (const name of this.#beingCleared) this.#removed.add(name)
+    this.#beingCleared = new Set()
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * The leader epoch cache: the start offset of each leader epoch, in increasing order.
+ *
+ * It determines where a follower diverges from its leader (KIP-101, KIP-279, KIP-320). Recovery rebuilds it
+ * from the batches, so its checkpoint file may lag. It is truncated with the log, so it never contradicts the
+ * batches (KAFKA-10706).
+ */
+import type { EpochStart } from '../checkpoint-format.ts'
+import type { EpochEndOffset } from './read-outcome.ts'
+
+const UNKNOWN: EpochEndOffset = { leaderEpoch: -1, endOffset: -1 }
+
+export class LeaderEpochCache {
+  #entries: EpochStart[]
+  #isDirty = false
+  #hasUnsavedEpoch = false
+  #hasUnsavedRemoval = false
+
+  constructor(entries: readonly EpochStart[] = []) {
+    this.#entries = [...entries]
+  }
+
+  get entries(): readonly EpochStart[] {
+    return this.#entries
+  }
+
+  get latestEpoch(): number {
+    return this.#entries.at(-1)?.epoch ?? -1
+  }
+
+  /** The checkpoint file is out of date. */
+  get isDirty(): boolean {
+    return this.#isDirty
+  }
+
+  /** The checkpoint file may lack an epoch, which then only the batches record. */
+  get hasUnsavedEpoch(): boolean {
+    return this.#hasUnsavedEpoch
+  }
+
+  /** The checkpoint file may contain an epoch that was removed. */
+  get hasUnsavedRemoval(): boolean {
+    return this.#hasUnsavedRemoval
+  }
+
+  markSaved(): void {
+    this.#isDirty = false
+    this.#hasUnsavedEpoch = false
+    this.#hasUnsavedRemoval = false
+  }
+
+  /** Reverts `markSaved` after a failed write. */
+  markUnsaved(): void {
+    this.#markAdded()
+    this.#hasUnsavedRemoval = true
+  }
+
+  #markAdded(): void {
+    this.#isDirty = true
+    this.#hasUnsavedEpoch = true
+  }
+
+  #retain(isKept: (entry: EpochStart) => boolean): void {
+    const kept = this.#entries.filter(isKept)
+    if (kept.length === this.#entries.length) return
+    this.#entries = kept
+    this.#isDirty = true
+    this.#hasUnsavedRemoval = true
+  }
+
+  /** Loads the entries of the checkpoint file. */
+  load(entries: readonly EpochStart[]): void {
+    this.#entries = [...entries]
+    this.markSaved()
+  }
+
+  /**
+   * Records that `epoch` starts at `startOffset`, and removes conflicting entries. Returns whether the cache
+   * changed.
+   */
+  assign(epoch: number, startOffset: number): boolean {
+    const last = this.#entries.at(-1)
+    if (last !== undefined && last.epoch === epoch && last.startOffset <= startOffset) return false
+    if (epoch < 0) return false
+    this.#retain((entry) => entry.epoch < epoch && entry.startOffset < startOffset)
+    this.#entries.push({ epoch, startOffset })
+    this.#markAdded()
+    return true
+  }
+
+  /**
+   * Returns the largest known epoch at or below `epoch`, and the start offset of the next one. An epoch below
+   * all known epochs ends where the first one starts. An epoch above all of them is unknown.
+   */
+  endOffsetFor(epoch: number, logEndOffset: number): EpochEndOffset {
+    const entries = this.#entries
+    const last = entries.at(-1)
+    if (last === undefined || epoch < 0 || epoch > last.epoch) return UNKNOWN
+    if (epoch === last.epoch) return { leaderEpoch: epoch, endOffset: logEndOffset }
+    const above = entries.findIndex((entry) => entry.epoch > epoch)
+    const endOffset = entries[above]?.startOffset ?? logEndOffset
+    return { leaderEpoch: entries[above - 1]?.epoch ?? epoch, endOffset }
+  }
+
+  /** The epoch that wrote `offset`, or -1 if it precedes all known epochs. */
+  epochOf(offset: number): number {
+    return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1
+  }
+
+  /** Removes the epochs that start at or above `offset`. */
+  truncateFromEnd(offset: number): void {
+    this.#retain((entry) => entry.startOffset < offset)
+  }
+
+  /** Removes the epochs above `epoch`, which cannot precede a batch of that epoch. */
+  removeEpochsAbove(epoch: number): void {
+    this.#retain((entry) => entry.epoch <= epoch)
+  }
+
+  /** Lowers the start offset of the first epoch. */
+  extendToStart(offset: number): void {
+    const [first, ...later] = this.#entries
+    if (first === undefined) return
+    this.#entries = [{ ...first, startOffset: offset }, ...later]
+    this.#markAdded()
+  }
+
+  /** Removes the epochs that end at or below `offset`. The epoch that contains it starts there. */
+  truncateFromStart(offset: number): void {
+    const first = this.#entries[0]
+    if (first === undefined || first.startOffset >= offset) return
+    const containing = this.#entries.findLast((entry) => entry.startOffset <= offset)
+    this.#entries = this.#entries.filter((entry) => entry.startOffset > offset)
+    if (containing !== undefined) this.#entries.unshift({ epoch: containing.epoch, startOffset: offset })
+    this.#isDirty = true
+  }
+
+  clear(): void {
+    this.#retain(() => false)
+  }
+}

@@ -1,0 +1,68 @@
+/** The mutable state of one log, shared by the modules that append, read, truncate and clean it. */
+import { joinPath } from '../../runtime/disk.ts'
+import type { AtomicFile } from '../atomic-file.ts'
+import type { ProducerState } from '../producers/producer-state.ts'
+import type { SegmentList } from '../segment/segment-list.ts'
+import type { LeaderEpochCache } from './leader-epoch-cache.ts'
+import type { LogConfig } from './log-config.ts'
+import type { LogEnvironment } from './log-environment.ts'
+
+export interface LogState {
+  readonly environment: LogEnvironment
+  readonly topic: string
+  readonly partition: number
+  /** The path of the partition directory. It changes when the log is deleted or a future log is promoted. */
+  dir: string
+  config: LogConfig
+  readonly segments: SegmentList
+  readonly epochs: LeaderEpochCache
+  readonly epochFile: AtomicFile
+  readonly producers: ProducerState
+  logStartOffset: number
+  logEndOffset: number
+  writtenOffset: number
+  highWatermark: number
+  /** The offset of the newest producer snapshot, or -1. */
+  snapshotOffset: number
+  /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
+  hasNewMarker: boolean
+  /** A reader recently reached the log end, so new appends are worth caching. */
+  hasTailReader: boolean
+  /** Counts truncations, so that asynchronous work can detect that its view is stale. */
+  truncationCount: number
+}
+
+export function pathIn(state: LogState, name: string): string {
+  return joinPath(state.dir, name)
+}
+
+/**
+ * Updates all paths after the partition directory was renamed. Pending work must use the new path, because a
+ * new log may take the old one. Open files stay open.
+ */
+export function onDirRenamed(state: LogState, dir: string): void {
+  const renamed = (path: string): string => dir + path.slice(state.dir.length)
+  for (const segment of state.segments.all)
+    for (const file of segment.pooledFiles()) file.onRenamed(renamed(file.path))
+  state.epochFile.onRenamed(renamed(state.epochFile.path))
+  state.dir = dir
+}
+
+/** Offsets are int64 on the wire and numbers here. A value beyond 2^53 comes from a bug or an attack. */
+export function assertOffset(offset: number): void {
+  if (!Number.isSafeInteger(offset) || offset < 0) throw new Error(`invalid offset: ${offset}`)
+}
+
+/**
+ * Raises the log start offset and truncates the epochs to match. Retention deletes the segments below it
+ * later. `offset` must not exceed the high watermark. Returns whether the offset changed.
+ */
+export function advanceLogStart(state: LogState, offset: number): boolean {
+  assertOffset(offset)
+  if (offset <= state.logStartOffset) return false
+  state.logStartOffset = offset
+  state.highWatermark = Math.max(state.highWatermark, offset)
+  state.epochs.truncateFromStart(offset)
+  state.environment.checkpointsChanged()
+  return true
+}

@@ -1,0 +1,399 @@
+/**
+ * Truncates an open log in an order that is safe against a crash at any point:
+ *
+ * 1. Wait for the writes and syncs in flight.
+ * 2. Plan where the log will end, and lower the recovery point on disk to that offset.
+ * 3. Truncate the segments, indexes, leader epochs and producer state.
+ * 4. Sync the truncation. A power loss could otherwise restore a removed segment beside newer appends.
+ *
+ * The caller must not append until then. A transient disk error causes a retry.
+ */
+import type { DiskError } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import { awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
+import {
+  loadSnapshot,
+  removeSnapshots,
+  replayProducers,
+  snapshotOffsets,
+} from '../producers/producer-replay.ts'
+import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
+import { nextOffsetOf } from '../segment/batch-info.ts'
+import { rebuildIndexes } from '../segment/index-repair.ts'
+import { Segment } from '../segment/segment.ts'
+import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
+import { corruptionFoundBy, type ScanResult, scanHeaders } from '../segment/segment-scan.ts'
+import { assertOffset, type LogState } from './log-state.ts'
+import type { LogSyncer } from './log-syncer.ts'
+import { saveEpochs } from './metadata-files.ts'
+import type { LogCorruption } from './partition-log.ts'
+
+export interface TruncatedLog {
+  readonly state: LogState
+  readonly syncer: LogSyncer
+  readonly recoveryTracker: RecoveryPointTracker
+  readonly isOffline: boolean
+  readonly isClosing: boolean
+  readonly corruption: LogCorruption | null
+}
+
+export interface TruncatorOwner {
+  diskFailed(error: DiskError): void
+  onCorruption(offset: number, reason: string): void
+  logStartMoved(): void
+  /** Runs `callback` when no write or sync is in flight. */
+  whenIdle(callback: () => void): void
+  clearReadCursors(): void
+  /** The truncation removed the corrupt data. */
+  clearCorruption(): void
+}
+
+interface TruncationJob {
+  /** The highest recovery point that may be on disk when `truncate` runs. */
+  readonly recoveryPoint: number
+  /** `truncate` removes files without syncing the directory. */
+  readonly removesFiles: boolean
+  readonly truncate: () => void
+}
+
+export class LogTruncator {
+  readonly #log: TruncatedLog
+  readonly #owner: TruncatorOwner
+  #isPending = false
+
+  constructor(log: TruncatedLog, owner: TruncatorOwner) {
+    this.#log = log
+    this.#owner = owner
+  }
+
+  get isPending(): boolean {
+    return this.#isPending
+  }
+
+  /** Removes everything at and above `offset`. `done` receives whether anything was removed. */
+  truncateTo(offset: number, done: (isTruncated: boolean) => void): void {
+    this.#isPending = true
+    this.#owner.whenIdle(() => this.#begin(offset, done))
+  }
+
+  #begin(offset: number, done: (isTruncated: boolean) => void): void {
+    const { state, syncer, isOffline, isClosing, corruption } = this.#log
+    const isAbove = offset >= state.logEndOffset && corruption === null
+    // Remove epochs that start at or above the offset, even if no record is removed (KAFKA-10706).
+    if (isAbove) state.epochs.truncateFromEnd(offset)
+    if (isAbove || isOffline || isClosing) {
+      this.#end(() => done(false))
+      return
+    }
+    let plan: TruncationPlan | RejectedTruncation
+    try {
+      plan = planTruncation(state, offset, corruption !== null)
+    } catch (error) {
+      this.#retryOrFail(toDiskError(error), () => this.#begin(offset, done), done)
+      return
+    }
+    if (plan.type === 'rejected') {
+      this.#owner.onCorruption(plan.corruption.offset, plan.corruption.reason)
+      this.#end(() => done(false))
+      return
+    }
+    const removesFiles = plan.type === 'shorten' && plan.removesFiles
+    const truncate = (): void => this.#updateCorruption(executeTruncation(state, syncer, plan))
+    this.#execute({ recoveryPoint: plan.endOffset, removesFiles, truncate }, done)
+  }
+
+  /** Removes everything and continues with an empty log at `offset`. */
+  restartAt(offset: number, done: () => void): void {
+    this.#isPending = true
+    this.#owner.whenIdle(() => {
+      if (this.#log.isOffline) {
+        this.#end(done)
+        return
+      }
+      const restart = (): void => {
+        restartLog(this.#log.state, this.#log.syncer, offset)
+        this.#owner.clearCorruption()
+      }
+      this.#execute({ recoveryPoint: 0, removesFiles: false, truncate: restart }, done)
+    })
+  }
+
+  /** `found` is the corruption that the truncation itself detected. */
+  #updateCorruption(found: LogCorruption | null): void {
+    const { state, corruption } = this.#log
+    // Corruption below the new log end offset remains.
+    if (corruption !== null && corruption.offset >= state.logEndOffset) this.#owner.clearCorruption()
+    if (found !== null) this.#owner.onCorruption(found.offset, found.reason)
+  }
+
+  #end(done: () => void): void {
+    this.#isPending = false
+    done()
+  }
+
+  #execute(job: TruncationJob, done: (isTruncated: boolean) => void): void {
+    const { recoveryPoint, removesFiles, truncate } = job
+    const { state, recoveryTracker } = this.#log
+    const startBefore = state.logStartOffset
+    recoveryTracker.lowerRecoveryPoint(recoveryPoint, () => {
+      if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
+      state.truncationCount++
+      this.#owner.clearReadCursors()
+      const failure = recoveryTracker.runTruncation(truncate)
+      // The steps are idempotent, so a retry repeats all of them.
+      if (failure !== null) return this.#retryOrFail(failure, () => this.#execute(job, done), done)
+      if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
+      syncTruncation(
+        state,
+        removesFiles,
+        (error) => this.#owner.diskFailed(error),
+        () => this.#end(() => done(true)),
+      )
+    })
+  }
+
+  #retryOrFail(failure: DiskError, retry: () => void, done: (isTruncated: boolean) => void): void {
+    if (isTransient(failure)) {
+      this.#log.state.environment.clock.schedule(limits.syncRetryMs, retry)
+      return
+    }
+    this.#owner.diskFailed(failure)
+    this.#end(() => done(false))
+  }
+}
+
+/** The log restarts empty at `endOffset`. */
+interface Restart {
+  readonly type: 'restart'
+  readonly endOffset: number
+}
+
+/** The log continues in `last`, after the last complete batch below the truncation offset. */
+interface Shortening {
+  readonly type: 'shorten'
+  readonly endOffset: number
+  readonly last: Segment
+  readonly endPosition: number
+  /** The max timestamp of the batches after the last retained index entry. */
+  readonly largest: LargestTimestamp
+  /** The index did not lead to a retained batch, and must be rebuilt. */
+  readonly isIndexWrong: boolean
+  /** Segments or producer snapshots are removed, so the directory needs a sync. */
+  readonly removesFiles: boolean
+}
+
+/** No checkpoint on disk may exceed `endOffset` when the plan is executed. */
+type TruncationPlan = Restart | Shortening
+
+/**
+ * The data to retain turned out to be corrupt. Truncating would also drop the records between the corruption
+ * and the requested offset, which other replicas rely on.
+ */
+interface RejectedTruncation {
+  readonly type: 'rejected'
+  readonly corruption: LogCorruption
+}
+
+interface LargestTimestamp {
+  readonly timestampMs: number
+  readonly offset: number
+}
+
+/**
+ * Computes the log end offset after truncating to `offset`. It is lower than `offset` if that falls inside a
+ * batch or a compaction gap. `isCorrupt` means that corrupt data may start exactly at `offset`. Throws
+ * `DiskError`.
+ */
+function planTruncation(
+  state: LogState,
+  offset: number,
+  isCorrupt: boolean,
+): TruncationPlan | RejectedTruncation {
+  assertOffset(offset)
+  const { segments, logStartOffset, environment } = state
+  const restart: Restart = { type: 'restart', endOffset: offset }
+  if (offset < segments.first.baseOffset) return restart
+  const last = lastSegmentBelow(state, offset, isCorrupt)
+  const { isInsideBatch, ...retained } = scanRetained(state, last, offset)
+  const { nextOffset: endOffset } = retained
+  const removesFiles =
+    last !== segments.active || snapshotOffsets(state).some((snapshot) => snapshot > endOffset)
+  const plan: Shortening = { type: 'shorten', last, endOffset, removesFiles, ...retained }
+  if (isCorrupt) return plan
+  // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
+  // committed offsets, which this replica would assign again as leader.
+  if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
+  const corruption = corruptionFoundBy(retained, last, environment.buffers)
+  return corruption === null ? plan : { type: 'rejected', corruption }
+}
+
+/** The segment that becomes active. */
+function lastSegmentBelow(state: LogState, offset: number, isCorrupt: boolean): Segment {
+  const { segments } = state
+  const index = segments.indexOf(offset) - (isCorrupt && overrunsInto(state, offset) ? 1 : 0)
+  return segments.at(index) ?? segments.first
+}
+
+/**
+ * Whether a segment starts at `offset` while the previous one has extra bytes past that offset. Truncation
+ * can remove those bytes only by making the previous segment active.
+ */
+function overrunsInto({ segments, environment }: LogState, offset: number): boolean {
+  const index = segments.indexOf(offset)
+  const before = segments.at(index - 1)
+  if (before === undefined || segments.at(index)?.baseOffset !== offset) return false
+  const { fault, nextOffset } = scanHeaders(before, environment.buffers, 0, () => true)
+  return nextOffset > offset || (nextOffset === offset && fault !== null)
+}
+
+interface RetainedRange extends ScanResult, Pick<Shortening, 'largest' | 'isIndexWrong'> {
+  /** The offset falls inside a batch, which is removed in full. */
+  readonly isInsideBatch: boolean
+}
+
+/** Scans the part of the segment that a truncation to `offset` retains. */
+function scanRetained(
+  state: LogState,
+  segment: Segment,
+  offset: number,
+  // Start at a retained batch. The index entry of a removed batch may be the only record of an earlier max
+  // timestamp.
+  fromPosition = segment.offsetIndex.floor(offset - 1).position,
+): RetainedRange {
+  let largest: LargestTimestamp = { timestampMs: -1, offset: -1 }
+  let isInsideBatch = false
+  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, (info) => {
+    const lastOffset = nextOffsetOf(info) - 1
+    if (lastOffset >= offset) {
+      isInsideBatch = info.baseOffset < offset
+      return false
+    }
+    if (info.maxTimestampMs > largest.timestampMs)
+      largest = { timestampMs: info.maxTimestampMs, offset: lastOffset }
+    return true
+  })
+  // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
+  // to no batch or to a removed one, so rescan from the start.
+  if (fromPosition > 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
+    return { ...scanRetained(state, segment, offset, 0), isIndexWrong: true }
+  return { ...scanned, isInsideBatch, largest, isIndexWrong: false }
+}
+
+/**
+ * Executes a plan, and can be retried after a failure. Returns any corruption found in the retained data.
+ * Throws `DiskError`.
+ */
+function executeTruncation(state: LogState, syncer: LogSyncer, plan: TruncationPlan): LogCorruption | null {
+  // Retention may have deleted the segment since the plan was made.
+  if (plan.type === 'shorten' && !plan.last.isRetired) return shortenLog(state, syncer, plan)
+  restartLog(state, syncer, plan.endOffset)
+  return null
+}
+
+function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCorruption | null {
+  const { segments, environment, topic, partition, highWatermark } = state
+  const { last, endOffset } = plan
+  if (endOffset < highWatermark)
+    environment.logger.warn('Truncating the log below its high watermark', {
+      topic,
+      partition,
+      offset: endOffset,
+      highWatermark,
+    })
+  const snapshots = snapshotOffsets(state)
+  const above = segments.all.filter((segment) => segment.baseOffset > last.baseOffset)
+  if (above.length > 0) {
+    state.snapshotOffset = Math.min(state.snapshotOffset, endOffset)
+    // Delete the files first. If that fails on a full disk, the retry must still find the segments in the
+    // list.
+    deleteSegmentFiles(state, above)
+    segments.removeAll(new Set(above))
+    for (const segment of above) syncer.forget(segment)
+  }
+  shortenSegment(state, plan)
+  removeSnapshots(
+    state,
+    snapshots.filter((snapshot) => snapshot > endOffset),
+  )
+  state.logEndOffset = endOffset
+  state.writtenOffset = endOffset
+  state.highWatermark = Math.min(highWatermark, endOffset)
+  state.logStartOffset = Math.min(state.logStartOffset, endOffset)
+  state.epochs.truncateFromEnd(endOffset)
+  syncer.truncateTo(endOffset)
+  syncer.onWritten(last)
+  // Undo in memory where possible. Producers wait while a follower truncates, and a replay could read the
+  // whole log.
+  const isUndone = !plan.removesFiles && state.producers.truncateTo(endOffset)
+  const found = isUndone ? null : replayProducers(state, loadSnapshot(state, snapshots, endOffset))
+  environment.onTruncated(topic, partition, endOffset)
+  return found
+}
+
+function shortenSegment(
+  state: LogState,
+  { last, endPosition, endOffset, largest, isIndexWrong }: Shortening,
+): void {
+  last.truncateFile(endPosition)
+  last.truncateIndexes(endOffset)
+  if (isIndexWrong) rebuildIndexes(state, last)
+  else if (largest.offset >= 0) last.raiseMaxTimestamp(largest.timestampMs, largest.offset)
+}
+
+/**
+ * Removes everything and continues with an empty log at `offset`. Syncs the directory. Throws `DiskError`.
+ */
+function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
+  assertOffset(offset)
+  const { segments, environment } = state
+  removeSnapshots(state, snapshotOffsets(state))
+  const old = [...segments.all]
+  for (const segment of old) syncer.forget(segment)
+  const fresh = Segment.fresh(environment.files, state.dir, offset, environment.clock.wallMs())
+  deleteSegmentFiles(state, old)
+  segments.resetTo(fresh)
+  fresh.createFile()
+  environment.disk.syncDirectorySync(state.dir)
+  state.epochs.clear()
+  state.producers.clear()
+  state.snapshotOffset = -1
+  state.logStartOffset = offset
+  state.logEndOffset = offset
+  state.writtenOffset = offset
+  state.highWatermark = offset
+  syncer.restartAt(offset)
+  environment.onTruncated(state.topic, state.partition, offset)
+}
+
+/**
+ * Makes a truncation durable before the next append. If a power loss undid it, old batches and their producer
+ * snapshots would reappear beside the new ones. `done` always runs.
+ *
+ * After a leader change, a follower usually drops a batch or two while producers wait. That case costs one
+ * sync.
+ */
+function syncTruncation(
+  state: LogState,
+  removesFiles: boolean,
+  diskFailed: (error: DiskError) => void,
+  done: () => void,
+): void {
+  const finish = awaitAll(4, diskFailed, done)
+  if (removesFiles) syncDir(state, finish)
+  else finish(null)
+  if (state.epochs.hasUnsavedRemoval) saveEpochs(state, finish)
+  else finish(null)
+  // Only a truncation that empties the log can have lowered the log start offset.
+  if (state.logStartOffset === state.logEndOffset) state.environment.saveLogStarts(() => finish(null))
+  else finish(null)
+  state.segments.active.log.sync(finish)
+}
+
+/** Retries while no file descriptor is available. */
+function syncDir(state: LogState, done: (error: DiskError | null) => void): void {
+  const { disk, clock } = state.environment
+  disk.syncDirectory(state.dir, (error) => {
+    if (error !== null && isTransient(error)) clock.schedule(limits.syncRetryMs, () => syncDir(state, done))
+    else done(error)
+  })
+}

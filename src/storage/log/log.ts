@@ -1,0 +1,466 @@
+/**
+ * A partition log on disk. Connects the appender, writer, syncer, reader and producer state, and tracks the
+ * offsets that the broker sees.
+ *
+ * An append whose write fails is rolled back without a trace.
+ */
+
+import { errorCode } from '../../protocol/errors.ts'
+import { DiskError } from '../../runtime/disk.ts'
+import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
+import { lastSequenceOf } from '../producers/producer-entry.ts'
+import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
+import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
+import { rebuildIndexes } from '../segment/index-repair.ts'
+import type { PayloadStreams } from '../segment/payload-streams.ts'
+import { type AppendOptions, type AppendOutcome, appendFailure } from './append-outcome.ts'
+import { LogAppender } from './log-appender.ts'
+import type { LogConfig } from './log-config.ts'
+import { type LogListener, noopListener } from './log-listener.ts'
+import { LogReader } from './log-reader.ts'
+import { advanceLogStart, type LogState, onDirRenamed } from './log-state.ts'
+import { LogSyncer } from './log-syncer.ts'
+import { LogTruncator } from './log-truncation.ts'
+import { LogWriter, type QueuedAppend } from './log-writer.ts'
+import { writeTopicId } from './metadata-files.ts'
+import type { LogCorruption, PartitionLog, ProducerDescription } from './partition-log.ts'
+import type {
+  AbortedTransaction,
+  EpochEndOffset,
+  ReadOptions,
+  ReadOutcome,
+  TimestampedOffset,
+} from './read-outcome.ts'
+import { findMaxTimestamp, findTimestamp } from './timestamp-lookup.ts'
+
+export interface OpenedState {
+  readonly state: LogState
+  /** No write or truncation is waiting for a sync. */
+  readonly wasClean: boolean
+  /** Everything below this offset is known to be synced. */
+  readonly durableOffset: number
+  /** The value to keep in the checkpoint file. */
+  readonly recoveryPoint: number
+  readonly isDirNew: boolean
+  readonly corruption: LogCorruption | null
+  readonly topicId: string | null
+}
+
+export class Log implements PartitionLog {
+  readonly state: LogState
+  #topicId: string | null
+  #listener: LogListener = noopListener
+  #corruption: LogCorruption | null
+  #isOffline = false
+  #isRetired = false
+  /** `persistedOffset` stays here while the write that reached `flush.messages` waits for its sync. */
+  #persistedBeforeWrite = 0
+  isClosing = false
+  readonly #writer: LogWriter
+  readonly syncer: LogSyncer
+  readonly #appender: LogAppender
+  readonly #reader: LogReader
+  readonly recoveryTracker: RecoveryPointTracker
+  readonly cleanup: LogCleanup
+  readonly #truncator: LogTruncator
+  readonly #verifications = new TransactionVerifications()
+  #durableWaiters: Array<{ offset: number; done: (durable: boolean) => void }> = []
+
+  constructor(opened: OpenedState) {
+    const { state } = opened
+    this.state = state
+    this.#topicId = opened.topicId
+    this.#corruption = opened.corruption
+    this.#writer = new LogWriter(state.environment, {
+      written: (appends) => this.#onWritten(appends),
+      rolledBack: (appends, error) => this.#onRolledBack(appends, error),
+      diskFailed: (error) => this.#onDiskFailed(error),
+    })
+    this.syncer = new LogSyncer(state, opened.durableOffset, opened.isDirNew, {
+      durable: (offset) => this.#onDurable(offset),
+      diskFailed: (error) => this.#onDiskFailed(error),
+    })
+    if (!opened.wasClean) {
+      // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
+      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onWritten(segment)
+      this.syncer.markDirChanged()
+    }
+    this.recoveryTracker = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, (error) =>
+      this.#onDiskFailed(error),
+    )
+    const owner: CleanupOwner = {
+      diskFailed: (error) => this.#onDiskFailed(error),
+      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
+      logStartMoved: () => this.#listener.logStartOffsetMoved(state.logStartOffset),
+    }
+    this.cleanup = new LogCleanup(this, owner)
+    this.#truncator = new LogTruncator(this, {
+      ...owner,
+      whenIdle: (callback) => this.#whenIdle(callback),
+      clearReadCursors: () => this.#reader.cursors.clear(),
+      clearCorruption: () => {
+        this.#corruption = null
+      },
+    })
+    this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.recoveryTracker)
+    this.#reader = new LogReader(state, {
+      log: this,
+      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
+      diskFailed: (error) => this.#onDiskFailed(error),
+      rebuildIndexes: (segment) => rebuildIndexes(state, segment),
+    })
+  }
+
+  get topic(): string {
+    return this.state.topic
+  }
+  get partition(): number {
+    return this.state.partition
+  }
+  get topicId(): string | null {
+    return this.#topicId
+  }
+  get directoryPath(): string {
+    return this.state.environment.directoryPath
+  }
+  get config(): LogConfig {
+    return this.state.config
+  }
+  get payloads(): PayloadStreams {
+    return this.state.environment.payloads
+  }
+  get logStartOffset(): number {
+    return this.state.logStartOffset
+  }
+  get logEndOffset(): number {
+    return this.state.logEndOffset
+  }
+  get writtenOffset(): number {
+    return this.state.writtenOffset
+  }
+  get durableOffset(): number {
+    return this.syncer.durableOffset
+  }
+  get persistedOffset(): number {
+    const { durability } = this.state.config
+    const { durableOffset, writtenOffset } = this
+    if (durability.kind === 'group-commit') return durableOffset
+    if (writtenOffset - durableOffset < durability.flushMessages) return writtenOffset
+    return Math.max(durableOffset, Math.min(this.#persistedBeforeWrite, writtenOffset))
+  }
+  get highWatermark(): number {
+    return this.state.highWatermark
+  }
+  get lastStableOffset(): number {
+    const unstable = this.state.producers.firstUnstableOffset
+    const { highWatermark } = this.state
+    if (unstable === null || unstable > highWatermark) return highWatermark
+    return Math.max(unstable, this.state.logStartOffset)
+  }
+  get latestLeaderEpoch(): number {
+    return this.state.epochs.latestEpoch
+  }
+  get sizeBytes(): number {
+    return this.state.segments.sizeBytes
+  }
+  get segmentCount(): number {
+    return this.state.segments.count
+  }
+  get isOffline(): boolean {
+    return this.#isOffline
+  }
+  get corruption(): LogCorruption | null {
+    return this.#corruption
+  }
+  get isTruncating(): boolean {
+    return this.#truncator.isPending
+  }
+
+  setListener(listener: LogListener): void {
+    this.#listener = listener
+  }
+
+  updateConfig(config: LogConfig): void {
+    this.state.config = config
+  }
+
+  assignTopicId(topicId: string): void {
+    if (this.#topicId === topicId) return
+    writeTopicId(this.state, topicId, false)
+    this.#topicId = topicId
+    this.syncer.markDirChanged()
+  }
+
+  append(records: Buffer, options: AppendOptions): AppendOutcome {
+    const before = this.state.logEndOffset
+    try {
+      if (this.isTruncating) throw new Error(`append to ${this.state.dir} during a truncation`)
+      if (this.#isOffline || this.isClosing)
+        return appendFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
+      if (this.#corruption !== null)
+        return appendFailure(errorCode.KAFKA_STORAGE_ERROR, this.#corruption.reason)
+      return this.#appender.append(records, options)
+    } finally {
+      if (this.state.logEndOffset === before) options.released?.()
+    }
+  }
+
+  #onWritten(appends: readonly QueuedAppend[]): void {
+    const { state } = this
+    this.#persistedBeforeWrite = this.persistedOffset
+    for (const append of appends) {
+      this.recoveryTracker.onWritten(append)
+      state.writtenOffset = append.endOffset
+    }
+    const last = appends.at(-1)
+    if (last !== undefined) this.syncer.onWritten(last.segment)
+    this.recoveryTracker.afterWrite()
+    for (const append of appends) {
+      state.environment.recentAppends.add(state, append)
+      append.released?.()
+    }
+    this.#listener.written(state.writtenOffset)
+    this.syncer.applyFlushPolicy()
+    this.syncer.maybeSync()
+  }
+
+  #onRolledBack(appends: readonly QueuedAppend[], error: DiskError): void {
+    const { state } = this
+    const first = appends[0]
+    if (first === undefined) return
+    for (const append of appends.toReversed()) {
+      for (const change of append.producerChanges.toReversed()) state.producers.undo(change)
+      append.segment.sizeBytes = append.position
+    }
+    // Sync the removal of the short write, even if the log continues in another segment. A power loss must
+    // not undo it.
+    if (first.segment.hasLog) this.syncer.onWritten(first.segment)
+    state.logEndOffset = first.endOffsetBefore
+    // On a follower, the leader may already have moved the log start offset or the high watermark past these
+    // appends.
+    state.logStartOffset = Math.min(state.logStartOffset, state.logEndOffset)
+    this.setHighWatermark(state.highWatermark)
+    state.epochs.truncateFromEnd(first.baseOffset)
+    this.recoveryTracker.onRolledBack(first.baseOffset)
+    for (const append of appends) append.released?.()
+    const { topic, partition, environment } = state
+    const { code } = error
+    environment.rollbackWarnings.warn({ topic, partition, fromOffset: first.baseOffset, code })
+    this.#failDurableWaiters(first.baseOffset)
+    this.#listener.failed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
+  }
+
+  #onDurable(offset: number): void {
+    this.recoveryTracker.onDurable()
+    this.#listener.durable(offset)
+    if (this.#durableWaiters.length === 0) return
+    const ready = this.#durableWaiters.filter((waiter) => waiter.offset <= offset)
+    this.#durableWaiters = this.#durableWaiters.filter((waiter) => waiter.offset > offset)
+    for (const waiter of ready) waiter.done(true)
+  }
+
+  #failDurableWaiters(endOffset: number): void {
+    const failed = this.#durableWaiters.filter((waiter) => waiter.offset > endOffset)
+    this.#durableWaiters = this.#durableWaiters.filter((waiter) => waiter.offset <= endOffset)
+    for (const waiter of failed) waiter.done(false)
+  }
+
+  /** Called by the log directory when it fails. Fails all pending and future operations. */
+  goOffline(error: DiskError): void {
+    if (this.#isOffline) return
+    this.#isOffline = true
+    this.syncer.stop()
+    this.#writer.abandon(error)
+    this.#failDurableWaiters(-1)
+    this.#listener.offline(error.message)
+  }
+
+  /** An error in a deleted partition directory says nothing about the log directory. */
+  #onDiskFailed(error: DiskError): void {
+    if (!this.#isRetired) this.state.environment.directoryFailed(error)
+  }
+
+  /**
+   * Disables the log of a deleted partition without notifying the listener. Its files may be moved
+   * afterwards.
+   */
+  retire(): void {
+    this.#isRetired = true
+    this.#listener = noopListener
+    this.state.epochFile.abandon()
+    this.goOffline(new DiskError('ENOENT', this.state.dir, 'the partition is deleted'))
+  }
+
+  /**
+   * Renames the partition directory, keeping files open. Returns false while I/O that uses the path is in
+   * flight. Throws `DiskError`.
+   */
+  renameDir(dir: string): boolean {
+    const { state } = this
+    if (state.epochFile.isWriting || this.syncer.isSyncing) return false
+    state.environment.disk.rename(state.dir, dir)
+    onDirRenamed(state, dir)
+    return true
+  }
+
+  #onCorruption(offset: number, reason: string): void {
+    if (this.#corruption !== null && this.#corruption.offset <= offset) return
+    this.#corruption = { offset, reason, isEndUnknown: this.#corruption?.isEndUnknown === true }
+    this.state.environment.logger.error('Log is corrupt: appends fail, and so do reads from this offset on', {
+      topic: this.topic,
+      partition: this.partition,
+      offset,
+      reason,
+    })
+  }
+
+  requestDurable(): void {
+    this.syncer.requestSync(this.state.logEndOffset)
+  }
+
+  whenDurable(done: (durable: boolean) => void): void {
+    const offset = this.state.logEndOffset
+    if (this.#isOffline) done(false)
+    else if (offset <= this.durableOffset && !this.syncer.hasUnsyncedFiles) done(true)
+    else {
+      this.#durableWaiters.push({ offset, done })
+      this.syncer.requestSync(offset, true)
+    }
+  }
+
+  setHighWatermark(offset: number): void {
+    const { state } = this
+    const clamped = Math.min(Math.max(offset, state.logStartOffset), state.logEndOffset)
+    if (clamped === state.highWatermark) return
+    state.highWatermark = clamped
+    state.producers.onHighWatermark(clamped)
+    state.environment.checkpointsChanged()
+  }
+
+  assignLeaderEpoch(leaderEpoch: number): void {
+    if (leaderEpoch > this.latestLeaderEpoch) this.state.epochs.assign(leaderEpoch, this.state.logEndOffset)
+  }
+
+  read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void {
+    this.#reader.read(fromOffset, options, done)
+  }
+
+  offsetForTimestamp(
+    timestampMs: number,
+    done: (found: TimestampedOffset | null, error: string | null) => void,
+  ): void {
+    findTimestamp(this, timestampMs, done)
+  }
+
+  offsetOfMaxTimestamp(done: (found: TimestampedOffset | null, error: string | null) => void): void {
+    findMaxTimestamp(this, done)
+  }
+
+  endOffsetForLeaderEpoch(leaderEpoch: number): EpochEndOffset {
+    return this.state.epochs.endOffsetFor(leaderEpoch, this.state.logEndOffset)
+  }
+
+  leaderEpochOf(offset: number): number {
+    return this.state.epochs.epochOf(offset)
+  }
+
+  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] {
+    const found = this.state.segments.abortedTransactions(fromOffset, upperOffset)
+    return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
+  }
+
+  beginVerification(
+    producerId: bigint,
+    producerEpoch: number,
+    baseSequence: number,
+    _supportsEpochBump: boolean,
+  ): VerificationGuard | null {
+    if (this.hasOpenTransaction(producerId, producerEpoch)) return null
+    const nowMs = this.state.environment.clock.wallMs()
+    return this.#verifications.begin(producerId, producerEpoch, baseSequence, nowMs)
+  }
+
+  activeProducers(): ProducerDescription[] {
+    return Array.from(this.state.producers.entries(), (entry) => ({
+      producerId: entry.producerId,
+      producerEpoch: entry.producerEpoch,
+      lastSequence: lastSequenceOf(entry),
+      lastTimestampMs: entry.lastTimestampMs,
+      coordinatorEpoch: entry.coordinatorEpoch,
+      currentTransactionStartOffset: entry.transactionStartOffset,
+    }))
+  }
+
+  hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean {
+    return this.state.producers.hasOpenTransaction(producerId, producerEpoch)
+  }
+
+  /** Expires idle producers and stale verifications. */
+  expireProducers(nowMs: number): number {
+    const { producerIdExpirationMs } = this.state.config
+    this.#verifications.expire(nowMs, producerIdExpirationMs)
+    return this.state.producers.expire(nowMs, producerIdExpirationMs)
+  }
+
+  truncateTo(offset: number, done: (truncated: boolean) => void): void {
+    this.#truncator.truncateTo(offset, done)
+  }
+
+  truncateFullyAndStartAt(offset: number, done: () => void): void {
+    this.#truncator.restartAt(offset, done)
+  }
+
+  /** Runs `callback` when no write or sync is in flight. The caller must prevent new appends. */
+  #whenIdle(callback: () => void): void {
+    this.#writer.whenIdle(() => this.syncer.whenIdle(callback))
+  }
+
+  deleteRecordsBefore(offset: number): boolean {
+    if (offset > this.state.highWatermark) return false
+    if (advanceLogStart(this.state, offset)) {
+      this.#listener.logStartOffsetMoved(this.state.logStartOffset)
+    }
+    return true
+  }
+
+  /** Gives a future log the start offset of the current log. */
+  setLogStart(offset: number): void {
+    advanceLogStart(this.state, Math.min(offset, this.state.logEndOffset))
+  }
+
+  roll(nowMs: number): void {
+    if (this.state.segments.active.sizeBytes === 0) return
+    this.#appender.roll(this.state.logEndOffset, nowMs, [])
+    this.recoveryTracker.afterWrite()
+  }
+
+  /** Syncs the log, writes its indexes, producer snapshot and epochs, and closes its files. */
+  close(done: () => void): void {
+    this.isClosing = true
+    this.#whenIdle(() => {
+      if (this.#isOffline) {
+        this.closeFiles()
+        done()
+        return
+      }
+      const end = (): void => {
+        this.syncer.stop()
+        this.closeFiles()
+        done()
+      }
+      const finish = (): void => {
+        if (this.#corruption === null) this.recoveryTracker.finish(end)
+        else end()
+      }
+      // A log that never had a record has nothing to lose, unless it starts above 0. Any other log must sync
+      // its truncations too, because the next startup trusts whatever it finds after a clean shutdown.
+      if (this.syncer.isUntouched && this.state.logEndOffset === 0) finish()
+      else this.whenDurable(finish)
+    })
+  }
+
+  /** The files are reopened on next use. */
+  closeFiles(): void {
+    for (const segment of this.state.segments.all) segment.closeFiles()
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Reads and writes the files beside a log's segments: producer snapshots, the leader epoch checkpoint and
+ * `partition.metadata`.
+ *
+ * Recovery can rebuild producer state and epochs from the batches, but not the topic id: without it, a new
+ * topic of the same name would adopt the data. A stale epoch checkpoint is harmful once its batches are
+ * deleted, because the log would report a false history and be truncated for it.
+ */
+import { isUuid } from '../../protocol/uuid.ts'
+import { type Disk, type DiskError, type DiskFile, joinPath } from '../../runtime/disk.ts'
+import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
+import { asSyncFailure, isTransient, toDiskError } from '../disk-errors.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
+import { type LogState, pathIn } from './log-state.ts'
+
+export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
+export const PARTITION_METADATA_FILE = 'partition.metadata'
+
+/** Not atomic. Use only for a file that nothing relies on yet, or that has a checksum. */
+function writeInPlace(disk: Disk, path: string, content: Buffer): void {
+  const file = disk.open(path, 'create')
+  try {
+    file.truncateSync(0)
+    file.writeSync([content], 0)
+  } finally {
+    file.close()
+  }
+}
+
+/**
+ * Writes the producer snapshot for `offset`. It has a checksum, so it needs no sync while its batches exist.
+ */
+export function writeSnapshot(state: LogState, offset: number, content: Buffer): void {
+  writeInPlace(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')), content)
+  state.snapshotOffset = Math.max(state.snapshotOffset, offset)
+}
+
+/** Writes a producer snapshot at the log end offset, unless one exists. */
+export function snapshotProducers(state: LogState): void {
+  if (state.snapshotOffset >= state.logEndOffset) return
+  writeSnapshot(state, state.logEndOffset, encodeProducerSnapshot(state.producers.entries()))
+}
+
+/** Returns null if the file is missing or corrupt. */
+export function readSnapshot(state: LogState, offset: number): ProducerEntry[] | null {
+  const content = readSmallFile(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')))
+  return content === null ? null : decodeProducerSnapshot(content)
+}
+
+/** Returns null if the file is missing or corrupt. Recovery then reads the epochs from the batches. */
+export function readEpochs(state: LogState): EpochStart[] | null {
+  const content = readSmallFile(state.environment.disk, pathIn(state, LEADER_EPOCH_FILE))
+  return content === null ? null : decodeEpochStarts(content)
+}
+
+/** `done` runs when the epochs are durable. Overlapping calls are serialized. */
+export function saveEpochs(state: LogState, done: (error: DiskError | null) => void): void {
+  const content = (): Buffer => {
+    state.epochs.markSaved()
+    return encodeEpochStarts(state.epochs.entries)
+  }
+  state.epochFile.replace(content, (error) => {
+    if (error !== null) state.epochs.markUnsaved()
+    done(error)
+  })
+}
+
+/**
+ * Synchronously checkpoints unsaved epochs before the batches that record them are removed. Returns false if
+ * a write is in flight. Throws `DiskError`.
+ */
+export function syncEpochs({ epochs, epochFile, environment }: LogState): boolean {
+  if (epochFile.isWriting) return false
+  if (!epochs.hasUnsavedEpoch) return true
+  replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))
+  epochs.markSaved()
+  return true
+}
+
+/**
+ * Like `syncEpochs`, but removes the file if the disk is full. A missing file is safe, and a stale one is
+ * not.
+ */
+export function syncOrDropEpochs(state: LogState): boolean {
+  try {
+    return syncEpochs(state)
+  } catch (error) {
+    if (!isTransient(toDiskError(error))) throw error
+    const { disk } = state.environment
+    disk.remove(state.epochFile.path)
+    disk.syncDirectorySync(state.dir)
+    return true
+  }
+}
+
+/** Returns null if the directory has no valid topic id. */
+export function readTopicId(disk: Disk, dir: string): string | null {
+  const content = readSmallFile(disk, joinPath(dir, PARTITION_METADATA_FILE))
+  return content === null ? null : decodePartitionMetadata(content)
+}
+
+/** A new directory (`isNew`) needs no atomic write, because the log's first sync covers this file. */
+export function writeTopicId(state: LogState, topicId: string, isNew: boolean): void {
+  const content = encodePartitionMetadata(topicId)
+  const path = pathIn(state, PARTITION_METADATA_FILE)
+  const { disk } = state.environment
+  if (isNew) writeInPlace(disk, path, content)
+  else replaceFileSync(disk, path, content)
+}
+
+/**
+ * Rewrites the topic id and the producer snapshots in place. A failed sync may have dropped their pages,
+ * which the next sync would skip. The other files are renamed into place only after a successful sync.
+ */
+export function rewriteSmallFiles({ environment, dir }: LogState): void {
+  const { disk } = environment
+  for (const { name } of disk.list(dir)) {
+    if (name !== PARTITION_METADATA_FILE && parseSegmentFileName(name)?.role !== 'snapshot') continue
+    const path = joinPath(dir, name)
+    const content = readSmallFile(disk, path)
+    if (content === null) continue
+    const file = disk.open(path, 'read-write')
+    try {
+      file.writeSync([content], 0)
+    } finally {
+      file.close()
+    }
+  }
+}
+
+/** Syncs `partition.metadata`, if it exists. */
+export function syncTopicId(state: LogState, done: (error: DiskError | null) => void): void {
+  let file: DiskFile
+  try {
+    file = state.environment.disk.open(pathIn(state, PARTITION_METADATA_FILE), 'read-write')
+  } catch (thrown) {
+    const error = toDiskError(thrown)
+    done(error.code === 'ENOENT' ? null : error)
+    return
+  }
+  file.sync((error) => {
+    file.close()
+    done(asSyncFailure(error))
+  })
+}
+
+/** The format of `partition.metadata`. Kafka writes no final newline. */
+const PARTITION_METADATA_PATTERN = /^version: 0\r?\ntopic_id: ([A-Za-z0-9_-]{22})\s*$/
+
+export function encodePartitionMetadata(topicId: string): Buffer {
+  return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
+}
+
+/** Returns the topic id, or null if the content is malformed. */
+export function decodePartitionMetadata(content: Buffer): string | null {
+  const topicId = PARTITION_METADATA_PATTERN.exec(content.toString('utf8'))?.[1]
+  return topicId !== undefined && isUuid(topicId) ? topicId : null
+}

@@ -1,0 +1,144 @@
+/**
+ * The interface between the broker and one partition's log.
+ *
+ * Offsets are safe integers, and producer ids are bigints. State changes take effect when a method returns,
+ * and the files follow in order. The log knows nothing of replication: the broker sets the high watermark,
+ * and retention and the last stable offset respect it.
+ */
+
+import type { VerificationGuard } from '../producers/transaction-verification.ts'
+import type { PayloadStreams } from '../segment/payload-streams.ts'
+import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
+import type { LogConfig } from './log-config.ts'
+import type { LogListener } from './log-listener.ts'
+import type {
+  AbortedTransaction,
+  EpochEndOffset,
+  ReadOptions,
+  ReadOutcome,
+  TimestampedOffset,
+} from './read-outcome.ts'
+
+/** A corrupt batch below the recovery point. The log serves only the records before it. */
+export interface LogCorruption {
+  /** Reads below this offset work. Appends fail until the log is truncated to this offset or lower. */
+  readonly offset: number
+  readonly reason: string
+  /** The log may have been longer than its log end offset now shows. */
+  readonly isEndUnknown: boolean
+}
+
+/** An active producer, for DescribeProducers. */
+export interface ProducerDescription {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+  /** -1 when only a marker is known. */
+  readonly lastSequence: number
+  readonly lastTimestampMs: number
+  readonly coordinatorEpoch: number
+  /** The first offset of the open transaction, or -1. */
+  readonly currentTransactionStartOffset: number
+}
+
+export interface PartitionLog {
+  readonly topic: string
+  readonly partition: number
+  /** In base64url, or null until the broker assigns it. */
+  readonly topicId: string | null
+  /** The `log.dirs` entry that holds the log. */
+  readonly directoryPath: string
+  readonly config: LogConfig
+  readonly payloads: PayloadStreams
+
+  readonly logStartOffset: number
+  /** The next offset to assign. It is ahead of `writtenOffset` while appends are queued. */
+  readonly logEndOffset: number
+  /** The offset after the last written record. Reads stop here. */
+  readonly writtenOffset: number
+  /** The offset after the last synced record. */
+  readonly durableOffset: number
+  /**
+   * The offset that counts towards the high watermark: `durableOffset` if appends wait for a sync, else
+   * `writtenOffset`.
+   */
+  readonly persistedOffset: number
+  readonly highWatermark: number
+  /** The first offset of the earliest undecided transaction, capped at the high watermark. */
+  readonly lastStableOffset: number
+  /** The epoch of the last batch or of the last `assignLeaderEpoch`, or -1. */
+  readonly latestLeaderEpoch: number
+  /** The total size of all segments. */
+  readonly sizeBytes: number
+  readonly segmentCount: number
+  readonly isOffline: boolean
+  readonly corruption: LogCorruption | null
+
+  /** Replaces the previous listener. */
+  setListener(listener: LogListener): void
+  /** Takes effect at the next append, roll or cleanup. */
+  updateConfig(config: LogConfig): void
+  /** Writes the topic id to `partition.metadata`. */
+  assignTopicId(topicId: string): void
+
+  /**
+   * Validates `records`, patches base offset, leader epoch and LogAppendTime in place, and queues the write
+   * for the end of the turn. The caller must not modify `records` before `released` is called.
+   */
+  append(records: Buffer, options: AppendOptions): AppendOutcome
+  /**
+   * Requests a sync of all appends so far, which `LogListener.durable` reports. Concurrent requests share a
+   * sync.
+   */
+  requestDurable(): void
+  /** Calls back with true when all earlier appends are durable, or with false if they never will be. */
+  whenDurable(done: (durable: boolean) => void): void
+
+  /** Clamped to [logStartOffset, logEndOffset]. */
+  setHighWatermark(offset: number): void
+  /** Records the start of a new leader's epoch. Call before the first append in that epoch. */
+  assignLeaderEpoch(leaderEpoch: number): void
+
+  /**
+   * Reads whole batches below `writtenOffset`, starting with the one that contains `fromOffset`. For recent
+   * data, `done` runs before `read` returns.
+   */
+  read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void
+  /** Finds the first record with a timestamp at or after `timestampMs`, or null. */
+  offsetForTimestamp(
+    timestampMs: number,
+    done: (found: TimestampedOffset | null, error: string | null) => void,
+  ): void
+  /** Finds the record with the largest timestamp (KIP-734), or null in an empty log. */
+  offsetOfMaxTimestamp(done: (found: TimestampedOffset | null, error: string | null) => void): void
+  /** The largest epoch at or below `leaderEpoch`, and its end offset (KIP-101, KIP-320). */
+  endOffsetForLeaderEpoch(leaderEpoch: number): EpochEndOffset
+  /** The epoch that wrote `offset`, or -1 if unknown. */
+  leaderEpochOf(offset: number): number
+  /** The aborted transactions that overlap [fromOffset, upperOffset). */
+  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[]
+
+  /** Returns null if the producer already has an open transaction here, which needs no verification. */
+  beginVerification(
+    producerId: bigint,
+    producerEpoch: number,
+    baseSequence: number,
+    supportsEpochBump: boolean,
+  ): VerificationGuard | null
+  activeProducers(): ProducerDescription[]
+  hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
+
+  /**
+   * Removes everything at and above `offset`, including producer state, epochs and index entries. The caller
+   * must not append until `done` runs, which is when the truncation is durable.
+   *
+   * `truncated` is false if there was nothing to remove, and `done` may then run synchronously. It is also
+   * false if the data to retain is corrupt: nothing is removed, and `corruption` is set.
+   */
+  truncateTo(offset: number, done: (truncated: boolean) => void): void
+  /** Removes everything and continues at `offset`. `done` is as for `truncateTo`. */
+  truncateFullyAndStartAt(offset: number, done: () => void): void
+  /** Implements DeleteRecords. Returns false if `offset` is above the high watermark. */
+  deleteRecordsBefore(offset: number): boolean
+  /** Starts a new segment at the log end offset, unless the active segment is empty. */
+  roll(nowMs: number): void
+}

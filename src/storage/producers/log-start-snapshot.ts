@@ -1,0 +1,94 @@
+/**
+ * Preserves the state of producers whose batches were deleted, in a snapshot at the log's first offset.
+ *
+ * The snapshot is synced before the batches are deleted, and again by any startup that finds it missing or
+ * possibly unsynced. Without it, a producer that continues would look new or out of order (KIP-98). A log
+ * that still has all of its batches needs no such sync.
+ */
+import { asSyncFailure, catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
+import { type LogState, pathIn } from '../log/log-state.ts'
+import { readSnapshot, writeSnapshot } from '../log/metadata-files.ts'
+import { segmentFileName } from '../segment/segment-names.ts'
+import type { ProducerEntry } from './producer-entry.ts'
+import { producersAsOf } from './producer-replay.ts'
+import { encodeProducerSnapshot } from './producer-snapshot.ts'
+
+/**
+ * Synchronously syncs a snapshot at the segment boundary `offset`, before the batches below it are deleted. A
+ * later snapshot will not do, because recovery ignores those above the recovery point. On a full disk the
+ * snapshot is skipped, since freeing space matters more. Throws `DiskError`.
+ */
+export function syncLogStartSnapshot(state: LogState, offset: number): void {
+  if (state.producers.size === 0) return
+  const saved = readSnapshot(state, offset)
+  const entries = saved ?? producersAsOf(state, offset)
+  if (entries.length === 0) return
+  try {
+    if (saved === null) writeSnapshot(state, offset, encodeProducerSnapshot(entries))
+  } catch (error) {
+    if (!isTransient(toDiskError(error))) throw error
+    return
+  }
+  syncSnapshot(state, offset)
+}
+
+function syncSnapshot(state: LogState, offset: number): void {
+  const { disk } = state.environment
+  const file = disk.open(pathIn(state, segmentFileName(offset, 'snapshot')), 'read-write')
+  const failure = catchDiskError(() => file.syncSync())
+  file.close()
+  // Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped.
+  if (failure !== null) throw asSyncFailure(failure)
+  disk.syncDirectorySync(state.dir)
+}
+
+/**
+ * Gives an empty future log the producer state that precedes its first batch, and syncs it. Throws
+ * `DiskError`.
+ */
+export function inheritProducers(future: LogState, entries: readonly ProducerEntry[]): void {
+  const offset = future.logEndOffset
+  future.producers.restore(entries, offset)
+  if (entries.length === 0) return
+  writeSnapshot(future, offset, encodeProducerSnapshot(entries))
+  syncSnapshot(future, offset)
+}
+
+/**
+ * Restores and syncs the snapshot at the first segment after an unclean shutdown. A power loss may have
+ * undone part of a segment deletion and lost that snapshot. If no snapshot is loaded, the `later` ones
+ * (newest first) provide the state. Throws `DiskError`.
+ */
+export function restoreLogStartSnapshot(state: LogState, later: readonly number[]): void {
+  const { baseOffset } = state.segments.first
+  if (baseOffset === 0) return
+  const saved = readSnapshot(state, baseOffset)
+  const entries = saved ?? deriveEntriesAt(state, baseOffset, later)
+  if (entries.length === 0) return
+  const failure = catchDiskError(() => {
+    if (saved === null) writeSnapshot(state, baseOffset, encodeProducerSnapshot(entries))
+    // The process that wrote the snapshot may have died before syncing it.
+    syncSnapshot(state, baseOffset)
+  })
+  if (failure !== null && !isTransient(failure)) throw failure
+}
+
+/** Derives the producer state at `offset` from later state, and loads it if no snapshot was loaded. */
+function deriveEntriesAt(state: LogState, offset: number, later: readonly number[]): ProducerEntry[] {
+  const hasNoSnapshot = state.snapshotOffset < 0
+  let known = [...state.producers.entries()]
+  if (hasNoSnapshot) for (const snapshot of later) known = readSnapshot(state, snapshot) ?? known
+  const entries = known.flatMap((entry) => entryBefore(entry, offset))
+  if (hasNoSnapshot) state.producers.restore(entries, offset)
+  return entries
+}
+
+/** Derives a producer's entry at `offset`. Returns none if the producer started later. */
+function entryBefore(entry: ProducerEntry, offset: number): ProducerEntry[] {
+  const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset)
+  const isOpen = entry.transactionStartOffset >= 0 && entry.transactionStartOffset < offset
+  // A producer without batches is known only from a marker, which may precede `offset`. If it does not and is
+  // truncated, its epoch is still valid, because the coordinator commits an epoch before it writes markers.
+  if (entry.batches.length > 0 && batches.length === 0 && !isOpen) return []
+  return [{ ...entry, batches, transactionStartOffset: isOpen ? entry.transactionStartOffset : -1 }]
+}

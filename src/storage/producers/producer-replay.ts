@@ -1,0 +1,145 @@
+/** Rebuilds producer state from the newest valid snapshot and the batches after it. */
+
+import { type LogState, pathIn } from '../log/log-state.ts'
+import { readSnapshot } from '../log/metadata-files.ts'
+import type { LogCorruption } from '../log/partition-log.ts'
+import type { BatchInfo } from '../segment/batch-info.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
+import { corruptionFoundBy, scanSegment } from '../segment/segment-scan.ts'
+import type { ProducerEntry } from './producer-entry.ts'
+import { type CompletedTransaction, ProducerState } from './producer-state.ts'
+import { readTransactionMarker } from './transaction-marker.ts'
+
+/** The offsets of the producer snapshots among `files`, newest first. */
+export function snapshotOffsets(
+  state: LogState,
+  files: readonly { readonly name: string }[] = state.environment.disk.list(state.dir),
+): number[] {
+  const offsets: number[] = []
+  for (const file of files) {
+    const name = parseSegmentFileName(file.name)
+    if (name?.role === 'snapshot' && name.stage === 'live') offsets.push(name.offset)
+  }
+  return offsets.sort((a, b) => b - a)
+}
+
+/**
+ * Computes the producer state at `offset` from an earlier snapshot and the batches after it. The current
+ * state will not do: it may reflect a later marker, which a truncation or a power loss can remove. Throws
+ * `DiskError`.
+ */
+export function producersAsOf(state: LogState, offset: number): ProducerEntry[] {
+  const { segments, environment } = state
+  const producers = new ProducerState()
+  let fromOffset = segments.first.baseOffset
+  for (const snapshot of snapshotOffsets(state)) {
+    const entries = snapshot < fromOffset || snapshot > offset ? null : readSnapshot(state, snapshot)
+    if (entries === null) continue
+    producers.restore(entries, snapshot)
+    fromOffset = snapshot
+    break
+  }
+  const nowMs = environment.clock.wallMs()
+  for (const segment of segments.from(fromOffset)) {
+    if (segment.baseOffset >= offset) break
+    if (segment.writtenBytes === 0) continue
+    scanSegment(segment.log, environment.buffers, {
+      startPosition: 0,
+      endPosition: segment.writtenBytes,
+      verifyFromPosition: 0,
+      offsetMin: segment.baseOffset,
+      visit: (info, chunk, at) => {
+        if (info.baseOffset >= offset) return false
+        if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
+        return true
+      },
+    })
+  }
+  return [...producers.entries()]
+}
+
+export function removeSnapshots(state: LogState, offsets: readonly number[]): void {
+  for (const offset of offsets) {
+    state.environment.disk.remove(pathIn(state, segmentFileName(offset, 'snapshot')))
+  }
+}
+
+/**
+ * Loads the newest valid snapshot at or below `offsetMax`, and returns the offset to replay from. A snapshot
+ * below the first segment is stale, because the batches after it were deleted.
+ */
+export function loadSnapshot(state: LogState, offsets: readonly number[], offsetMax: number): number {
+  const offsetMin = state.segments.first.baseOffset
+  for (const offset of offsets) {
+    if (offset > offsetMax) continue
+    const entries = offset < offsetMin ? null : readSnapshot(state, offset)
+    if (entries === null) {
+      removeSnapshots(state, [offset])
+      continue
+    }
+    state.producers.restore(entries, offset)
+    state.snapshotOffset = offset
+    return offset
+  }
+  state.producers.clear()
+  state.snapshotOffset = -1
+  return offsetMin
+}
+
+/** Applies one batch to the producer state. Returns the transaction that it completes, or null. */
+function applyBatch(
+  producers: ProducerState,
+  nowMs: number,
+  info: BatchInfo,
+  chunk: Buffer,
+  at: number,
+): CompletedTransaction | null {
+  if (!info.hasProducer) return null
+  if (!info.isControl) {
+    producers.applyBatch(info, info.baseOffset, nowMs)
+    return null
+  }
+  const marker = readTransactionMarker(chunk, at)
+  return marker === null ? null : producers.applyMarker(marker, info.baseOffset).completed
+}
+
+/**
+ * Replays the batches from `fromOffset` to the log end. Returns any corruption found, after which the
+ * producer state is incomplete.
+ *
+ * After an unclean shutdown, it also rebuilds the transaction indexes from `syncedOffset` on. Entries below
+ * that are kept, because another power loss could lose their rewritten copies.
+ */
+export function replayProducers(
+  state: LogState,
+  fromOffset: number,
+  syncedOffset = Number.POSITIVE_INFINITY,
+): LogCorruption | null {
+  const { segments, environment } = state
+  const nowMs = environment.clock.wallMs()
+  for (const segment of segments.from(fromOffset)) {
+    const { transactionIndex } = segment
+    const isLost = transactionIndex.entries.isMissing && Number.isFinite(syncedOffset)
+    const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, syncedOffset)
+    if (Number.isFinite(syncedOffset)) transactionIndex.recoverTo(abortsFrom)
+    if (segment.writtenBytes === 0) continue
+    const startPosition = fromOffset > segment.baseOffset ? segment.offsetIndex.floor(fromOffset).position : 0
+    const scanned = scanSegment(segment.log, environment.buffers, {
+      startPosition,
+      endPosition: segment.writtenBytes,
+      // Verify checksums: a corrupt batch can have a plausible header with a producer id that never existed.
+      verifyFromPosition: startPosition,
+      offsetMin: segment.baseOffset,
+      visit: (info, chunk, at) => {
+        if (info.baseOffset < fromOffset) return true
+        const completed = applyBatch(state.producers, nowMs, info, chunk, at)
+        if (completed?.isAbort === true && info.baseOffset >= abortsFrom) transactionIndex.append(completed)
+        return true
+      },
+    })
+    const corruption = corruptionFoundBy(scanned, segment, environment.buffers)
+    if (corruption !== null) return corruption
+  }
+  state.producers.onHighWatermark(state.highWatermark)
+  return null
+}

@@ -1,0 +1,278 @@
+/**
+ * The idempotent and transactional producers of one log, and its first unstable offset (KIP-98, KIP-360,
+ * KIP-890).
+ *
+ * It classifies a batch as new, duplicate or out of order. Every change can be undone in reverse order,
+ * because a write may fail and a leader change may truncate uncommitted batches. It does no I/O.
+ */
+
+import { errorCode } from '../../protocol/errors.ts'
+import { limits } from '../../runtime/limits.ts'
+import {
+  duplicateOf,
+  entryBeforeFirstBatch,
+  lastSequenceOf,
+  type ProducerBatch,
+  type ProducerEntry,
+  type RecentBatch,
+  type TransactionMarker,
+  withBatch,
+  withMarker,
+} from './producer-entry.ts'
+
+export type ProducerCheck =
+  | { readonly kind: 'append' }
+  | { readonly kind: 'duplicate'; readonly original: RecentBatch }
+  | { readonly kind: 'reject'; readonly errorCode: number; readonly message: string }
+
+/** A transaction whose marker is in the log. */
+export interface CompletedTransaction {
+  readonly producerId: bigint
+  readonly firstOffset: number
+  /** The marker's offset. */
+  readonly lastOffset: number
+  readonly isAbort: boolean
+  /**
+   * The last stable offset right after the marker, ignoring unreplicated markers. The transaction index
+   * stores it.
+   */
+  readonly lastStableOffset: number
+}
+
+/** The undo record of one `applyBatch` or `applyMarker`. */
+export interface ProducerChange {
+  /** The base offset of the batch. */
+  readonly offset: number
+  readonly producerId: bigint
+  readonly before: ProducerEntry | undefined
+  readonly completed: CompletedTransaction | null
+}
+
+const APPEND: ProducerCheck = { kind: 'append' }
+
+function reject(errorCode: number, message: string): ProducerCheck {
+  return { kind: 'reject', errorCode, message }
+}
+
+export class ProducerState {
+  readonly #entries = new Map<bigint, ProducerEntry>()
+  /** The producer of each open transaction by first offset, oldest first. */
+  #open = new Map<number, bigint>()
+  /** Completed transactions whose marker is not yet below the high watermark. */
+  readonly #unreplicated = new Set<CompletedTransaction>()
+  /** All changes from `#undoableFrom` on, oldest first. */
+  #changes: ProducerChange[] = []
+  #undoableFrom = 0
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  entry(producerId: bigint): ProducerEntry | undefined {
+    return this.#entries.get(producerId)
+  }
+
+  entries(): IterableIterator<ProducerEntry> {
+    return this.#entries.values()
+  }
+
+  /** The first offset of the earliest open or unreplicated transaction, or null. */
+  get firstUnstableOffset(): number | null {
+    let first: number | null = null
+    for (const offset of this.#open.keys()) {
+      first = offset
+      break
+    }
+    for (const completed of this.#unreplicated) {
+      if (first === null || completed.firstOffset < first) first = completed.firstOffset
+    }
+    return first
+  }
+
+  hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean {
+    const entry = this.#entries.get(producerId)
+    return entry !== undefined && entry.transactionStartOffset >= 0 && entry.producerEpoch === producerEpoch
+  }
+
+  /** Checks a client's batch without changing any state. */
+  checkBatch(batch: ProducerBatch): ProducerCheck {
+    const entry = this.#entries.get(batch.producerId)
+    if (entry === undefined) return APPEND
+    const original = duplicateOf(entry, batch)
+    if (original !== null) return { kind: 'duplicate', original }
+    if (batch.producerEpoch < entry.producerEpoch) {
+      return reject(
+        errorCode.INVALID_PRODUCER_EPOCH,
+        `Epoch of producer ${batch.producerId} is ${batch.producerEpoch}, which is smaller than the last seen epoch ${entry.producerEpoch}`,
+      )
+    }
+    if (batch.producerEpoch > entry.producerEpoch) {
+      return batch.baseSequence === 0
+        ? this.#checkTransaction(batch, entry)
+        : reject(
+            errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+            `Invalid sequence number for new epoch of producer ${batch.producerId}: ${batch.producerEpoch} (request epoch), ${batch.baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
+          )
+    }
+    const lastSequence = lastSequenceOf(entry)
+    const expected = lastSequence === 0x7fffffff ? 0 : lastSequence + 1
+    if (batch.baseSequence === expected) return this.#checkTransaction(batch, entry)
+    return reject(
+      errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+      `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${lastSequence} (current end sequence number)`,
+    )
+  }
+
+  #checkTransaction(batch: ProducerBatch, entry: ProducerEntry): ProducerCheck {
+    if (batch.isTransactional || entry.transactionStartOffset < 0) return APPEND
+    return reject(
+      errorCode.INVALID_TXN_STATE,
+      `Expected transactional write from producer ${batch.producerId} while its transaction is open`,
+    )
+  }
+
+  /** Checks a coordinator's marker without changing any state. */
+  checkMarker(marker: TransactionMarker, transactionVersion: number): ProducerCheck {
+    const entry = this.#entries.get(marker.producerId)
+    if (entry === undefined) return APPEND
+    const fenced =
+      transactionVersion >= 2
+        ? marker.producerEpoch <= entry.producerEpoch
+        : marker.producerEpoch < entry.producerEpoch
+    if (fenced) {
+      return reject(
+        errorCode.INVALID_PRODUCER_EPOCH,
+        `Epoch of producer ${marker.producerId} in the marker is ${marker.producerEpoch}, the last seen epoch ${entry.producerEpoch}`,
+      )
+    }
+    if (marker.coordinatorEpoch < entry.coordinatorEpoch) {
+      return reject(
+        errorCode.TRANSACTION_COORDINATOR_FENCED,
+        `Invalid coordinator epoch for producer ${marker.producerId}: ${marker.coordinatorEpoch} (zombie), ${entry.coordinatorEpoch} (current)`,
+      )
+    }
+    return APPEND
+  }
+
+  applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number): ProducerChange {
+    const before = this.#entries.get(batch.producerId)
+    const after = withBatch(before, batch, baseOffset, nowMs)
+    this.#entries.set(batch.producerId, after)
+    const opened = after.transactionStartOffset
+    if (opened >= 0 && opened !== before?.transactionStartOffset) this.#open.set(opened, batch.producerId)
+    return this.#recordChange({ offset: baseOffset, producerId: batch.producerId, before, completed: null })
+  }
+
+  /** The returned change includes the transaction that the marker completed, if one was open. */
+  applyMarker(marker: TransactionMarker, offset: number): ProducerChange {
+    const before = this.#entries.get(marker.producerId)
+    this.#entries.set(marker.producerId, withMarker(before, marker))
+    const firstOffset = before?.transactionStartOffset ?? -1
+    let completed: CompletedTransaction | null = null
+    if (firstOffset >= 0) {
+      this.#open.delete(firstOffset)
+      const [nextOpen] = this.#open.keys()
+      completed = {
+        producerId: marker.producerId,
+        firstOffset,
+        lastOffset: offset,
+        isAbort: marker.isAbort,
+        lastStableOffset: nextOpen ?? offset + 1,
+      }
+      this.#unreplicated.add(completed)
+    }
+    return this.#recordChange({ offset, producerId: marker.producerId, before, completed })
+  }
+
+  #recordChange(change: ProducerChange): ProducerChange {
+    this.#changes.push(change)
+    if (this.#changes.length > limits.producerChangesPerLogMax) this.#dropChangesBefore(change.offset)
+    return change
+  }
+
+  /** Drops the undo records of the batches below `offset`. */
+  #dropChangesBefore(offset: number): void {
+    const kept = this.#changes.findIndex((change) => change.offset >= offset)
+    if (kept === 0) return
+    this.#changes = kept < 0 ? [] : this.#changes.slice(kept)
+    this.#undoableFrom = offset
+  }
+
+  /** Changes must be undone newest first. */
+  undo(change: ProducerChange): void {
+    if (this.#changes.at(-1) === change) this.#changes.pop()
+    const after = this.#entries.get(change.producerId)
+    const opened = after?.transactionStartOffset ?? -1
+    const openBefore = change.before?.transactionStartOffset ?? -1
+    if (opened >= 0 && opened !== openBefore) this.#open.delete(opened)
+    const before = change.before ?? (after === undefined ? null : entryBeforeFirstBatch(after))
+    if (before === null) this.#entries.delete(change.producerId)
+    else this.#entries.set(change.producerId, before)
+    if (change.completed === null) return
+    this.#unreplicated.delete(change.completed)
+    this.#open.set(change.completed.firstOffset, change.producerId)
+    this.#open = new Map([...this.#open].sort(([a], [b]) => a - b))
+  }
+
+  /**
+   * Undoes the batches at and above `offset`. Returns false, changing nothing, if their undo records are
+   * gone. Undo records are kept for uncommitted batches, up to `producerChangesPerLogMax`.
+   */
+  truncateTo(offset: number): boolean {
+    if (offset < this.#undoableFrom) return false
+    for (const change of this.#changes.toReversed()) {
+      if (change.offset < offset) break
+      this.undo(change)
+    }
+    return true
+  }
+
+  onHighWatermark(highWatermark: number): void {
+    if (this.#changes.length > 0) this.#dropChangesBefore(highWatermark)
+    if (this.#unreplicated.size === 0) return
+    for (const completed of this.#unreplicated) {
+      if (completed.lastOffset < highWatermark) this.#unreplicated.delete(completed)
+    }
+  }
+
+  /** Removes producers that have been idle for `expirationMs` and have no open transaction. */
+  expire(nowMs: number, expirationMs: number): number {
+    let expired = 0
+    for (const entry of this.#entries.values()) {
+      if (entry.transactionStartOffset >= 0 || nowMs - entry.lastTimestampMs < expirationMs) continue
+      this.#entries.delete(entry.producerId)
+      expired++
+    }
+    return expired
+  }
+
+  /** Replaces the state with a snapshot taken at `offset`. */
+  restore(entries: Iterable<ProducerEntry>, offset: number): void {
+    this.clear()
+    this.#undoableFrom = offset
+    for (const entry of entries) this.#entries.set(entry.producerId, entry)
+    const open = [...this.#entries.values()].filter((entry) => entry.transactionStartOffset >= 0)
+    open.sort((a, b) => a.transactionStartOffset - b.transactionStartOffset)
+    for (const entry of open) this.#open.set(entry.transactionStartOffset, entry.producerId)
+  }
+
+  /** The entries as they were before `changes` (oldest first). */
+  *entriesBefore(changes: readonly ProducerChange[]): IterableIterator<ProducerEntry> {
+    const before = new Map<bigint, ProducerEntry | undefined>()
+    for (const change of changes) {
+      if (!before.has(change.producerId)) before.set(change.producerId, change.before)
+    }
+    for (const entry of this.#entries.values()) {
+      const past = before.has(entry.producerId) ? before.get(entry.producerId) : entry
+      if (past !== undefined) yield past
+    }
+  }
+
+  clear(): void {
+    this.#entries.clear()
+    this.#open.clear()
+    this.#unreplicated.clear()
+    this.#changes = []
+    this.#undoableFrom = 0
+  }
+}

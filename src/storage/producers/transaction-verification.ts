@@ -1,0 +1,72 @@
+/**
+ * Tracks transactions that wait for their coordinator to verify that they include this partition (KIP-890).
+ *
+ * A guard links the verification to the append that follows. An abort in between invalidates the guard
+ * (KAFKA-14884). A producer with an open transaction needs no verification.
+ */
+
+import { errorCode } from '../../protocol/errors.ts'
+import type { ProducerBatch } from './producer-entry.ts'
+
+export interface VerificationGuard {
+  readonly producerId: bigint
+  readonly token: number
+}
+
+interface Verification {
+  readonly guard: VerificationGuard
+  readonly startedMs: number
+  producerEpoch: number
+  /** The sequence of the first waiting append, which later ones must not overtake. */
+  lowestSequence: number
+}
+
+export class TransactionVerifications {
+  readonly #byProducer = new Map<bigint, Verification>()
+  #tokens = 0
+
+  /** Concurrent appends of one producer share a guard. */
+  begin(producerId: bigint, producerEpoch: number, baseSequence: number, nowMs: number): VerificationGuard {
+    const known = this.#byProducer.get(producerId)
+    if (known !== undefined && known.producerEpoch >= producerEpoch) {
+      if (known.producerEpoch === producerEpoch)
+        known.lowestSequence = Math.min(known.lowestSequence, baseSequence)
+      return known.guard
+    }
+    const guard = { producerId, token: ++this.#tokens }
+    this.#byProducer.set(producerId, { guard, startedMs: nowMs, producerEpoch, lowestSequence: baseSequence })
+    return guard
+  }
+
+  /** Returns an error, or null if `batch` may open its transaction under `guard`. */
+  check(
+    batch: ProducerBatch,
+    guard: VerificationGuard | null,
+  ): { errorCode: number; message: string } | null {
+    const known = this.#byProducer.get(batch.producerId)
+    if (known === undefined || guard === null || known.guard.token !== guard.token) {
+      return {
+        errorCode: errorCode.INVALID_TXN_STATE,
+        message: 'Record was not part of an ongoing transaction',
+      }
+    }
+    if (batch.producerEpoch === known.producerEpoch && batch.baseSequence > known.lowestSequence) {
+      return {
+        errorCode: errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        message: `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${known.lowestSequence} (earliest seen sequence)`,
+      }
+    }
+    return null
+  }
+
+  /** Invalidates the guard once the transaction is open or has ended. */
+  end(producerId: bigint): void {
+    this.#byProducer.delete(producerId)
+  }
+
+  expire(nowMs: number, expirationMs: number): void {
+    for (const [producerId, verification] of this.#byProducer) {
+      if (nowMs - verification.startedMs >= expirationMs) this.#byProducer.delete(producerId)
+    }
+  }
+}

@@ -1,0 +1,245 @@
+/**
+ * Creates a log, or loads one from its partition directory: resolves leftover files, reads the metadata files
+ * and runs recovery.
+ */
+
+import { joinPath } from '../../runtime/disk.ts'
+import { AtomicFile } from '../atomic-file.ts'
+import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
+import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
+import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
+import { Log } from '../log/log.ts'
+import type { LogConfig } from '../log/log-config.ts'
+import type { LogEnvironment } from '../log/log-environment.ts'
+import type { LogState } from '../log/log-state.ts'
+import {
+  LEADER_EPOCH_FILE,
+  PARTITION_METADATA_FILE,
+  readEpochs,
+  readTopicId,
+  rewriteSmallFiles,
+  writeTopicId,
+} from '../log/metadata-files.ts'
+import { snapshotOffsets } from '../producers/producer-replay.ts'
+import { ProducerState } from '../producers/producer-state.ts'
+import { PooledFile } from '../segment/open-files.ts'
+import { Segment, type SegmentFiles } from '../segment/segment.ts'
+import { SegmentList } from '../segment/segment-list.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
+import { scanSegment } from '../segment/segment-scan.ts'
+import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
+import { earliestCorruption, type RecoveryInput, recoverLog, repairFirstEpoch } from './log-recovery.ts'
+import { rewriteTail } from './tail-rewrite.ts'
+
+export interface LogIdentity {
+  readonly topic: string
+  readonly partition: number
+  /** The path of the partition directory. */
+  readonly folder: string
+}
+
+/** The log's entries in the checkpoint files. */
+export interface LogCheckpoints extends RecoveryInput {
+  /** Null means the base offset of the first segment. */
+  readonly logStartOffset: number | null
+  /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
+  readonly highWatermark: number | null
+  /** A sync failed in this log directory, so the data above the recovery point must be rewritten. */
+  readonly rewritesTail: boolean
+}
+
+/**
+ * Creates the directory and an empty segment at `startOffset`, without syncing them. `hasStaleCheckpoints`
+ * means that the checkpoint files may have entries of an earlier log with this name.
+ */
+export function createLog(
+  environment: LogEnvironment,
+  identity: LogIdentity,
+  config: LogConfig,
+  topicId: string | null,
+  startOffset = 0,
+  hasStaleCheckpoints = false,
+): Log {
+  environment.disk.makeDirectory(identity.folder)
+  // Create the marker first, so that it survives any power loss that another file survives.
+  if (hasStaleCheckpoints) markAsNew(environment.disk, identity.folder)
+  const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
+  segment.createFile()
+  const state = newState(environment, identity, config, [segment])
+  state.logStartOffset = startOffset
+  state.logEndOffset = startOffset
+  state.writtenOffset = startOffset
+  state.highWatermark = startOffset
+  state.hasNewMarker = hasStaleCheckpoints
+  if (topicId !== null) writeTopicId(state, topicId, true)
+  return new Log({
+    state,
+    wasClean: true,
+    durableOffset: 0,
+    recoveryPoint: 0,
+    isDirNew: true,
+    corruption: null,
+    topicId,
+  })
+}
+
+const NO_CHECKPOINTS = {
+  recoveryPoint: 0,
+  cleanedOffset: -1,
+  logStartOffset: null,
+  highWatermark: null,
+} as const
+
+/**
+ * Loads a log. An empty directory is an empty log. If the directory is marked as deleted, removes it and
+ * returns null. Throws `DiskError`.
+ */
+export function openLog(
+  environment: LogEnvironment,
+  identity: LogIdentity,
+  config: LogConfig,
+  checkpointed: LogCheckpoints,
+): Log | null {
+  const files = resolveLeftoverFiles(environment, identity)
+  const has = (name: string): boolean => files.some((file) => file.name === name)
+  const topicId = has(PARTITION_METADATA_FILE) ? readTopicId(environment.disk, identity.folder) : null
+  if (topicId === DELETED_TOPIC_ID) {
+    removeMarkedDir(environment.disk, identity.folder)
+    return null
+  }
+  // After a power loss, only the directory of a new log may remain, without its marker.
+  const isEmptyDir = files.length === 0 && !checkpointed.wasClean
+  if (isEmptyDir) markAsNew(environment.disk, identity.folder)
+  const isMarked = isEmptyDir || has(NEW_LOG_FILE)
+  const checkpoints =
+    isMarked && !checkpointed.wasClean ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
+  const segmentFiles = segmentsIn(files)
+  const segments = segmentFiles.map((segment) => new Segment(environment.files, identity.folder, segment))
+  if (segments.length === 0) {
+    const startOffset = checkpoints.logStartOffset ?? 0
+    const fresh = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
+    fresh.createFile()
+    segments.push(fresh)
+  }
+  const state = newState(environment, identity, config, segments)
+  // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
+  // crash.
+  state.hasNewMarker = isMarked
+  const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
+  if (epochs !== null) state.epochs.load(epochs)
+  state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
+  const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
+  state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
+  const corruption = earliestCorruption(recovered.corruption, repairFirstEpoch(state))
+  state.epochs.truncateFromStart(state.logStartOffset)
+  const durableOffset = checkpoints.wasClean
+    ? recovered.endOffset
+    : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
+  if (checkpoints.rewritesTail && corruption === null) rewriteTail(state, durableOffset)
+  if (checkpoints.rewritesTail) rewriteSmallFiles(state)
+  const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
+  state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
+  state.producers.onHighWatermark(state.highWatermark)
+  return new Log({
+    state,
+    wasClean: checkpoints.wasClean,
+    durableOffset,
+    // Do not lower the recovery point of a corrupt log: the next startup would truncate the corruption as a
+    // torn tail.
+    recoveryPoint: corruption === null ? durableOffset : (checkpoints.recoveryPoint ?? durableOffset),
+    isDirNew: segmentFiles.length === 0,
+    corruption,
+    topicId,
+  })
+}
+
+function newState(
+  environment: LogEnvironment,
+  identity: LogIdentity,
+  config: LogConfig,
+  segments: readonly Segment[],
+): LogState {
+  return {
+    environment,
+    topic: identity.topic,
+    partition: identity.partition,
+    dir: identity.folder,
+    config,
+    segments: new SegmentList(segments),
+    epochs: new LeaderEpochCache(),
+    epochFile: new AtomicFile(environment.disk, joinPath(identity.folder, LEADER_EPOCH_FILE)),
+    producers: new ProducerState(),
+    logStartOffset: 0,
+    logEndOffset: 0,
+    writtenOffset: 0,
+    highWatermark: 0,
+    snapshotOffset: -1,
+    hasNewMarker: false,
+    hasTailReader: false,
+    truncationCount: 0,
+  }
+}
+
+function listFiles(environment: LogEnvironment, dir: string): FileInfo[] {
+  const files: FileInfo[] = []
+  for (const { name, kind } of environment.disk.list(dir)) {
+    if (kind !== 'file') continue
+    const needsStatus = name.endsWith('.log') || name.endsWith('.log.swap')
+    const status = needsStatus ? environment.disk.status(joinPath(dir, name)) : null
+    files.push({ name, sizeBytes: status?.sizeBytes ?? 0, modifiedMs: status?.modifiedMs ?? 0 })
+  }
+  return files
+}
+
+/** Finishes interrupted deletions and swaps, and lists the remaining files. */
+function resolveLeftoverFiles(environment: LogEnvironment, identity: LogIdentity): FileInfo[] {
+  const dir = identity.folder
+  const files = listFiles(environment, dir)
+  const swapEnds = completeSwaps(files).map((offset) => swapEnd(environment, dir, files, offset))
+  const { steps } = planLeftoverFiles(files, swapEnds)
+  if (steps.length === 0) return files
+  for (const step of steps) {
+    if (step.kind === 'remove') environment.disk.remove(joinPath(dir, step.name))
+    else environment.disk.rename(joinPath(dir, step.from), joinPath(dir, step.to))
+  }
+  environment.disk.syncDirectorySync(dir)
+  return listFiles(environment, dir)
+}
+
+function swapEnd(
+  environment: LogEnvironment,
+  dir: string,
+  files: readonly FileInfo[],
+  baseOffset: number,
+): SwapEnd {
+  const name = `${segmentFileName(baseOffset, 'log')}.swap`
+  const file = new PooledFile(environment.files, joinPath(dir, name))
+  const { nextOffset } = scanSegment(file, environment.buffers, {
+    startPosition: 0,
+    endPosition: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
+    verifyFromPosition: Number.POSITIVE_INFINITY,
+    offsetMin: baseOffset,
+    visit: () => true,
+  })
+  file.close()
+  return { baseOffset, nextOffset }
+}
+
+function segmentsIn(files: readonly FileInfo[]): SegmentFiles[] {
+  const names = new Set(files.map((file) => file.name))
+  const segments: SegmentFiles[] = []
+  for (const file of files) {
+    const parsed = parseSegmentFileName(file.name)
+    if (parsed === null || parsed.role !== 'log' || parsed.stage !== 'live') continue
+    segments.push({
+      baseOffset: parsed.offset,
+      sizeBytes: file.sizeBytes,
+      hasLog: true,
+      hasIndex: names.has(segmentFileName(parsed.offset, 'index')),
+      hasTimeIndex: names.has(segmentFileName(parsed.offset, 'timeindex')),
+      hasTransactionIndex: names.has(segmentFileName(parsed.offset, 'txnindex')),
+      modifiedMs: file.modifiedMs,
+    })
+  }
+  return segments.sort((a, b) => a.baseOffset - b.baseOffset)
+}

@@ -1,0 +1,389 @@
+/**
+ * Finds the end of a log at startup. After an unclean shutdown, validates the batches from the recovery point
+ * on, and rebuilds the indexes, leader epochs and producer state.
+ */
+
+import type { EpochStart } from '../checkpoint-format.ts'
+import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
+import type { LogState } from '../log/log-state.ts'
+import type { LogCorruption } from '../log/partition-log.ts'
+import { restoreLogStartSnapshot } from '../producers/log-start-snapshot.ts'
+import { loadSnapshot, removeSnapshots, replayProducers } from '../producers/producer-replay.ts'
+import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
+import { rebuildIndexes } from '../segment/index-repair.ts'
+import type { OffsetPosition } from '../segment/offset-index.ts'
+import type { Segment } from '../segment/segment.ts'
+import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
+import {
+  corruptionFoundBy,
+  type ScanResult,
+  scanHeaders,
+  scanSegment,
+  validPrefixEnd,
+} from '../segment/segment-scan.ts'
+import { classifyFault, recoveryStartOffset, type ShutdownState } from './recovery-policy.ts'
+
+export interface RecoveryInput extends ShutdownState {
+  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
+  readonly cleanedOffset: number
+}
+
+export interface RecoveredLog {
+  readonly endOffset: number
+  readonly corruption: LogCorruption | null
+}
+
+/** Returns the corruption with the lower offset, because nothing after it is served. */
+export function earliestCorruption(
+  one: LogCorruption | null,
+  other: LogCorruption | null,
+): LogCorruption | null {
+  if (one === null || other === null) return one ?? other
+  return {
+    ...(other.offset < one.offset ? other : one),
+    isEndUnknown: one.isEndUnknown || other.isEndUnknown,
+  }
+}
+
+/**
+ * Sets the log end offset, the leader epochs and the producer state. `epochsKnown` is false if the epoch
+ * checkpoint was missing or torn. `snapshots` are the producer snapshot offsets, newest first. Throws
+ * `DiskError`.
+ */
+export function recoverLog(
+  state: LogState,
+  shutdown: RecoveryInput,
+  epochsKnown: boolean,
+  snapshots: readonly number[],
+): RecoveredLog {
+  const checkedFrom = recoveryStartOffset(shutdown, state.segments.first.baseOffset)
+  let corruption: LogCorruption | null = null
+  if (checkedFrom !== null) {
+    const savedEpochs = new LeaderEpochCache(epochsKnown ? state.epochs.entries : [])
+    corruption = recoverTail(state, shutdown, checkedFrom, savedEpochs)
+  }
+  rebuildMissingIndexes(state)
+  const end = findEnd(state)
+  corruption ??= end.corruption
+  const recoveryPoint = shutdown.wasClean ? null : shutdown.recoveryPoint
+  if (corruption === null && recoveryPoint !== null && end.offset < recoveryPoint) {
+    corruption = {
+      offset: validPrefixEnd(state.segments.active, state.environment.buffers),
+      reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
+      isEndUnknown: true,
+    }
+  }
+  if (corruption !== null && end.corruption !== null) corruption = { ...corruption, isEndUnknown: true }
+  state.logEndOffset = end.offset
+  state.writtenOffset = end.offset
+  corruption = earliestCorruption(corruption, recoverEpochs(state, end, epochsKnown))
+  // Keep an epoch that starts at the log end offset and has no records yet.
+  state.epochs.truncateFromEnd(end.offset + 1)
+  removeSnapshotsAbove(state, snapshots, end.offset)
+  corruption = earliestCorruption(corruption, recoverProducers(state, snapshots, end.offset, checkedFrom))
+  return { endOffset: end.offset, corruption }
+}
+
+/**
+ * Brings the epochs up to the log end. A checkpoint that merely lags is kept, because it is the only record
+ * of epochs whose batches are compacted or corrupt. A checkpoint from before a truncation may contain removed
+ * epochs, and is discarded. Returns any corruption found, since an epoch may have started there.
+ */
+function recoverEpochs(state: LogState, end: LogEnd, areKnown: boolean): LogCorruption | null {
+  const { epochs, segments } = state
+  if (end.offset === segments.first.baseOffset) return null
+  const savedEpoch = epochs.epochOf(end.offset - 1)
+  if (areKnown && (end.lastEpoch < 0 || savedEpoch === end.lastEpoch)) return null
+  if (savedEpoch > end.lastEpoch) epochs.clear()
+  return replayEpochs(state)
+}
+
+/**
+ * These snapshots describe lost batches. Sync their removal, so that they cannot reappear beside new appends.
+ */
+function removeSnapshotsAbove(state: LogState, snapshots: readonly number[], endOffset: number): void {
+  const lost = snapshots.filter((offset) => offset > endOffset)
+  if (lost.length === 0) return
+  removeSnapshots(state, lost)
+  state.environment.disk.syncDirectorySync(state.dir)
+}
+
+/**
+ * Rebuilds the producer state, and the transaction indexes from `checkedFrom` on. Returns any corruption
+ * found.
+ */
+function recoverProducers(
+  state: LogState,
+  snapshots: readonly number[],
+  endOffset: number,
+  checkedFrom: number | null,
+): LogCorruption | null {
+  const syncedOffset = checkedFrom ?? endOffset
+  const usable = snapshots.filter((offset) => offset <= syncedOffset)
+  const from = loadSnapshot(state, usable, endOffset)
+  if (checkedFrom !== null)
+    restoreLogStartSnapshot(
+      state,
+      snapshots.filter((offset) => offset > syncedOffset && offset <= endOffset),
+    )
+  // After an unclean shutdown, a transaction index may have entries for lost markers.
+  const isKnown = from >= endOffset && checkedFrom === null
+  return isKnown ? null : replayProducers(state, from, checkedFrom ?? undefined)
+}
+
+/**
+ * Validates and reindexes every segment from `checkedFrom` on. Truncates a torn tail, or returns the
+ * corruption.
+ */
+function recoverTail(
+  state: LogState,
+  shutdown: RecoveryInput,
+  checkedFrom: number,
+  savedEpochs: LeaderEpochCache,
+): LogCorruption | null {
+  const { segments } = state
+  // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
+  let index = Math.max(0, segments.indexOf(checkedFrom - 1))
+  let nextOffset = segments.at(index)?.baseOffset ?? 0
+  for (let segment = segments.at(index); segment !== undefined; segment = segments.at(++index)) {
+    const isLastSegment = index === segments.count - 1
+    // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
+    // cleaner leaves such gaps), or if the previous segment's index could not have held the missing offsets.
+    const gapsUpTo = Math.max(checkedFrom, shutdown.cleanedOffset)
+    const exceedsIndexRange = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
+    const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || exceedsIndexRange
+    const scanned: ScanResult =
+      follows && segment.baseOffset >= nextOffset
+        ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, savedEpochs)
+        : {
+            endPosition: 0,
+            nextOffset,
+            fault: `segment ${segment.baseOffset} does not follow offset ${nextOffset}`,
+          }
+    nextOffset = Math.max(scanned.nextOffset, segment.baseOffset)
+    if (scanned.fault === null) {
+      if (!isLastSegment) segment.seal()
+      continue
+    }
+    const fault = { offset: scanned.nextOffset, reason: scanned.fault, isLastSegment }
+    if (classifyFault(shutdown, fault).kind === 'corruption')
+      return corruptionFoundBy(scanned, segment, state.environment.buffers)
+    truncateTornTail(state, index, scanned)
+    return null
+  }
+  return null
+}
+
+/** Validates and reindexes a segment from its last trusted index entry on. */
+function recoverSegment(
+  state: LogState,
+  segment: Segment,
+  checkedFrom: number,
+  cleanedOffset: number,
+  savedEpochs: LeaderEpochCache,
+): ScanResult {
+  const startPosition = trustedPosition(state, segment, checkedFrom)
+  if (startPosition === 0) segment.resetIndexes()
+  // When the scan starts at an index entry, the expected offset of the first batch is unknown.
+  let expected = startPosition === 0 ? segment.baseOffset : Number.POSITIVE_INFINITY
+  let missingFrom = -1
+  let epochFault: string | null = null
+  // Compaction leaves gaps, and the topic config may not be known yet. So a gap proves loss only in an active
+  // segment that was never cleaned. Truncation can make a cleaned segment active again, hence the offset
+  // check.
+  const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
+  const gapMeansLoss = !state.config.compacts && isUncleaned
+  const scanned = scanSegment(segment.log, state.environment.buffers, {
+    startPosition,
+    endPosition: segment.writtenBytes,
+    verifyFromPosition: startPosition,
+    offsetMin: segment.baseOffset,
+    visit: (info) => {
+      // The recovery point was once the log end offset, so some batch must end there.
+      if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
+      if (gapMeansLoss && missingFrom >= 0) return false
+      if (info.baseOffset < checkedFrom) epochFault = epochFaultOf(savedEpochs, info)
+      if (epochFault !== null) return false
+      expected = nextOffsetOf(info)
+      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
+      recoverEpoch(state, info)
+      return true
+    },
+  })
+  segment.verifiedBytes = startPosition === 0 ? scanned.endPosition : 0
+  const fault = scanned.fault ?? epochFault
+  // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.
+  // Report the fault at the gap, so that it is not mistaken for a torn tail.
+  if (missingFrom < 0 || (!gapMeansLoss && fault === null)) return { ...scanned, fault }
+  return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
+}
+
+/**
+ * Checks the leader epoch of a durable batch, which its checksum does not cover. An epoch is checkpointed
+ * before the recovery point passes its first batch, so a batch cannot have a higher epoch than the
+ * checkpoint. It can have a lower one, if the checkpoint holds an epoch in which nothing was written.
+ */
+function epochFaultOf(saved: LeaderEpochCache, { baseOffset, leaderEpoch }: BatchInfo): string | null {
+  const savedEpoch = saved.epochOf(baseOffset)
+  return savedEpoch >= 0 && leaderEpoch > savedEpoch
+    ? `leader epoch ${leaderEpoch} at ${baseOffset}, not ${savedEpoch}`
+    : null
+}
+
+/** Keeps the checkpointed epochs of compacted batches, unless this batch contradicts them. */
+function recoverEpoch({ epochs }: LogState, info: BatchInfo): void {
+  const { baseOffset, leaderEpoch } = info
+  if (epochs.epochOf(nextOffsetOf(info) - 1) === leaderEpoch) return
+  epochs.truncateFromEnd(baseOffset)
+  epochs.removeEpochsAbove(leaderEpoch)
+  if (leaderEpoch > epochs.latestEpoch) epochs.assign(leaderEpoch, baseOffset)
+}
+
+/**
+ * The position of the last index entry below the recovery point, or 0 if the indexes are not valid up to
+ * there. The entry must not be past the end of the time index, which may have lost entries that the offset
+ * index kept.
+ */
+function trustedPosition(state: LogState, segment: Segment, checkedFrom: number): number {
+  const { offsetIndex, timeIndex } = segment
+  if (checkedFrom <= segment.baseOffset || !offsetIndex.entries.exists || !timeIndex.entries.exists) return 0
+  if (!offsetIndex.isValid(segment.writtenBytes) || !timeIndex.isValid(Number.POSITIVE_INFINITY)) return 0
+  const lastTimeEntry = timeIndex.last
+  if (lastTimeEntry === null) return 0
+  const floor = offsetIndex.floor(Math.min(checkedFrom - 1, lastTimeEntry.offset))
+  if (floor.position === 0 || !isBatchOf(state, segment, floor)) return 0
+  // Keep the entry itself, so that reindexing continues from it as the original appends did.
+  offsetIndex.truncateTo(floor.offset + 1)
+  timeIndex.truncateTo(floor.offset + 1)
+  return floor.position
+}
+
+/**
+ * Whether the entry points to a valid batch that contains its offset. A crash may have undone a truncation in
+ * the index only.
+ */
+function isBatchOf(state: LogState, segment: Segment, entry: OffsetPosition): boolean {
+  let matches = false
+  const scanned = scanSegment(segment.log, state.environment.buffers, {
+    startPosition: entry.position,
+    endPosition: segment.writtenBytes,
+    verifyFromPosition: entry.position,
+    offsetMin: segment.baseOffset,
+    visit: (info) => {
+      matches = info.baseOffset <= entry.offset && entry.offset < nextOffsetOf(info)
+      return false
+    },
+  })
+  return scanned.fault === null && matches
+}
+
+/** Truncates the segment before the torn batch and deletes all later segments. */
+function truncateTornTail(state: LogState, index: number, scanned: ScanResult): void {
+  const { segments, environment } = state
+  const segment = segments.at(index)
+  if (segment === undefined) return
+  environment.logger.warn('Truncated a torn log tail after an unclean shutdown', {
+    topic: state.topic,
+    partition: state.partition,
+    offset: scanned.nextOffset,
+    bytes: segment.writtenBytes - scanned.endPosition,
+    reason: scanned.fault ?? '',
+  })
+  let later = segments.all.slice(index + 1)
+  if (scanned.endPosition === 0 && index > 0) later = segments.all.slice(index)
+  else {
+    // Only complete batches were indexed, so the max timestamp is still right. The sparse index may not have
+    // it yet.
+    const { maxTimestampMs, offsetOfMaxTimestamp } = segment
+    segment.truncateFile(scanned.endPosition)
+    segment.truncateIndexes(scanned.nextOffset)
+    segment.raiseMaxTimestamp(maxTimestampMs, offsetOfMaxTimestamp)
+  }
+  if (later.length === 0) return
+  segments.removeAll(new Set(later))
+  // Keep the snapshot at the new log end. After retention, it may be the only record of the producers.
+  state.snapshotOffset = scanned.nextOffset
+  deleteSegmentFiles(state, later)
+  environment.disk.syncDirectorySync(state.dir)
+}
+
+interface LogEnd {
+  readonly offset: number
+  /** The epoch of the last batch, or -1 if the active segment is empty. */
+  readonly lastEpoch: number
+  readonly corruption: LogCorruption | null
+}
+
+/** A crash between the renames of a swap can leave a segment without indexes. */
+function rebuildMissingIndexes(state: LogState): void {
+  for (const segment of state.segments.all) {
+    if (segment.writtenBytes === 0) continue
+    const isLarge = segment.writtenBytes > state.config.indexIntervalBytes
+    const lacksIndex = isLarge && segment.offsetIndex.entries.isMissing
+    if (lacksIndex || segment.timeIndex.entries.isMissing) rebuildIndexes(state, segment)
+  }
+}
+
+/** Finds the log end by scanning the active segment from its last index entry. */
+function findEnd(state: LogState): LogEnd {
+  const { active } = state.segments
+  if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, corruption: null }
+  const last = active.offsetIndex.last
+  const isPlausible = last !== null && last.position > 0 && last.position < active.writtenBytes
+  let lastEpoch = -1
+  const recordEpoch = ({ leaderEpoch }: BatchInfo): boolean => {
+    lastEpoch = leaderEpoch
+    return true
+  }
+  const { buffers } = state.environment
+  let scanned = scanHeaders(active, buffers, isPlausible ? last.position : 0, recordEpoch)
+  if (scanned.fault !== null && isPlausible) {
+    rebuildIndexes(state, active)
+    scanned = scanHeaders(active, buffers, 0, recordEpoch)
+  }
+  const { nextOffset: offset, fault: reason } = scanned
+  if (reason === null) return { offset, lastEpoch, corruption: null }
+  const corruption = { offset: validPrefixEnd(active, buffers), reason, isEndUnknown: true }
+  return { offset, lastEpoch, corruption }
+}
+
+/**
+ * Repairs epochs that start after the first batch. That happens if they were checkpointed for a log start
+ * offset that was not. Returns any corruption found.
+ */
+export function repairFirstEpoch(state: LogState): LogCorruption | null {
+  const first = state.epochs.entries[0]
+  if (first === undefined || first.startOffset <= state.logStartOffset) return null
+  const segment = state.segments.at(Math.max(0, state.segments.indexOf(state.logStartOffset)))
+  if (segment === undefined) return null
+  const missing: EpochStart[] = []
+  scanHeaders(
+    segment,
+    state.environment.buffers,
+    segment.offsetIndex.floor(state.logStartOffset).position,
+    (info) => {
+      const { baseOffset: startOffset, leaderEpoch: epoch } = info
+      if (startOffset < first.startOffset) missing.push({ epoch, startOffset })
+      return missing.length === 0 && nextOffsetOf(info) <= state.logStartOffset
+    },
+  )
+  const [batch] = missing
+  if (batch === undefined) return null
+  if (batch.epoch !== first.epoch) return replayEpochs(state)
+  state.epochs.extendToStart(batch.startOffset)
+  return null
+}
+
+/** Rebuilds the epochs from the batches, from the log start offset on. Returns any corruption found. */
+function replayEpochs(state: LogState): LogCorruption | null {
+  const { segments, environment, logStartOffset } = state
+  let corruption: LogCorruption | null = null
+  for (const segment of segments.from(logStartOffset)) {
+    const scanned = scanHeaders(segment, environment.buffers, 0, (info) => {
+      recoverEpoch(state, info)
+      return true
+    })
+    corruption ??= corruptionFoundBy(scanned, segment, environment.buffers)
+  }
+  return corruption
+}

@@ -1,0 +1,82 @@
+/** Verifies a segment's time index against its batches, and rebuilds the offset and time indexes. */
+import { DiskError } from '../../runtime/disk.ts'
+import type { LogState } from '../log/log-state.ts'
+import { nextOffsetOf } from './batch-info.ts'
+import type { Segment } from './segment.ts'
+import { scanHeaders } from './segment-scan.ts'
+import type { TimestampOffset } from './time-index.ts'
+
+/**
+ * Whether the batch at the entry's offset has the entry's timestamp. Indexes have no checksum. Throws
+ * `DiskError`.
+ */
+export function matchesBatch(state: LogState, segment: Segment, entry: TimestampOffset): boolean {
+  let matches = false
+  scanHeaders(
+    segment,
+    state.environment.buffers,
+    segment.offsetIndex.floor(entry.offset).position,
+    (info) => {
+      if (nextOffsetOf(info) <= entry.offset) return true
+      matches = info.baseOffset <= entry.offset && info.maxTimestampMs === entry.timestampMs
+      return false
+    },
+  )
+  return matches
+}
+
+/**
+ * Whether the segment's max timestamp, which retention uses, matches its batches. Checks the whole time index
+ * and the batches after the last offset index entry, because both indexes may end at a corrupt batch.
+ * Scanning from the last time index entry instead could read the whole segment. Throws `DiskError`.
+ */
+export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
+  const { last } = segment.timeIndex
+  if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
+  if (!matchesBatch(state, segment, last)) return false
+  let isLargest = true
+  const from = segment.offsetIndex.last?.position ?? 0
+  const scanned = scanHeaders(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
+    isLargest = maxTimestampMs <= segment.maxTimestampMs
+    return isLargest
+  })
+  return isLargest && scanned.fault === null
+}
+
+/**
+ * The max timestamp of a non-empty segment. The last entry of a time index from before startup is verified
+ * once. If it is wrong, both indexes are rebuilt. Throws `DiskError`.
+ */
+export function verifiedMaxTimestampMs(state: LogState, segment: Segment): number {
+  if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) {
+    const { last } = segment.timeIndex
+    const matches = last !== null && matchesBatch(state, segment, last)
+    // Postpone a rebuild while appends are queued, because the new index would miss them.
+    if (matches || state.writtenOffset === state.logEndOffset) segment.isTimeIndexVerified = true
+    if (!matches && segment.isTimeIndexVerified) rebuildIndexes(state, segment)
+  }
+  return segment.maxTimestampMs
+}
+
+/**
+ * Scans the whole segment. Returns false if it is corrupt or unreadable. For the records after a corrupt
+ * batch, the file's modification time serves as the max timestamp.
+ */
+export function rebuildIndexes(state: LogState, segment: Segment): boolean {
+  const isSealed = segment !== state.segments.active
+  try {
+    segment.resetIndexes()
+    const scanned = scanHeaders(segment, state.environment.buffers, 0, (info) => {
+      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
+      return true
+    })
+    if (scanned.fault !== null)
+      segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
+    if (isSealed) segment.seal()
+    state.environment.logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
+    return scanned.fault === null
+  } catch (error) {
+    if (error instanceof DiskError) return false
+    throw error
+  }
+}

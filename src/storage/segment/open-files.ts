@@ -1,0 +1,140 @@
+/**
+ * Limits the number of open segment files, so that ten thousand partitions do not need thirty thousand
+ * descriptors.
+ *
+ * Files are opened on first use and evicted by the second-chance algorithm. A file with asynchronous I/O in
+ * flight is never closed.
+ */
+import { type Disk, DiskError, type DiskFile, type OpenMode } from '../../runtime/disk.ts'
+import { asSyncFailure, toDiskError } from '../disk-errors.ts'
+
+export class OpenFiles {
+  readonly disk: Disk
+  readonly #filesMax: number
+  readonly #open = new Set<PooledFile>()
+
+  constructor(disk: Disk, filesMax: number) {
+    this.disk = disk
+    this.#filesMax = filesMax
+  }
+
+  get openCount(): number {
+    return this.#open.size
+  }
+
+  /**
+   * Evicts a file if the limit is reached. If the process is out of descriptors, closes half of the files and
+   * retries once.
+   */
+  open(file: PooledFile, mode: OpenMode): DiskFile {
+    if (this.#open.size >= this.#filesMax) this.#closeIdle(this.#open.size - this.#filesMax + 1)
+    let handle: DiskFile
+    try {
+      handle = this.disk.open(file.path, mode)
+    } catch (error) {
+      if (!(error instanceof DiskError) || (error.code !== 'EMFILE' && error.code !== 'ENFILE')) throw error
+      this.#closeIdle(Math.ceil(this.#open.size / 2))
+      handle = this.disk.open(file.path, mode)
+    }
+    this.#open.add(file)
+    return handle
+  }
+
+  forget(file: PooledFile): void {
+    this.#open.delete(file)
+  }
+
+  #closeIdle(count: number): void {
+    let left = count
+    for (let stepsLeft = this.#open.size * 2; stepsLeft > 0 && left > 0; stepsLeft--) {
+      const [file] = this.#open
+      if (file === undefined) return
+      if (file.hasSecondChance()) {
+        this.#open.delete(file)
+        this.#open.add(file)
+      } else {
+        file.close()
+        left--
+      }
+    }
+  }
+}
+
+/** A file that is opened on demand. */
+export class PooledFile {
+  #path: string
+  readonly #files: OpenFiles
+  #handle: DiskFile | null = null
+  #pins = 0
+  #isRecentlyUsed = false
+  #closesWhenUnpinned = false
+
+  constructor(files: OpenFiles, path: string) {
+    this.#files = files
+    this.#path = path
+  }
+
+  get path(): string {
+    return this.#path
+  }
+
+  /** Opens the existing file. The handle is valid only for synchronous calls in this turn. */
+  use(): DiskFile {
+    this.#isRecentlyUsed = true
+    return (this.#handle ??= this.#files.open(this, 'read-write'))
+  }
+
+  /** Like `use`, but creates a missing file. */
+  useOrCreate(): DiskFile {
+    this.#isRecentlyUsed = true
+    return (this.#handle ??= this.#files.open(this, 'create'))
+  }
+
+  /** Like `use`, for asynchronous calls. The file stays open until `unpin`. */
+  pin(): DiskFile {
+    const handle = this.use()
+    this.#pins++
+    return handle
+  }
+
+  unpin(): void {
+    this.#pins--
+    if (this.#pins === 0 && this.#closesWhenUnpinned) this.close()
+  }
+
+  /** A failed sync is reported as fatal. A failure to open the file keeps its own error code. */
+  sync(done: (error: DiskError | null) => void): void {
+    let handle: DiskFile
+    try {
+      handle = this.pin()
+    } catch (error) {
+      done(toDiskError(error))
+      return
+    }
+    handle.sync((error) => {
+      this.unpin()
+      done(asSyncFailure(error))
+    })
+  }
+
+  hasSecondChance(): boolean {
+    const used = this.#isRecentlyUsed || this.#pins > 0
+    this.#isRecentlyUsed = false
+    return used
+  }
+
+  /** Follows a rename on disk. An open handle stays valid. */
+  onRenamed(path: string): void {
+    this.#path = path
+  }
+
+  /** Closes the file once it is unpinned. The next use reopens it. */
+  close(): void {
+    this.#closesWhenUnpinned = this.#pins > 0
+    if (this.#closesWhenUnpinned || this.#handle === null) return
+    const handle = this.#handle
+    this.#handle = null
+    this.#files.forget(this)
+    handle.close()
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Scans and rewrites batches of any decompressed size, with bounded memory and without blocking the event loop.
+ *
+ * One instance serves all logs of a broker, and limits how many streams run at once.
+ */
+import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
+import { CodecError, type CompressionFailure } from '../../protocol/records/codec-failure.ts'
+import { type CompressionCodec, compress } from '../../protocol/records/compression.ts'
+import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
+import { limits } from '../../runtime/limits.ts'
+import { Semaphore } from '../semaphore.ts'
+import {
+  codecOf,
+  decompressInline,
+  type ScanResult,
+  scanFailure,
+  scanInline,
+  scanResult,
+  withPayload,
+} from './batch-records.ts'
+import { collectChunks, decodeChunks, encodeChunks } from './payload-codecs.ts'
+
+export interface Rewrite extends EncodeOptions {
+  readonly codec: CompressionCodec
+  /** The limit for the new batch, including its header. */
+  readonly batchBytesMax: number
+  /** Maps each chunk of the decompressed payload, in order. */
+  readonly transform?: (chunk: Buffer) => Buffer
+}
+
+export class PayloadStreams {
+  readonly #pool: CodecPool | undefined
+  readonly #slots = new Semaphore(limits.payloadStreamsMax)
+  readonly #clock: Clock
+  /** When the first stream ran in this turn of the event loop. */
+  #sliceStartMs: number | null = null
+
+  constructor(clock: Clock, pool: CodecPool | undefined) {
+    this.#pool = pool
+    this.#clock = clock
+  }
+
+  /** Visits the records of one batch. A small batch is scanned at once, so callers with many must yield. */
+  async scan(batch: Buffer, visitor: RecordVisitor): Promise<ScanResult> {
+    const inline = scanInline(batch, visitor, limits.inlinePayloadBytes)
+    if (inline !== null) return inline
+    const result = await this.#withSlot(async () => {
+      const scanner = new RecordScanner(batch, visitor)
+      for await (const chunk of this.#read(batch)) if (!scanner.push(chunk)) break
+      return scanResult(scanner)
+    })
+    return typeof result === 'string' ? scanFailure(result) : result
+  }
+
+  /** Returns a copy of the batch with a new payload. */
+  async rewrite(batch: Buffer, rewrite: Rewrite): Promise<Buffer | CompressionFailure> {
+    const { codec, level, transform = (chunk) => chunk } = rewrite
+    const payloadBytesMax = rewrite.batchBytesMax - BATCH_HEADER_BYTES
+    // At a high level, even a small payload takes long to compress.
+    const small = level === null ? decompressInline(batch, limits.payloadChunkBytes) : null
+    const payload = Buffer.isBuffer(small)
+      ? compress(codec, transform(small))
+      : await this.#withSlot(() =>
+          collectChunks(
+            encodeChunks(codec, this.#read(batch, transform), rewrite, this.#pool),
+            payloadBytesMax,
+          ),
+        )
+    if (typeof payload === 'string') return payload
+    return payload.length > payloadBytesMax ? 'too-large' : withPayload(batch, codec, payload)
+  }
+
+  async *#read(batch: Buffer, transform?: Rewrite['transform']): AsyncGenerator<Buffer> {
+    const codec = codecOf(batch)
+    if (codec === null) throw new CodecError('corrupt')
+    for await (const piece of decodeChunks(codec, batch.subarray(BATCH_HEADER_BYTES), this.#pool)) {
+      let at = 0
+      do {
+        await this.yieldIfBusy()
+        const chunk = piece.subarray(at, at + limits.payloadChunkBytes)
+        yield transform?.(chunk) ?? chunk
+        at += chunk.length
+      } while (at < piece.length)
+    }
+  }
+
+  /** All streams share one time slice per turn of the event loop. */
+  yieldIfBusy(): Promise<void> | null {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#sliceStartMs === null) {
+      this.#sliceStartMs = nowMs
+      this.#clock.endOfTurn(() => {
+        this.#sliceStartMs = null
+      })
+    }
+    if (nowMs - this.#sliceStartMs < limits.maintenanceSliceMs) return null
+    return new Promise((resolve) => this.#clock.schedule(0, resolve))
+  }
+
+  async #withSlot<T>(work: () => Promise<T>): Promise<T | CompressionFailure> {
+    await new Promise<void>((resolve) => this.#slots.acquire(resolve))
+    try {
+      return await work()
+    } catch (error) {
+      if (error instanceof CodecError) return error.failure
+      throw error
+    } finally {
+      this.#slots.release()
+    }
+  }
+}

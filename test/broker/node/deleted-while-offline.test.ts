@@ -1,0 +1,37 @@
+/** What a broker still has on its disks of partitions that the cluster took from it while it was down. */
+import { expect, it } from 'vitest'
+import { reassign } from '../../../src/client/admin-cluster.ts'
+import { createTopic, deleteTopic } from '../../../src/client/admin-topics.ts'
+import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
+import { Simulation } from '../../../src/simulation/simulation.ts'
+
+const FILE_DELETE_DELAY_MS = 60_000
+
+/** Its folders of partitions of clients, whatever they are called by now. */
+function foldersOf(node: SimulatedNode): string[] {
+  return node.disk
+    .list('/data')
+    .map(({ name }) => name)
+    .filter((name) => /^(?!__).*-\d+(\.|$)/.test(name))
+    .sort()
+}
+
+it('goes as if it had been there; only what nobody knows is kept', async () => {
+  const simulation = new Simulation({ seed: 1, nodes: 4, hostTurn: promiseTurn })
+  await simulation.start()
+  const client = simulation.client('admin')
+  const create = (name: string) =>
+    simulation.settled(createTopic(client, { name, partitions: 1, replicationFactor: 4, configs: {} }))
+  for (const name of ['deleted', 'made-again', 'moved', 'stays']) await create(name)
+  const away = simulation.node(3)
+  expect(foldersOf(away)).toEqual(['deleted-0', 'made-again-0', 'moved-0', 'stays-0'])
+  away.kill()
+  for (const name of ['deleted', 'made-again']) await simulation.settled(deleteTopic(client, name))
+  await create('made-again')
+  await simulation.settled(reassign(client, [{ topic: 'moved', partition: 0, replicas: [1, 2] }]))
+  away.disk.makeDirectory('/data/unknown-0')
+  await simulation.settled(away.start())
+  await simulation.pass(FILE_DELETE_DELAY_MS + 1_000)
+  expect(foldersOf(away)).toEqual(['made-again-0', 'stays-0', expect.stringMatching(/^unknown-0\..*-stray$/)])
+})

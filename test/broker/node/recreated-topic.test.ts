@@ -1,0 +1,196 @@
+/** Whose a log is that lies where a topic of its name shall have one. */
+import { describe, expect, it } from 'vitest'
+import { loadConfig } from '../../../src/broker/config/load-config.ts'
+import { Settings } from '../../../src/broker/config/settings.ts'
+import { type BrokerStorage, openStorage } from '../../../src/broker/node/broker-storage.ts'
+import { DiskError } from '../../../src/runtime/disk.ts'
+import { silentLog } from '../../../src/runtime/log.ts'
+import type { World } from '../../../src/runtime/world.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { uuid } from '../../coordination/metadata/support.ts'
+import { testBatch } from '../../storage/support/batches.ts'
+import { ManagedWorld } from '../../storage/support/managed-world.ts'
+
+const FILE = '/data/t-0/partition.metadata'
+
+/** A broker's storage over several lives. */
+class Bench {
+  readonly world = new ManagedWorld()
+  storage: BrokerStorage | null = null
+  readonly #directories: string
+
+  constructor(directories = '/data') {
+    this.#directories = directories
+  }
+
+  async #finish<T>(work: Promise<T>): Promise<T> {
+    let isOver = false
+    const end = (): void => {
+      isOver = true
+    }
+    work.then(end, end)
+    while (!isOver) {
+      this.world.clock.advance(1)
+      await Promise.resolve()
+    }
+    return work
+  }
+
+  async start(): Promise<void> {
+    const { clock, disk, random } = this.world
+    const loaded = loadConfig({ file: null, environment: {}, overrides: [['log.dirs', this.#directories]] })
+    if (!loaded.ok) throw new Error(loaded.problems.join())
+    const world = { clock, calendar: clock, disk, random, log: silentLog, descriptorsMax: 1_000 }
+    const { config } = loaded
+    const settings = new Settings(config.nodeId, config.statics)
+    this.storage = await this.#finish(openStorage(config, settings, world as unknown as World))
+  }
+
+  open(topicId: string, existed = true): PartitionLog {
+    const log = this.storage?.logs.open('t', topicId, 0, this.world.config, existed)
+    if (log == null) throw new Error('no log')
+    return log
+  }
+
+  async stop(): Promise<void> {
+    if (this.storage !== null) await this.#finish(this.storage.close(1n))
+    this.world.clock.forget()
+  }
+
+  kill(): void {
+    this.world.clock.forget()
+    this.storage?.manager.abandon()
+  }
+}
+
+describe('a log that does not tell its topic', () => {
+  it.each([
+    ['is not taken for that of a newer topic after a power cut', 'cut', 0],
+    ['is that of its name after a stop in order', 'stop', 1],
+  ])('%s', async (_, end, endOffset) => {
+    const bench = new Bench()
+    await bench.start()
+    bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+    bench.world.clock.turn()
+    if (end === 'stop') await bench.stop()
+    else bench.kill()
+    // What is written last need not be what is lost.
+    bench.world.disk.remove(FILE)
+    await bench.start()
+    const log = bench.open(uuid(2))
+    expect([log.topicId, log.logEndOffset]).toEqual([uuid(2), endOffset])
+  })
+})
+
+it('a log that was told its topic late keeps its records when the power goes right after that', async () => {
+  const bench = new Bench()
+  await bench.start()
+  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+  await bench.stop()
+  bench.world.disk.remove(FILE)
+  bench.world.disk.syncDirectorySync('/data/t-0')
+  await bench.start()
+  expect(bench.open(uuid(1)).logEndOffset).toBe(1)
+  bench.kill()
+  bench.world.disk.crash(() => 0)
+  await bench.start()
+  expect(bench.open(uuid(1)).logEndOffset).toBe(1)
+})
+
+it('a log that tells no topic keeps its records when the broker is killed before it learns of the partition', async () => {
+  const bench = new Bench()
+  await bench.start()
+  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+  await bench.stop()
+  bench.world.disk.remove(FILE)
+  for (let life = 0; life < 2; life++) {
+    await bench.start()
+    bench.kill()
+  }
+  await bench.start()
+  expect(bench.open(uuid(1)).logEndOffset).toBe(1)
+})
+
+it('a log that cannot be told its topic for want of room has to wait, and the broker lives', async () => {
+  const bench = new Bench()
+  await bench.start()
+  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+  await bench.stop()
+  bench.world.disk.remove(FILE)
+  await bench.start()
+  bench.world.disk.fault = (_, path) => (path.startsWith(FILE) ? 'ENOSPC' : null)
+  expect(bench.storage?.logs.open('t', uuid(1), 0, bench.world.config, true)).toBeNull()
+  bench.world.disk.fault = () => null
+  expect(bench.open(uuid(1)).logEndOffset).toBe(1)
+})
+
+it('the metadata log is told its topic again where a power cut took that', async () => {
+  const bench = new Bench()
+  await bench.start()
+  bench.kill()
+  bench.world.disk.remove('/data/__cluster_metadata-0/partition.metadata')
+  await bench.start()
+  expect(bench.storage?.metadata.log.topicId).toBe('AAAAAAAAAAAAAAAAAAAAAQ')
+})
+
+it('a disk that fails as a log is told its topic has failed: another replica may lead', async () => {
+  const bench = new Bench()
+  await bench.start()
+  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+  await bench.stop()
+  bench.world.disk.remove(FILE)
+  await bench.start()
+  bench.world.disk.fault = (_, path) => (path.startsWith(FILE) ? 'EIO' : null)
+  expect(bench.storage?.logs.open('t', uuid(1), 0, bench.world.config, true)).toBeNull()
+  expect(bench.storage?.logs.hasFailed).toBe(true)
+})
+
+describe('a directory that had failed is back with a log of an earlier topic', () => {
+  async function withBoth(): Promise<Bench> {
+    const bench = new Bench('/data,/failing,/more')
+    await bench.start()
+    const former = bench.open(uuid(1))
+    const failing = bench.storage?.manager.directories.find(({ path }) => path === former.directoryPath)
+    failing?.fail(new DiskError('EIO', former.directoryPath, 'unplugged'))
+    bench.storage?.logs.delete('t', 0)
+    const log = bench.open(uuid(2), false)
+    expect([former.directoryPath, log.directoryPath]).toEqual(['/failing', '/more'])
+    log.append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+    log.whenDurable(() => {})
+    bench.world.clock.advance(10)
+    expect(log.durableOffset).toBe(1)
+    bench.kill()
+    return bench
+  }
+
+  it('and the right one is found in another, now and later', async () => {
+    const bench = await withBoth()
+    for (const end of ['stop', 'kill'] as const) {
+      await bench.start()
+      expect(bench.open(uuid(2)).logEndOffset).toBe(1)
+      await bench[end]()
+    }
+    expect(bench.world.disk.status('/failing/t-0')).toBeNull()
+  })
+
+  it('which tells no topic, as a power cut leaves it: the one that does is asked first', async () => {
+    const bench = await withBoth()
+    bench.world.disk.remove('/failing/t-0/partition.metadata')
+    await bench.start()
+    expect(bench.open(uuid(2)).logEndOffset).toBe(1)
+  })
+
+  it('and neither stays where no topic has that name any more', async () => {
+    const bench = await withBoth()
+    await bench.start()
+    bench.storage?.logs.removeUnassigned({ claims: () => false, isElsewhere: () => false })
+    expect(bench.storage?.manager.log('t', 0)).toBeNull()
+  })
+
+  it('and no empty one is made while the right one is in a directory that fails now', async () => {
+    const bench = await withBoth()
+    bench.world.disk.fault = (_, path) => (path.startsWith('/more') ? 'EIO' : null)
+    await bench.start()
+    expect(bench.storage?.logs.open('t', uuid(2), 0, bench.world.config, true)).toBeNull()
+  })
+})
