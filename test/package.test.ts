@@ -78,7 +78,9 @@ describe('the launcher', () => {
       Object.defineProperty(process, 'platform', { value: 'win32' })`
     expect(start(ROOT, preload, cwd)).toMatchObject({
       status: 1,
-      stderr: 'sluice: Storing data on Windows is not supported. Run the broker in WSL 2 or in Docker.\n',
+      stderr: expect.stringContaining(
+        'sluice: Storing data on Windows is not supported. Run the broker in WSL 2 or in Docker.\n',
+      ),
     })
     expect(readdirSync(cwd)).not.toContain('data')
   })

@@ -106,17 +106,17 @@ describe('three nodes whose quorum speaks TLS', () => {
   })
 
   test('refuse a node that speaks no TLS, which says so', async () => {
-    const words = /if it speaks TLS, so must this node/
+    const words = /If it uses TLS, enable TLS on this node/
     expect(await saysUntil(words, {})).toMatch(words)
   })
 
   test('refuse a certificate of another authority, and its node says so', async () => {
-    const words = /does it trust this node's certificate/
+    const words = /Check that it trusts this node's certificate/
     expect(await saysUntil(words, storesOf(strangers.issue('stranger'), authority))).toMatch(words)
   })
 
   test('are refused by a node that does not trust them', async () => {
-    const words = /its certificate is not to be trusted/
+    const words = /the peer's certificate is not trusted/
     expect(await saysUntil(words, storesOf(strangers.issue('doubter'), strangers))).toMatch(words)
   })
 

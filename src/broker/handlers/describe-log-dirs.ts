@@ -8,11 +8,11 @@ import {
   type DescribeLogDirsResponseInput,
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
+import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type {
   DirectoryDescription,
   ReplicaDescription,
 } from '../../storage/directories/log-directory-description.ts'
-import { METADATA_TOPIC } from '../node/broker-storage.ts'
 import { serve } from './common/handler.ts'
 
 type Result = DescribeLogDirsResponseInput['results'][number]

@@ -8,8 +8,9 @@ import {
   type DescribeQuorumResponseInput,
   describeQuorum,
 } from '../../protocol/messages/describe-quorum.ts'
+import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
+import { parseVoters, type VoterEntry } from '../config/quorum-config.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
-import { METADATA_TOPIC } from '../node/broker-storage.ts'
 import type { QuorumReplica, QuorumStatus } from '../quorum/metadata-quorum.ts'
 import { serveByController } from './common/handler.ts'
 
@@ -30,6 +31,7 @@ function replicaRow(replica: QuorumReplica, hasNodes: boolean): PartitionRow['cu
 function buildResponse(
   request: DescribeQuorumRequest,
   status: QuorumStatus,
+  configured: readonly VoterEntry[],
   apiVersion: number,
 ): DescribeQuorumResponseInput {
   const hasNodes = apiVersion >= FIRST_VERSION_WITH_NODES
@@ -57,9 +59,26 @@ function buildResponse(
       partitions: partitions.map(({ partitionIndex }) => row(topicName, partitionIndex)),
     })),
     ...(hasNodes && {
-      nodes: status.voters.map(({ id, endpoints }) => ({ nodeId: id, listeners: endpoints })),
+      nodes: status.voters.map(({ id, endpoints }) => ({
+        nodeId: id,
+        listeners: endpointsInUse(
+          endpoints,
+          configured.find((voter) => voter.id === id),
+        ),
+      })),
     }),
   }
+}
+
+/** Nodes dial a voter at its configured address, which may have changed since the log recorded it. */
+function endpointsInUse(
+  logged: QuorumReplica['endpoints'],
+  configured: VoterEntry | undefined,
+): QuorumReplica['endpoints'] {
+  if (configured === undefined) return logged
+  return logged.map((endpoint, index) =>
+    index === 0 ? { ...endpoint, host: configured.host, port: configured.port } : endpoint,
+  )
 }
 
 function unknownPartition(partitionIndex: number): PartitionRow {
@@ -83,7 +102,10 @@ export const describeQuorumCommand: ControllerCommand<
 > = {
   api: describeQuorum,
   timeoutMs: () => COMMAND_TIMEOUT_MS,
-  execute: async (request, { quorum }, apiVersion) => buildResponse(request, quorum.status, apiVersion),
+  async execute(request, { quorum, node }, apiVersion) {
+    const voters = parseVoters(node.statics.get('controller.quorum.voters') ?? '')
+    return buildResponse(request, quorum.status, voters.ok ? voters.value : [], apiVersion)
+  },
   errorResponse: (_request, code, errorMessage) => ({ errorCode: code, errorMessage, topics: [] }),
 }
 

@@ -31,8 +31,6 @@ import {
 } from './directory-check.ts'
 import { PartitionLogStore } from './partition-log-store.ts'
 
-export { METADATA_TOPIC }
-
 export interface BrokerStorage {
   readonly clusterId: string
   readonly history: ClusterHistory | null

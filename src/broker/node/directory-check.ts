@@ -74,9 +74,7 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
       : null) ??
     missingDirectoryProblem(directories, formatted) ??
     (isBlank ? null : metadataLogProblem(directories, config))
-  // A directory that cannot be read may hold everything that a blank node lacks.
-  if (problem !== null || (isBlank && formatted.length === 0 && failures.length > 0))
-    throw new Error([...failures, ...(problem === null ? [] : [problem])].join('\n'))
+  if (problem !== null) throw new Error([...failures, problem].join('\n'))
   return { directories, clusterId: formatted[0]?.clusterId ?? null, history, isBlank }
 }
 

@@ -4,7 +4,6 @@
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftStatus, ReplicaProgress } from '../../coordination/raft/raft-node.ts'
 import type { QuorumReplica, QuorumStatus } from './metadata-quorum.ts'
-import type { ConfiguredVoter } from './raft-quorum-options.ts'
 import type { ReplicaContacts } from './voters/replica-contacts.ts'
 
 export interface OwnView {
@@ -12,8 +11,6 @@ export interface OwnView {
   readonly appliedOffset: number
   readonly kraftVersion: number
   readonly returningVoters: readonly Voter[]
-  /** Their addresses replace those in the log, as they do for dialling. */
-  readonly configuredVoters: readonly ConfiguredVoter[]
   readonly nowMs: number
   readonly contacts: ReplicaContacts
 }
@@ -38,7 +35,7 @@ export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
     voters: status.voters.map((voter) =>
       describe(
         voter,
-        endpointsInUse(voter, own.configuredVoters),
+        voter.endpoints,
         status.progress.find(({ isVoter, replica }) => isVoter && replica.id === voter.id),
       ),
     ),
@@ -46,16 +43,6 @@ export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
       .filter(({ replica }) => replica.id !== own.self.id)
       .map((progress) => describeOther(progress.replica, [], progress, own.contacts)),
   }
-}
-
-function endpointsInUse(
-  { id, endpoints }: Voter,
-  configured: readonly ConfiguredVoter[],
-): Voter['endpoints'] {
-  const address = configured.find((voter) => voter.id === id)
-  const [first, ...others] = endpoints
-  if (address === undefined || first === undefined) return endpoints
-  return [{ name: first.name, host: address.host, port: address.port }, ...others]
 }
 
 function describeSelf(status: RaftStatus, own: OwnView, endpoints: Voter['endpoints']): QuorumReplica {

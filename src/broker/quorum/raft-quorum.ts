@@ -271,7 +271,6 @@ export class RaftQuorum implements ClusterQuorum {
       appliedOffset: this.appliedOffset,
       kraftVersion: this.#voters.namedBefore(this.appliedOffset) === null ? 0 : KRAFT_VERSION,
       returningVoters: this.#voters.returning,
-      configuredVoters: this.#options.voters,
       nowMs: this.#world.clock.wallMs(),
       contacts: this.#contacts,
     })

@@ -145,18 +145,16 @@ export class FollowedPartition implements PartitionCopier {
   /** The leader's answer to a fetch from `sent`, with records or without; they lie in `memory`. */
   answered(sent: FollowerPosition, answer: LeaderAnswer, records: Buffer, memory: RecordsMemory): void {
     if (answer.errorCode === 0) this.leaderHighWatermark = answer.highWatermark
-    const isAccepted =
-      answer.errorCode === 0 &&
-      answer.divergingEpoch === null &&
-      sent.leaderEpoch === this.#machine.leaderEpoch
-    if (isAccepted && answer.knowsCommitted && sent.fetchOffset >= answer.highWatermark)
-      this.partition.markVerified()
     this.#forget()
     memory.retain()
     this.#records = { bytes: records, memory }
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
     this.#tell({ type: 'answered', leaderEpoch, fetchOffset, answer, nowMs })
+    const isAccepted =
+      answer.errorCode === 0 && answer.divergingEpoch === null && leaderEpoch === this.#machine.leaderEpoch
+    if (isAccepted && answer.knowsCommitted && this.#machine.fetchOffset >= answer.highWatermark)
+      this.partition.markVerified()
     if (this.#machine.phase !== 'cutting') this.#forget()
   }
 

@@ -43,7 +43,9 @@ class Bench {
     const world = { clock, calendar: clock, disk, random, log: silentLog, descriptorsMax: 1_000 }
     const { config } = loaded
     const settings = new Settings(config.nodeId, config.statics)
-    this.storage = await this.#finish(openStorage(config, settings, world as unknown as World))
+    // No quorum runs here, so the metadata log stays empty and the directory check would refuse the node.
+    const stored = { directories: [], clusterId: 'cluster', history: null, isBlank: true }
+    this.storage = await this.#finish(openStorage(config, settings, world as unknown as World, stored))
   }
 
   open(topicId: string, existed = true): PartitionLog {

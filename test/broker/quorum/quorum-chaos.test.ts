@@ -14,7 +14,7 @@ import {
   setting,
 } from './support/quorum-cluster.ts'
 
-const SEEDS = 8
+const SEEDS = 12
 const ROUNDS = 14
 const IDS = [1, 2, 3, 4]
 /** A disk on which one of these fails ends the process. */

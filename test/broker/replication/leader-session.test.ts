@@ -14,9 +14,12 @@ function followed(topicId: string, index: number, fetchOffset: number): Followed
     logStartOffset: 0,
     persistedOffset: fetchOffset,
   }
-  const asked: Pick<FollowedPartition, 'position'> & { partition: { topicId: string; index: number } } = {
+  const asked: Pick<FollowedPartition, 'position' | 'summary'> & {
+    partition: { topicId: string; index: number }
+  } = {
     partition: { topicId, index },
     position,
+    summary: null,
   }
   return asked as FollowedPartition
 }
