@@ -301,7 +301,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'a controller decides before it serves what was committed',
-    file: 'src/broker/quorum/leadership-term.ts',
+    file: 'src/broker/quorum/leadership.ts',
     from: ' || offset < this.#beginOffset)',
     to: ' || this.#beginOffset < 0)',
   },

@@ -12,9 +12,8 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import { hasVersion } from '../../protocol/schema/message.ts'
 import type { Log } from '../../runtime/log.ts'
+import { MetadataUnavailable, NotController } from '../quorum/errors.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
-import { MetadataUnavailable } from '../quorum/metadata-unavailable.ts'
-import { NotController } from '../quorum/not-controller.ts'
 import type { ControllerCommand, ControllerContext } from './command.ts'
 
 /** The API key and version that precede the body. */

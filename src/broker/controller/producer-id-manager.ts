@@ -3,19 +3,24 @@
  * the block, so no id is issued twice.
  */
 
-import type { BrokerServices } from '../handlers/common/services.ts'
+import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 import { allocateProducerIdsCommand } from './broker-lifecycle-commands.ts'
+import type { Controller } from './controller.ts'
 
 export type ProducerIdOutcome = { readonly producerId: bigint } | { readonly errorCode: number }
 
 export class ProducerIdManager {
-  readonly #broker: () => BrokerServices
+  readonly #brokerId: number
+  readonly #controller: Pick<Controller, 'call'>
+  readonly #quorum: Pick<MetadataQuorum, 'image'>
   #next = 0n
   #end = 0n
   #refill: Promise<number> | null = null
 
-  constructor(broker: () => BrokerServices) {
-    this.#broker = broker
+  constructor(brokerId: number, controller: Pick<Controller, 'call'>, quorum: Pick<MetadataQuorum, 'image'>) {
+    this.#brokerId = brokerId
+    this.#controller = controller
+    this.#quorum = quorum
   }
 
   async next(): Promise<ProducerIdOutcome> {
@@ -30,10 +35,9 @@ export class ProducerIdManager {
   }
 
   async #fetchBlock(): Promise<number> {
-    const { controller, quorum, config } = this.#broker()
-    const reply = await controller.call(allocateProducerIdsCommand, 0, {
-      brokerId: config.nodeId,
-      brokerEpoch: quorum.image.brokers.get(config.nodeId)?.epoch ?? -1n,
+    const reply = await this.#controller.call(allocateProducerIdsCommand, 0, {
+      brokerId: this.#brokerId,
+      brokerEpoch: this.#quorum.image.brokers.get(this.#brokerId)?.epoch ?? -1n,
     })
     if (reply.errorCode !== 0) return reply.errorCode
     this.#next = reply.producerIdStart

@@ -1,13 +1,17 @@
 /** Builds the topics of a Fetch response from the partitions that were read. */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import type { CurrentLeaders } from '../handlers/common/current-leaders.ts'
 import { codeForVersion } from '../handlers/common/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
+
+/** Looks up the current leader of a partition (KIP-951). */
+interface LeaderHints {
+  leaderOf(topic: { name: string; topicId: string }, index: number): PartitionResponse['currentLeader']
+}
 
 const FIRST_VERSION_WITH_PREFERRED_REPLICA = 11
 const LEADER_CHANGED: ReadonlySet<number> = new Set([
@@ -18,7 +22,7 @@ const LEADER_CHANGED: ReadonlySet<number> = new Set([
 function partitionResponse(
   part: FetchedPartition,
   apiVersion: number,
-  leaders: CurrentLeaders | null,
+  leaders: LeaderHints | null,
 ): PartitionResponse {
   const { wanted, divergingEpoch } = part
   const response: PartitionResponse = {
@@ -58,7 +62,7 @@ function partitionErrorCode(part: FetchedPartition, apiVersion: number): number 
 export function fetchResponseTopics(
   parts: readonly FetchedPartition[],
   apiVersion: number,
-  leaders: CurrentLeaders | null = null,
+  leaders: LeaderHints | null = null,
 ): TopicResponse[] {
   const byKey = new Map<string, { topic: string; topicId: string; partitions: PartitionResponse[] }>()
   for (const part of parts) {

@@ -12,12 +12,12 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest, FetchResponseInput } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { Call } from '../handlers/common/handler.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { Call } from '../requests/call.ts'
 import { fetchResponseTopics } from './fetch-response.ts'
 import { readFetchSequence } from './fetch-sequence-tag.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import type { FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
+import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
 import {
   type FetchedPartition,
   type FetchOutcome,
@@ -47,7 +47,7 @@ function hasChanged(part: FetchedPartition): boolean {
 }
 
 export class FollowerFetch implements ParkedFollowerFetch {
-  readonly #call: Call<FetchResponseInput>
+  readonly #call: Call<FetchResponseInput, FollowerFetchServices>
   readonly #replica: FetchingReplica
   readonly #session: FetchSession | null
   readonly #follower: FollowerSession
@@ -67,7 +67,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
   #done = false
 
   constructor(
-    call: Call<FetchResponseInput>,
+    call: Call<FetchResponseInput, FollowerFetchServices>,
     request: FetchRequest,
     replica: FetchingReplica,
     session: FetchSession | null,

@@ -5,13 +5,20 @@
  * dirty when a request names it, its log grows or its offsets move.
  */
 import { RecurringSet } from '../../runtime/recurring-set.ts'
-import type { BrokerServices } from '../handlers/common/services.ts'
+import type { World } from '../../runtime/world.ts'
+import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
+
+export interface FollowerFetchServices {
+  readonly partitions: PartitionRegistry
+  readonly settings: Settings
+  readonly world: Pick<World, 'clock' | 'log'>
+}
 
 /** A fetch that is waiting for data. */
 export interface ParkedFollowerFetch {
@@ -21,7 +28,7 @@ export interface ParkedFollowerFetch {
   wakeSoon(): void
 }
 
-export class FollowerSession implements ReplicaWatcher {
+export class FollowerSession implements ReplicaWatcher<Partition> {
   readonly #replica: number
   readonly #registry: PartitionRegistry
   readonly #watched = new Map<Partition, FetchTarget>()
@@ -33,7 +40,7 @@ export class FollowerSession implements ReplicaWatcher {
   readonly #silence: SilenceWatch
   #parked: ParkedFollowerFetch | null = null
 
-  constructor(replica: number, { partitions, settings, world }: BrokerServices) {
+  constructor(replica: number, { partitions, settings, world }: FollowerFetchServices) {
     this.#replica = replica
     this.#registry = partitions
     this.#silence = new SilenceWatch(world.clock, settings.followerSilenceMs, (isSilent) => {
@@ -86,7 +93,7 @@ export class FollowerSession implements ReplicaWatcher {
 
   end(): void {
     this.#silence.close()
-    for (const partition of this.#watched.keys()) partition.unwatchAsReplica(this)
+    for (const partition of this.#watched.keys()) partition.watchers.removeReplica(this)
     this.#watched.clear()
     this.#partitionOf.clear()
     this.#dirty.clear()
@@ -132,12 +139,12 @@ export class FollowerSession implements ReplicaWatcher {
     if (typeof found === 'number') return
     this.#partitionOf.set(wanted, found)
     this.#watched.set(found, wanted)
-    found.watchAsReplica(this)
+    found.watchers.addReplica(this)
   }
 
   #unwatch(partition: Partition): void {
     const wanted = this.#watched.get(partition)
-    partition.unwatchAsReplica(this)
+    partition.watchers.removeReplica(this)
     this.#watched.delete(partition)
     if (wanted !== undefined) this.#partitionOf.delete(wanted)
   }

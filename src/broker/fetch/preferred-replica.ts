@@ -4,8 +4,9 @@
  * Only the leader redirects, and only if a rack-aware selector is configured and the consumer sends its rack.
  */
 
-import type { BrokerServices } from '../handlers/common/services.ts'
+import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { nearestReplica, type ReadableReplica } from './nearest-replica.ts'
 
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
@@ -13,14 +14,18 @@ const NO_PREFERRED_REPLICA = -1
 
 const noPreference = (): number => NO_PREFERRED_REPLICA
 
-export function isFollowerFetchingEnabled(settings: Pick<BrokerServices['settings'], 'text'>): boolean {
+export function isFollowerFetchingEnabled(settings: Pick<Settings, 'text'>): boolean {
   const selector = settings.text('replica.selector.class')
   return selector !== null && RACK_AWARE.test(selector)
 }
 
 /** The returned function gives -1 if the consumer should stay on this broker. */
 export function preferredReplicaFor(
-  broker: Pick<BrokerServices, 'partitions' | 'settings' | 'config'>,
+  broker: {
+    readonly partitions: PartitionRegistry
+    readonly settings: Settings
+    readonly config: { readonly nodeId: number }
+  },
   clientRack: string,
 ): (partition: Partition, fetchOffset: number) => number {
   if (clientRack === '' || !isFollowerFetchingEnabled(broker.settings)) return noPreference
@@ -38,7 +43,7 @@ export function preferredReplicaFor(
 function readableReplicas(
   partition: Partition,
   nodeId: number,
-  { image, brokerEpochs }: BrokerServices['partitions'],
+  { image, brokerEpochs }: PartitionRegistry,
 ): ReadableReplica[] {
   const found: ReadableReplica[] = []
   for (const id of partition.assigned.replicas) {

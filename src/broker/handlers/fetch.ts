@@ -22,7 +22,8 @@ import {
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
-import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { type Call, serve } from './common/handler.ts'
 
@@ -51,7 +52,7 @@ interface WatchedPartition {
   readonly slot: number
 }
 
-class ConsumerFetch implements PartitionWatcher {
+class ConsumerFetch implements PartitionWatcher<Partition> {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #wanted: readonly FetchTarget[]
@@ -158,7 +159,7 @@ class ConsumerFetch implements PartitionWatcher {
         hadUnreadable: log.highWatermark !== log.logEndOffset,
         highWatermark: log.highWatermark,
         leaderEpoch: part.partition.leaderEpoch,
-        slot: part.partition.watch(this),
+        slot: part.partition.watchers.add(this),
       })
       // The high watermark may have advanced while another partition was being read from disk.
       hasAdvanced ||= log.highWatermark !== part.highWatermark
@@ -180,7 +181,7 @@ class ConsumerFetch implements PartitionWatcher {
   #unwatch(): void {
     this.#recheckTimer?.cancel()
     this.#recheckTimer = null
-    for (const [partition, { slot }] of this.#watched) partition.unwatch(slot)
+    for (const [partition, { slot }] of this.#watched) partition.watchers.remove(slot)
     this.#watched.clear()
   }
 

@@ -16,7 +16,7 @@ import {
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { replyAsync, type Call, serve } from './common/handler.ts'
+import { type Call, replyAsync, serve } from './common/handler.ts'
 
 /** The requested topics that do not exist and may be created automatically. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {

@@ -6,11 +6,11 @@
  * that a crash could lose.
  */
 import {
+  fetchOffsets,
+  fetchOffsetsError,
+  offsetFetchResponse,
   type RequestedGroup,
   requestedGroups,
-  fetchOffsets,
-  offsetFetchResponse,
-  fetchOffsetsError,
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'

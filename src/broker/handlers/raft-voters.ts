@@ -11,8 +11,8 @@ import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { updateRaftVoter } from '../../protocol/messages/update-raft-voter.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerContext } from '../controller/command.ts'
+import { VotersRefused } from '../quorum/errors.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
-import { VotersRefused } from '../quorum/voters/voter-change-error.ts'
 import { serveByController } from './common/handler.ts'
 
 interface ChangeResult {

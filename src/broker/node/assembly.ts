@@ -51,23 +51,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
   const { config, world, metrics, settings, storage, quorum } = facts
   const controller = controllerOf(facts)
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
-  const isrChanges = new IsrChangeLog(config.nodeId, world.log)
-  quorum.listen(async (image, delta) => {
-    // Until the broker is registered it replays old changes.
-    if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)
-  })
-  const proposals = new AlterPartitionManager({
-    onProposed: (proposal) => isrChanges.onProposed(proposal),
-    controller,
-    image: () => quorum.image,
-    brokerId: config.nodeId,
-    brokerEpoch,
-    clock: world.clock,
-    log: world.log,
-  })
-  quorum.onLeaderKnown((leaderId) => {
-    if (leaderId >= 0) proposals.onControllerChanged()
-  })
+  const proposals = createAlterPartitionManager(facts, controller, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const leaderDoubts = new LeaderDoubts(world.clock)
   quorum.onPeerLost((nodeId) => leaderDoubts.beginBriefly(nodeId))
@@ -80,6 +64,16 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     interBrokerListener: () => config.interBrokerListener,
     leaderDoubts,
   })
+  const replication = { controller: proposals, following: fetchers }
+  const partitions = new PartitionRegistry(
+    config.nodeId,
+    storage.logs,
+    settings,
+    world.clock,
+    metrics,
+    replication,
+    world.log,
+  )
   const services: BrokerServices = {
     world,
     config,
@@ -92,21 +86,10 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
       () => quorum.appliedOffset,
       (nowMs, sessionMs) => majority.followedLately(nowMs, ownControllerLeaseMs(sessionMs)),
     ),
-    partitions: new PartitionRegistry(
-      config.nodeId,
-      storage.logs,
-      settings,
-      world.clock,
-      metrics,
-      {
-        controller: proposals,
-        following: fetchers,
-      },
-      world.log,
-    ),
+    partitions,
     logs: storage.manager,
-    moves: new ReplicaMoves(() => services),
-    producerIds: new ProducerIdManager(() => services),
+    moves: new ReplicaMoves(storage.manager, partitions, world),
+    producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     groups: new GroupCoordinators(() => services),
     leaderDoubts,
     fetchSessions: new FetchSessions(world.random, () =>
@@ -118,9 +101,34 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     close() {
       proposals.close()
       fetchers.stop()
-      services.partitions.stop()
+      partitions.stop()
     },
   }
+}
+
+function createAlterPartitionManager(
+  { config, world, quorum }: NodeFacts,
+  controller: Controller,
+  brokerEpoch: () => bigint,
+): AlterPartitionManager {
+  const isrChanges = new IsrChangeLog(config.nodeId, world.log)
+  quorum.listen(async (image, delta) => {
+    // Until the broker is registered it replays old changes.
+    if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)
+  })
+  const manager = new AlterPartitionManager({
+    onProposed: (proposal) => isrChanges.onProposed(proposal),
+    controller,
+    image: () => quorum.image,
+    brokerId: config.nodeId,
+    brokerEpoch,
+    clock: world.clock,
+    log: world.log,
+  })
+  quorum.onLeaderKnown((leaderId) => {
+    if (leaderId >= 0) manager.onControllerChanged()
+  })
+  return manager
 }
 
 function controllerOf({ config, world, settings, quorum }: NodeFacts): Controller {

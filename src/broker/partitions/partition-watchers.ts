@@ -1,34 +1,75 @@
 /**
- * Who wants to know what of a partition: clients that wait for more to read, replicas that copy it, and the one that
- * copies into it.
+ * The observers of a partition: delayed consumer fetches, follower fetch sessions and the replica fetcher.
  *
- * They are told at the moment of the change and must not throw; none of them decides anything about the partition.
+ * The partition notifies them synchronously, and they must not throw. `P` is the partition's type.
  */
-import type { Partition } from './partition.ts'
+import { SlotSet } from '../../runtime/slot-set.ts'
 
-/** Somebody who wants to know that there may be more to read: the high watermark, the log start, or the leader moved. */
-export interface PartitionWatcher {
-  partitionAdvanced(partition: Partition): void
+/** A delayed consumer fetch. */
+export interface PartitionWatcher<P> {
+  /** The high watermark, the log start offset or the leader changed. */
+  partitionAdvanced(partition: P): void
 }
 
-/** A follower's fetch, or its session, at the leader. */
-export interface ReplicaWatcher {
-  /** There is more to copy: the log has grown. */
-  partitionGrew(partition: Partition): void
-  /** The high watermark or the log start moved, which the follower should hear of soon. */
-  marksMoved(partition: Partition): void
-  /** Another leader epoch, another assignment, or the end of it: what follows must be looked at anew. */
-  partitionChanged(partition: Partition): void
+/** A follower's fetch session on the leader. */
+export interface ReplicaWatcher<P> {
+  /** The log has new records. */
+  partitionGrew(partition: P): void
+  /** The high watermark or the log start offset moved. */
+  marksMoved(partition: P): void
+  /** The leader epoch or the assignment changed, or the partition was removed or went offline. */
+  partitionChanged(partition: P): void
 }
 
-/** What keeps a followed partition's log going; one at a time. */
+/** The replica fetcher's view of a followed partition. A partition has at most one. */
 export interface PartitionCopier {
-  /** More of the log is persisted than before. */
   persistedMoved(): void
-  /** A cut of the log is over, whoever had wanted it. */
+  /** A truncation finished. An earlier fetcher may have started it. */
   cutEnded(): void
-  /** What was appended could not be written and is gone from the log again. */
+  /** A write failed, and the log rolled the append back. */
   appendTakenBack(): void
-  /** The log's directory failed for good. */
+  /** The log directory failed permanently. */
   logOffline(): void
+}
+
+export class PartitionWatchers<P> {
+  readonly #partition: P
+  readonly #consumers = new SlotSet<PartitionWatcher<P>>()
+  readonly #replicas = new Set<ReplicaWatcher<P>>()
+
+  constructor(partition: P) {
+    this.#partition = partition
+  }
+
+  /** Returns the slot to pass to `remove`. */
+  add(watcher: PartitionWatcher<P>): number {
+    return this.#consumers.add(watcher)
+  }
+
+  remove(slot: number): void {
+    this.#consumers.delete(slot)
+  }
+
+  addReplica(watcher: ReplicaWatcher<P>): void {
+    this.#replicas.add(watcher)
+  }
+
+  removeReplica(watcher: ReplicaWatcher<P>): void {
+    this.#replicas.delete(watcher)
+  }
+
+  notifyAppended(): void {
+    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.partitionGrew(this.#partition)
+  }
+
+  notifyAdvanced(): void {
+    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.marksMoved(this.#partition)
+    if (this.#consumers.count > 0)
+      for (const watcher of this.#consumers) watcher.partitionAdvanced(this.#partition)
+  }
+
+  /** Iterates over a copy, because a watcher may remove and add itself. */
+  notifyChanged(): void {
+    for (const watcher of [...this.#replicas]) watcher.partitionChanged(this.#partition)
+  }
 }

@@ -15,18 +15,15 @@ import {
   PartitionLeader,
 } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { limits } from '../../runtime/limits.ts'
-import { SlotSet } from '../../runtime/slot-set.ts'
 import { type AppendOptions, type AppendOutcome, appendFailure } from '../../storage/log/append-outcome.ts'
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import { ControllerRequests } from './controller-requests.ts'
 import { FollowerMarks } from './follower-marks.ts'
 import { type ParkedAck, ParkedAcks } from './parked-acks.ts'
-import type { IsrProposal, PartitionController } from './partition-controller.ts'
-import type { PartitionCopier, PartitionWatcher, ReplicaWatcher } from './partition-watchers.ts'
+import type { PartitionController } from './partition-controller.ts'
+import { type PartitionCopier, PartitionWatchers } from './partition-watchers.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
-
-export type { PartitionWatcher } from './partition-watchers.ts'
 
 /** What a partition must know beside its log. */
 export interface PartitionFacts {
@@ -62,17 +59,16 @@ export class Partition implements LogListener {
   readonly topic: string
   readonly topicId: string
   readonly index: number
+  readonly watchers = new PartitionWatchers<Partition>(this)
   #log: PartitionLog
   #assigned: LeaderPartition
   #settings: LeaderSettings
   #brokerEpochs: ReadonlyMap<number, bigint>
   #gone = false
   readonly #nodeId: number
-  readonly #controller: PartitionController
+  readonly #requests: ControllerRequests
   /** Set while this node leads and the log is ready for it. */
   #leader: PartitionLeader | null = null
-  #proposal: IsrProposal | null = null
-  #gaveUpMs = Number.NEGATIVE_INFINITY
   #isCutting = false
   /** Verification has found a fuller log, but a pending ISR proposal keeps the leader from resigning. */
   #isYielding = false
@@ -82,8 +78,6 @@ export class Partition implements LogListener {
   readonly #followerMarks = new FollowerMarks()
   readonly #writtenAcks = new ParkedAcks()
   readonly #committedAcks = new ParkedAcks()
-  readonly #watchers = new SlotSet<PartitionWatcher>()
-  readonly #replicaWatchers = new Set<ReplicaWatcher>()
 
   constructor(log: PartitionLog, facts: PartitionFacts) {
     this.topic = log.topic
@@ -91,7 +85,10 @@ export class Partition implements LogListener {
     this.index = log.partition
     this.#log = log
     this.#nodeId = facts.nodeId
-    this.#controller = facts.controller
+    const id = { topic: this.topic, topicId: this.topicId, partition: this.index }
+    this.#requests = new ControllerRequests(facts.controller, id, () =>
+      this.#receive({ type: 'isr-refused' }),
+    )
     this.#assigned = facts.assigned
     this.#settings = facts.settings
     this.#brokerEpochs = facts.brokerEpochs
@@ -196,23 +193,6 @@ export class Partition implements LogListener {
     else this.#committedAcks.park(ack)
   }
 
-  /** The seat to be given to `unwatch`. */
-  watch(watcher: PartitionWatcher): number {
-    return this.#watchers.add(watcher)
-  }
-
-  unwatch(seat: number): void {
-    this.#watchers.delete(seat)
-  }
-
-  watchAsReplica(watcher: ReplicaWatcher): void {
-    this.#replicaWatchers.add(watcher)
-  }
-
-  unwatchAsReplica(watcher: ReplicaWatcher): void {
-    this.#replicaWatchers.delete(watcher)
-  }
-
   /** The image says something new of the partition; what was parked under an older epoch is turned away. */
   assignmentChanged(assigned: LeaderPartition, settings: LeaderSettings, nowMs: number): void {
     const before = this.#assigned
@@ -220,15 +200,14 @@ export class Partition implements LogListener {
     const isNewEpoch = assigned.leaderEpoch !== before.leaderEpoch
     this.#assigned = assigned
     this.#settings = settings
-    this.#proposal = null
+    this.#requests.onNewPartitionEpoch()
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
     this.#followerMarks.keepOnly(assigned.replicas)
     if (isNewEpoch) this.#unverified?.onNewEpoch()
     if (assigned.leader === this.#nodeId) this.#lead(nowMs)
     else if (isNewEpoch) this.#persistAll()
-    if (isNewEpoch || assigned.replicas !== before.replicas)
-      for (const watcher of [...this.#replicaWatchers]) watcher.partitionChanged(this)
-    if (isNewEpoch) this.#tellWatchers()
+    if (isNewEpoch || assigned.replicas !== before.replicas) this.watchers.notifyChanged()
+    if (isNewEpoch) this.watchers.notifyAdvanced()
   }
 
   settingsChanged(settings: LeaderSettings): void {
@@ -327,7 +306,7 @@ export class Partition implements LogListener {
   followHighWatermark(offset: number): void {
     if (this.#leader !== null) return
     this.#log.setHighWatermark(offset)
-    this.#tellWatchers()
+    this.watchers.notifyAdvanced()
   }
 
   /** As a follower: what the leader has deleted goes here too. */
@@ -367,15 +346,14 @@ export class Partition implements LogListener {
     this.#leader = null
     this.#copier = null
     this.#failAll(code)
-    for (const watcher of [...this.#replicaWatchers]) watcher.partitionChanged(this)
+    this.watchers.notifyChanged()
   }
 
   written(endOffset: number): void {
     this.#advance()
     // Nobody may read what is not durable, whatever its producer waits for, so it is made so at once.
     if (this.#log.persistedOffset < endOffset) this.#log.requestDurable()
-    if (this.#replicaWatchers.size > 0)
-      for (const watcher of this.#replicaWatchers) watcher.partitionGrew(this)
+    this.watchers.notifyAppended()
   }
 
   durable(): void {
@@ -392,13 +370,13 @@ export class Partition implements LogListener {
   }
 
   logStartOffsetMoved(): void {
-    this.#tellWatchers()
+    this.watchers.notifyAdvanced()
   }
 
   offline(): void {
     this.#failAll(errorCode.KAFKA_STORAGE_ERROR)
     this.#copier?.logOffline()
-    for (const watcher of [...this.#replicaWatchers]) watcher.partitionChanged(this)
+    this.watchers.notifyChanged()
   }
 
   /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
@@ -417,7 +395,7 @@ export class Partition implements LogListener {
       nowMs,
     })
     this.#beginEpoch()
-    this.#gaveUpMs = Number.NEGATIVE_INFINITY
+    this.#requests.onBecameLeader()
     this.#giveUpIfUnfit(nowMs)
     this.#advance()
     this.#persistAll()
@@ -428,7 +406,8 @@ export class Partition implements LogListener {
     const log = this.#log
     this.#isYielding = false
     // A leader with a corrupt or offline log resigns in any case.
-    if (this.#unverified === null || log.corruption !== null || log.isOffline) return this.#proposal === null
+    if (this.#unverified === null || log.corruption !== null || log.isOffline)
+      return !this.#requests.hasPendingProposal
     const verdict = this.#unverified.decide(log, {
       partition: this.#assigned,
       brokerEpochs: this.#brokerEpochs,
@@ -437,7 +416,7 @@ export class Partition implements LogListener {
     })
     this.#isYielding = verdict.kind !== 'lead'
     // A proposal that may still commit decides who is in the ISR, so neither side may change roles before it.
-    if (this.#proposal !== null) return false
+    if (this.#requests.hasPendingProposal) return false
     if (verdict.kind === 'lead') {
       if (verdict.isVerified) this.#unverified = null
       return true
@@ -449,7 +428,7 @@ export class Partition implements LogListener {
         brokerId,
         brokerEpoch: this.#brokerEpochs.get(brokerId) ?? -1n,
       }))
-      this.#propose({
+      this.#requests.proposeIsr({
         leaderEpoch: this.leaderEpoch,
         partitionEpoch: this.#assigned.partitionEpoch,
         isr,
@@ -480,10 +459,7 @@ export class Partition implements LogListener {
     const { corruption, isOffline } = this.#log
     const reason = isOffline ? 'the log directory is offline' : (corruption?.reason ?? null)
     if (reason === null || this.#assigned.replicas.length === 1) return
-    if (nowMs - this.#gaveUpMs < limits.resignRetryMs) return
-    this.#gaveUpMs = nowMs
-    const { topic, topicId, index: partition, leaderEpoch } = this
-    this.#controller.giveUp({ topic, topicId, partition, leaderEpoch, reason })
+    this.#requests.resign(this.leaderEpoch, reason, nowMs)
   }
 
   #advance(): void {
@@ -502,7 +478,7 @@ export class Partition implements LogListener {
     switch (effect.type) {
       case 'advance-high-watermark':
         this.#log.setHighWatermark(effect.offset)
-        this.#tellWatchers()
+        this.watchers.notifyAdvanced()
         return
       case 'complete-acks':
         this.#committedAcks.reached(effect.offset, effect.errorCode)
@@ -514,37 +490,14 @@ export class Partition implements LogListener {
         return
       case 'propose-isr': {
         const { type: _, ...change } = effect
-        this.#propose(change)
+        this.#requests.proposeIsr(change)
       }
     }
-  }
-
-  #propose(effect: Omit<IsrProposal, 'topic' | 'topicId' | 'partition' | 'refused'>): void {
-    const { topic, topicId, index: partition } = this
-    const proposal: IsrProposal = {
-      topic,
-      topicId,
-      partition,
-      ...effect,
-      // Only the proposal that stands may be refused: the answer to an older one says nothing of it.
-      refused: () => {
-        if (this.#proposal !== proposal) return
-        this.#proposal = null
-        this.#receive({ type: 'isr-refused' })
-      },
-    }
-    this.#proposal = proposal
-    this.#controller.proposeIsr(proposal)
   }
 
   #failAll(code: number): void {
     this.#writtenAcks.failFrom(-1, code)
     this.#committedAcks.failFrom(-1, code)
-    this.#tellWatchers()
-  }
-
-  #tellWatchers(): void {
-    if (this.#replicaWatchers.size > 0) for (const watcher of this.#replicaWatchers) watcher.marksMoved(this)
-    if (this.#watchers.count > 0) for (const watcher of this.#watchers) watcher.partitionAdvanced(this)
+    this.watchers.notifyAdvanced()
   }
 }

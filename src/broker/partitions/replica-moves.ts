@@ -5,22 +5,32 @@
  * copy has taken the original's place. A move that fails or is called off leaves the original as it was.
  */
 import { errorCode } from '../../protocol/errors.ts'
+import type { World } from '../../runtime/world.ts'
+import type { LogManager } from '../../storage/directories/log-manager.ts'
 import { ReplicaMove } from '../../storage/directories/replica-move.ts'
-import type { BrokerServices } from '../handlers/common/services.ts'
 import type { Partition } from './partition.ts'
+import type { PartitionRegistry } from './partition-registry.ts'
 
 export class ReplicaMoves {
-  readonly #broker: () => BrokerServices
+  readonly #logs: LogManager
+  readonly #partitions: Pick<PartitionRegistry, 'byName' | 'all'>
+  readonly #world: Pick<World, 'clock' | 'log'>
   readonly #underWay = new Map<Partition, ReplicaMove>()
 
-  constructor(broker: () => BrokerServices) {
-    this.#broker = broker
+  constructor(
+    logs: LogManager,
+    partitions: Pick<PartitionRegistry, 'byName' | 'all'>,
+    world: Pick<World, 'clock' | 'log'>,
+  ) {
+    this.#logs = logs
+    this.#partitions = partitions
+    this.#world = world
   }
 
   /** Begins to move a replica to the directory of that path; the answer is 0 or an error code. */
   begin(topic: string, index: number, path: string): number {
-    const { logs, partitions } = this.#broker()
-    const partition = partitions.byName(topic, index)
+    const logs = this.#logs
+    const partition = this.#partitions.byName(topic, index)
     if (typeof partition === 'number') return partition
     if (partition.log.isOffline) return errorCode.KAFKA_STORAGE_ERROR
     const target = logs.directories.find((directory) => directory.path === path)
@@ -39,16 +49,15 @@ export class ReplicaMoves {
 
   /** Goes on with the copies that an earlier process had begun. */
   resume(): void {
-    const { logs, partitions } = this.#broker()
-    for (const partition of partitions.all()) {
-      if (logs.futureLog(partition.topic, partition.index) !== null) this.#copy(partition)
+    for (const partition of this.#partitions.all()) {
+      if (this.#logs.futureLog(partition.topic, partition.index) !== null) this.#copy(partition)
     }
   }
 
   #copy(partition: Partition): void {
-    const { logs, world } = this.#broker()
+    const world = this.#world
     const { topic, index } = partition
-    const move = new ReplicaMove(logs, world.clock, topic, index, (outcome) => {
+    const move = new ReplicaMove(this.#logs, world.clock, topic, index, (outcome) => {
       if (this.#underWay.get(partition) === move) this.#underWay.delete(partition)
       if (outcome.kind === 'moved') {
         partition.replaceLog(outcome.log)

@@ -8,7 +8,7 @@
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { NotController } from './not-controller.ts'
+import { NotController } from './errors.ts'
 import type { Decided } from './proposals.ts'
 
 /** Where the log ends, and the epoch of the entry before an offset. */

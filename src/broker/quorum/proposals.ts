@@ -11,10 +11,9 @@ import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
 import { limits } from '../../runtime/limits.ts'
+import { MetadataUnavailable, NotController } from './errors.ts'
 import type { DecisionAppend } from './log/raft-log.ts'
 import type { MetadataCommand } from './metadata-quorum.ts'
-import { MetadataUnavailable } from './metadata-unavailable.ts'
-import { NotController } from './not-controller.ts'
 
 interface Waiting {
   readonly command: MetadataCommand<unknown>

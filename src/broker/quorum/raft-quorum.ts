@@ -11,12 +11,10 @@ import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/mes
 import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
-import { CommandsInDoubt } from './commands-in-doubt.ts'
+import { NotController } from './errors.ts'
 import { HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
-import { LeadershipTerm } from './leadership-term.ts'
-import { HandOver } from './leadership-transfer.ts'
+import { Leadership, type LeadershipHost } from './leadership.ts'
 import { ImageApplier } from './log/image-applier.ts'
-import { decisionBatch } from './log/metadata-batches.ts'
 import { QuorumStateFile } from './log/quorum-state-file.ts'
 import { RaftLog } from './log/raft-log.ts'
 import { SnapshotKeeper } from './log/snapshot-manager.ts'
@@ -28,20 +26,16 @@ import type {
   MetadataListener,
   QuorumStatus,
 } from './metadata-quorum.ts'
-import { NotController } from './not-controller.ts'
-import { Proposals } from './proposals.ts'
 import { describeQuorum } from './quorum-status.ts'
 import { RaftDriver, type RaftDriverOwner } from './raft-driver.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
 import { RaftTimers } from './raft-timers.ts'
-import { ServedWaiters } from './served-waiters.ts'
 import { ControllerCalls } from './transport/controller-calls.ts'
 import { DialledNodes } from './transport/dialled-nodes.ts'
 import { discoverPeer } from './transport/peer-discovery.ts'
 import type { PeerCodec, PeerVoice } from './transport/peer-frames.ts'
 import { PeerLinks } from './transport/peer-links.ts'
 import { ReplicaContacts } from './voters/replica-contacts.ts'
-import { VoterChanges } from './voters/voter-changes.ts'
 import type { VoterLog } from './voters/voter-log.ts'
 import { KRAFT_VERSION } from './voters/voter-records.ts'
 
@@ -70,16 +64,11 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #dialled: DialledNodes
   readonly #snapshots: SnapshotKeeper
   readonly #contacts = new ReplicaContacts()
-  readonly #proposals: Proposals
-  readonly #inDoubt: CommandsInDoubt
   readonly #applier: ImageApplier
   readonly #driver: RaftDriver
   readonly #calls: ControllerCalls
-  readonly #served: ServedWaiters
-  readonly #changes: VoterChanges
-  readonly #term = new LeadershipTerm()
+  readonly #leadership: Leadership
   readonly #catchUp: CatchUp
-  readonly #handOver: HandOver
   readonly #lostListeners: Array<(nodeId: number) => void> = []
   readonly #leaderListeners: Array<(leaderId: number, leaderEpoch: number) => void> = []
   readonly #turnListeners: Array<(status: RaftStatus) => void> = []
@@ -107,7 +96,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.look(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
-      takenBack: (fromOffset) => this.#takenBack(fromOffset),
+      takenBack: (fromOffset) => this.#leadership.onRolledBack(fromOffset),
       failed: (reason) => this.#failed(new Error(`the metadata log cannot be written any more: ${reason}`)),
     })
     this.#stateFile = new QuorumStateFile(world, storage.folder, (error) => this.#failed(error))
@@ -120,7 +109,7 @@ export class RaftQuorum implements ClusterQuorum {
       disconnected: (peer) => {
         this.#driver.receive({ type: 'disconnected', peer })
         for (const listener of this.#lostListeners) listener(peer)
-        if (!this.#hasCompany()) this.#handOver.end()
+        if (!this.#hasCompany()) this.#leadership.transfer.end()
       },
     })
     this.#dialled = new DialledNodes(this.#links, options.voters, opened.voters)
@@ -133,12 +122,17 @@ export class RaftQuorum implements ClusterQuorum {
       snapshot,
       opened.bytesSinceSnapshot,
     )
-    this.#proposals = this.#createProposals()
-    this.#inDoubt = new CommandsInDoubt(world.clock, this.#log)
-    this.#applier = new ImageApplier(this.#log, this.#proposals, opened.image, opened.appliedOffset, {
-      applied: (offset, sizeBytes) => this.#applied(offset, sizeBytes),
-      failed: (error) => this.#failed(error),
-    })
+    this.#leadership = new Leadership(world, this.#leadershipHost())
+    this.#applier = new ImageApplier(
+      this.#log,
+      this.#leadership.proposals,
+      opened.image,
+      opened.appliedOffset,
+      {
+        applied: (offset, sizeBytes) => this.#applied(offset, sizeBytes),
+        failed: (error) => this.#failed(error),
+      },
+    )
     this.#driver = new RaftDriver({
       machine: createRaftNode(opened.facts),
       self: this.#self,
@@ -154,10 +148,7 @@ export class RaftQuorum implements ClusterQuorum {
       owner: this.#driverOwner(),
     })
     this.#calls = new ControllerCalls(world, this.#voice, this.#controllerView())
-    this.#served = new ServedWaiters(world.clock, (nodeId) => this.#appliedOffsetOf(nodeId))
-    this.#changes = new VoterChanges((event) => this.#driver.receive(event))
     this.#catchUp = new CatchUp(() => this.#catchUpView())
-    this.#handOver = new HandOver(world.clock)
   }
 
   #onMessage(from: ReplicaKey, message: RaftMessage): void {
@@ -171,20 +162,16 @@ export class RaftQuorum implements ClusterQuorum {
     this.#driver.receive({ type: 'message', from: from.id, message })
   }
 
-  #createProposals(): Proposals {
-    const { clock } = this.#world
-    return new Proposals({
-      endOffset: () => this.#log.endOffset,
-      append: (records) => {
-        const batch = decisionBatch(records, clock.wallMs())
-        const announce = (span: { epoch: number; baseOffset: number; endOffset: number }): void =>
-          this.#driver.receive({ type: 'appended', span })
-        return {
-          appended: this.#log.appendDecision(batch, this.#term.epoch, announce),
-          sizeBytes: batch.length,
-        }
-      },
-    })
+  #leadershipHost(): LeadershipHost {
+    return {
+      nodeId: this.#self.id,
+      log: this.#log,
+      applier: () => this.#applier,
+      status: () => this.#driver.status,
+      receive: (event) => this.#driver.receive(event),
+      hasConnectedVoter: () => this.#hasCompany(),
+      onActivated: () => this.#calls.look(),
+    }
   }
 
   #controllerView() {
@@ -246,11 +233,11 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   get isActive(): boolean {
-    return this.#proposals.isActive
+    return this.#leadership.proposals.isActive
   }
 
   get activeEpoch(): number {
-    return this.isActive ? this.#term.epoch : -1
+    return this.isActive ? this.#leadership.epoch : -1
   }
 
   /** Why this node takes no part any more; null while it does. */
@@ -278,11 +265,8 @@ export class RaftQuorum implements ClusterQuorum {
 
   submit<Reply>(command: MetadataCommand<Reply>): Promise<Reply> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
-    if (!this.#term.leads || this.#stopped !== null) return Promise.reject(this.#notController())
-    const reply = this.#proposals.submit(command)
-    // One that changes nothing is committed as soon as all before it is: nothing else would come to settle it.
-    this.#applier.look()
-    return reply
+    if (!this.#leadership.isLeader || this.#stopped !== null) return Promise.reject(this.#notController())
+    return this.#leadership.submit(command)
   }
 
   listen(listener: MetadataListener): void {
@@ -294,7 +278,7 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   onLeadership(listener: LeadershipListener): void {
-    this.#term.listen(listener)
+    this.#leadership.listen(listener)
   }
 
   onLeaderKnown(listener: (leaderId: number, leaderEpoch: number) => void): void {
@@ -314,7 +298,7 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   whenServed(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
-    return this.#term.leads ? this.#served.wait(offset, nodeIds, deadlineMs) : Promise.resolve()
+    return this.#leadership.whenServed(offset, nodeIds, deadlineMs)
   }
 
   callController(payload: Buffer, deadlineMs: number): Promise<Buffer> {
@@ -328,7 +312,7 @@ export class RaftQuorum implements ClusterQuorum {
   changeVoters(voters: readonly Voter[]): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (!this.isActive || this.#stopped !== null) return Promise.reject(this.#notController())
-    return this.#changes.propose(voters)
+    return this.#leadership.voterChanges.propose(voters)
   }
 
   whenCaughtUp(): Promise<void> {
@@ -344,18 +328,11 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   async #stop(): Promise<void> {
-    if (this.#term.leads && this.#hasCompany() && this.#failure === null) await this.#findSuccessor()
+    if (this.#leadership.isLeader && this.#hasCompany() && this.#failure === null)
+      await this.#leadership.transferLeadership()
     this.#letGo(this.#notController('this node stops'))
     await this.#server?.close()
     this.#world.peers.close()
-  }
-
-  /** Resolves when another node leads, or none will. */
-  #findSuccessor(): Promise<void> {
-    return this.#handOver.wait(
-      () => this.#proposals.areCommitted(this.#applier.highWatermark),
-      () => this.#driver.receive({ type: 'transfer-leadership', to: null }),
-    )
   }
 
   /** Another voter can be spoken to. */
@@ -369,25 +346,15 @@ export class RaftQuorum implements ClusterQuorum {
     this.#applier.stop()
     this.#log.close()
     this.#stateFile.close()
-    this.#term.end()
-    this.#proposals.fail(error)
-    this.#inDoubt.reject(error)
-    this.#changes.fail(error)
+    this.#leadership.close(error)
     this.#links.close()
     this.#calls.close()
-    this.#served.release()
     this.#catchUp.fail(error)
   }
 
   #notController(why?: string): NotController {
     const leaderId = this.#driver.status.leaderId ?? -1
     return why === undefined ? new NotController(leaderId) : new NotController(leaderId, why)
-  }
-
-  #appliedOffsetOf(nodeId: number): number {
-    if (nodeId === this.#self.id) return this.appliedOffset
-    const { progress } = this.#driver.status
-    return progress.find(({ replica }) => replica.id === nodeId)?.appliedOffset ?? -1
   }
 
   #catchUpView(): CatchUpView {
@@ -407,17 +374,9 @@ export class RaftQuorum implements ClusterQuorum {
   #applied(offset: number, sizeBytes: number): void {
     this.#snapshots.noteApplied(sizeBytes)
     this.#driver.receive({ type: 'applied', offset })
-    this.#activateIfDue()
+    this.#leadership.maybeActivate()
     this.#turned()
     this.#writeSnapshotIfDue(offset)
-  }
-
-  #activateIfDue(): void {
-    if (!this.#term.activates(this.appliedOffset)) return
-    this.#applier.decidesFrom(this.appliedOffset)
-    this.#proposals.activate(this.image)
-    this.#term.announce()
-    this.#calls.look()
   }
 
   #writeSnapshotIfDue(offset: number): void {
@@ -448,11 +407,8 @@ export class RaftQuorum implements ClusterQuorum {
         // The others are told first: they have to apply it too.
         this.#world.clock.endOfTurn(() => this.#applier.look())
       },
-      leads: (epoch, beginOffset) => {
-        this.#term.begin(epoch, beginOffset)
-        this.#world.clock.endOfTurn(() => this.#activateIfDue())
-      },
-      resigned: () => this.#resigned(),
+      leads: (epoch, beginOffset) => this.#leadership.onElected(epoch, beginOffset),
+      resigned: () => this.#leadership.onResigned(),
       leaderKnown: (leaderId, epoch) => {
         if (leaderId !== null) this.#dialled.ledBy(leaderId)
         for (const listener of this.#leaderListeners) listener(leaderId ?? -1, epoch)
@@ -464,51 +420,17 @@ export class RaftQuorum implements ClusterQuorum {
         else this.#applier.replace(snapshot.image, snapshot.id.endOffset)
       },
       votersChanged: () => this.#dialled.look(),
-      votersSettled: (token, refusal) => this.#changes.settled(token, refusal),
+      votersSettled: (token, refusal) => this.#leadership.voterChanges.settled(token, refusal),
       turned: () => this.#turned(),
       failed: (error) => this.#failed(error),
     }
   }
 
-  #takenBack(fromOffset: number): void {
-    this.#proposals.takenBack(fromOffset, this.image)
-    const { role, epoch } = this.#driver.status
-    // Others may have room: a leader that cannot write serves nobody, least of all one that cannot even begin its epoch.
-    if (role === 'leader' && this.#hasCompany() && this.#term.isUpForWantOfRoom(epoch)) {
-      // What it went on to write would part the logs of the others, and none would be voted for.
-      this.#proposals.hold()
-      void this.#findSuccessor().then(() => this.#decideAgain())
-    } else this.#decideAgain()
-  }
-
-  #decideAgain(): void {
-    this.#proposals.release()
-    // As in `submit`: nothing else would come to settle what changes nothing.
-    this.#applier.look()
-  }
-
-  #resigned(): void {
-    const wasActive = this.isActive
-    this.#applier.decidesFrom(null)
-    const uncommitted = this.#proposals.resign(
-      this.#applier.highWatermark,
-      this.#driver.status.leaderId ?? -1,
-    )
-    this.#inDoubt.add(uncommitted, this.#term.epoch)
-    this.#changes.fail(this.#notController('leadership was lost before the change was committed'))
-    this.#term.end()
-    // Only a leader hears who serves what.
-    this.#served.release()
-    if (wasActive) this.#world.log.info('this node is not the active controller any more')
-    this.#handOver.end()
-  }
-
   #turned(): void {
-    this.#inDoubt.look(this.appliedOffset)
-    this.#served.look()
+    this.#leadership.maybeComplete()
     for (const listener of this.#turnListeners) listener(this.#driver.status)
     this.#catchUp.look()
-    this.#handOver.look()
+    this.#leadership.transfer.look()
   }
 
   #failed(error: Error): void {

@@ -16,13 +16,13 @@ import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { writeFetchSequence } from '../fetch/fetch-sequence-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
+import type { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import { LeaderConnection } from './leader-connection.ts'
 import { askLeaderOffsets } from './leader-offsets.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
-import type { ReplicationThrottle } from './replication-throttle.ts'
 
 /** Where a leader is to be found, and which life of it. */
 export interface LeaderEndpoint {

@@ -9,11 +9,11 @@ import { limits } from '../../runtime/limits.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { ReplicaFollowing } from '../partitions/replica-following.ts'
+import { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import { type FollowedOwner, FollowedPartition } from './followed-partition.ts'
 import { type LeaderEndpoint, ReplicaFetcher } from './replica-fetcher.ts'
 import { ReplicationMetrics } from './replication-metrics.ts'
-import { ReplicationThrottle } from './replication-throttle.ts'
 
 export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
   readonly #environment: FetcherEnvironment

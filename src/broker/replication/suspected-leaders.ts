@@ -9,8 +9,8 @@
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { SlotSet } from '../../runtime/slot-set.ts'
-import type { Call } from '../handlers/common/handler.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
+import type { Call } from '../requests/call.ts'
 
 /** As much of a request as waits here. */
 type WaitingCall<Response> = Pick<Call<Response>, 'reply'> & {

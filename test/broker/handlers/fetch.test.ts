@@ -1,6 +1,6 @@
 /** A consumer's parked fetch, with real handlers on an in-memory network and clock. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { Partition } from '../../../src/broker/partitions/partition.ts'
+import { PartitionWatchers } from '../../../src/broker/partitions/partition-watchers.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
@@ -85,8 +85,8 @@ it('watches each partition once if one advances while another is being read', as
   const producer = await made.connect(1)
   const produce = (index: number) => made.settle(produceTo(producer, made.topicId, { index }))
   for (const index of [0, 1]) await produce(index)
-  const waits = vi.spyOn(Partition.prototype, 'watch')
-  const ends = vi.spyOn(Partition.prototype, 'unwatch')
+  const waits = vi.spyOn(PartitionWatchers.prototype, 'add')
+  const ends = vi.spyOn(PartitionWatchers.prototype, 'remove')
   // The second one is read from a slow disk.
   const { log } = made.node(1).partition(1)
   const read = log.read.bind(log)

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ControllerContext } from '../../../src/broker/controller/command.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand } from '../../../src/broker/handlers/raft-voters.ts'
-import { VotersRefused } from '../../../src/broker/quorum/voters/voter-change-error.ts'
+import { VotersRefused } from '../../../src/broker/quorum/errors.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 
 const HIGH_WATERMARK = 40

@@ -1,6 +1,5 @@
 /** Moves between the directories of one broker, as administrators ask for them. */
 import { beforeEach, expect, it } from 'vitest'
-import type { BrokerServices } from '../../../src/broker/handlers/common/services.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import { ReplicaMoves } from '../../../src/broker/partitions/replica-moves.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
@@ -19,14 +18,7 @@ beforeEach(async () => {
   partition = partitionOn(storage)
   partition.append(sizedBatch(400), { origin: 'client', nowMs: 0 })
   storage.settle()
-  moves = new ReplicaMoves(
-    () =>
-      ({
-        logs: storage.manager,
-        partitions: { byName: () => partition },
-        world: { clock, log: silentLog },
-      }) as unknown as BrokerServices,
-  )
+  moves = new ReplicaMoves(storage.manager, { byName: () => partition, *all() {} }, { clock, log: silentLog })
 })
 
 it('go on when they are asked for once more, rather than begin anew', () => {

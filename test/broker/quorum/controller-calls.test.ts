@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { NotController } from '../../../src/broker/quorum/not-controller.ts'
+import { NotController } from '../../../src/broker/quorum/errors.ts'
 import { QuorumCluster, type QuorumNode } from './support/quorum-cluster.ts'
 
 /** Answers with who served, who asked, and what. */

@@ -1,7 +1,7 @@
 /** Commands between their decision and their reply, while the log takes back what it has no room for. */
 import { describe, expect, it } from 'vitest'
+import { MetadataUnavailable } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { MetadataUnavailable } from '../../../src/broker/quorum/metadata-unavailable.ts'
 import { Proposals } from '../../../src/broker/quorum/proposals.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { MetadataUnavailable } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { MetadataUnavailable } from '../../../src/broker/quorum/metadata-unavailable.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image.ts'
 import { configNames, QuorumCluster, setting } from './support/quorum-cluster.ts'
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { MetadataUnavailable } from '../../../src/broker/quorum/metadata-unavailable.ts'
-import { NotController } from '../../../src/broker/quorum/not-controller.ts'
+import { MetadataUnavailable, NotController } from '../../../src/broker/quorum/errors.ts'
 import {
   configNames,
   largeSetting,

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { metadataLogConfig } from '../../../src/broker/node/broker-storage.ts'
+import { NotController } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { NotController } from '../../../src/broker/quorum/not-controller.ts'
 import { openRaftQuorum } from '../../../src/broker/quorum/open-raft-quorum.ts'
 import type { RaftQuorum } from '../../../src/broker/quorum/raft-quorum.ts'
 import { defaultQuorumTimeouts } from '../../../src/broker/quorum/raft-quorum-options.ts'

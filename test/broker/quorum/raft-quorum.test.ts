@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { NotController } from '../../../src/broker/quorum/not-controller.ts'
+import { NotController } from '../../../src/broker/quorum/errors.ts'
 import { configNames, largeSetting, QuorumCluster, setting } from './support/quorum-cluster.ts'
 
 describe('a quorum of three', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { VotersRefused } from '../../../src/broker/quorum/errors.ts'
 import type { QuorumReplica } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { VotersRefused } from '../../../src/broker/quorum/voters/voter-change-error.ts'
 import { QuorumCluster, type QuorumNode } from './support/quorum-cluster.ts'
 
 /** So often another node takes over until the one that is waited for does. */

@@ -8,8 +8,8 @@
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { type PeerAddress, PeerCallError } from '../../../runtime/peers.ts'
+import { NotController } from '../errors.ts'
 import type { CommandHandler } from '../metadata-quorum.ts'
-import { NotController } from '../not-controller.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { CommandReply, PeerVoice } from './peer-frames.ts'
 

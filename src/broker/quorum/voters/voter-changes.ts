@@ -4,7 +4,7 @@
 import type { VoterChangeRejection } from '../../../coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../coordination/raft/event.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
-import { VotersRefused } from './voter-change-error.ts'
+import { VotersRefused } from '../errors.ts'
 
 interface Waiting {
   readonly resolve: () => void

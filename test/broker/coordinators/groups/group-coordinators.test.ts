@@ -66,17 +66,20 @@ it.each([
   ['its followers keep fetching and only the controller is gone', -1, false, true, 0],
   ['it knows no quorum leader', -1, true, false, NOT_COORDINATOR],
   ['it was frozen and may have missed a leader change', 1, false, false, NOT_COORDINATOR],
-])('confirms offsets only if it cannot have been deposed: %s', async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {
-  const storage = new ManagedWorld()
-  await storage.start()
-  const partition = partitionOn(storage, { replicas: [1, 2] })
-  const groups = groupsOn(storage, partition, { leaderId, isLeaseHeld, isFollowed })
-  groups.follow(image, [])
-  storage.settle()
-  const coordinator = groups.of('payments')
-  if (typeof coordinator === 'number') throw new Error(`no coordinator: ${coordinator}`)
-  const codes: number[] = []
-  coordinator.whenCommitted((code) => codes.push(code))
-  expect(codes).toEqual([expected])
-  groups.close()
-})
+])(
+  'confirms offsets only if it cannot have been deposed: %s',
+  async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {
+    const storage = new ManagedWorld()
+    await storage.start()
+    const partition = partitionOn(storage, { replicas: [1, 2] })
+    const groups = groupsOn(storage, partition, { leaderId, isLeaseHeld, isFollowed })
+    groups.follow(image, [])
+    storage.settle()
+    const coordinator = groups.of('payments')
+    if (typeof coordinator === 'number') throw new Error(`no coordinator: ${coordinator}`)
+    const codes: number[] = []
+    coordinator.whenCommitted((code) => codes.push(code))
+    expect(codes).toEqual([expected])
+    groups.close()
+  },
+)

@@ -3,8 +3,8 @@
  */
 import type { Clock } from '../../runtime/clock.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
-import type { FetchedPartition } from '../fetch/partition-fetch.ts'
 import { FollowerContact } from './follower-contact.ts'
+import type { Partition } from './partition.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
 export class LeaderReplication {
@@ -21,7 +21,7 @@ export class LeaderReplication {
   }
 
   /** These parts are on their way to a follower. */
-  sentToReplica(replica: number, parts: readonly FetchedPartition[]): void {
+  sentToReplica(replica: number, parts: readonly { partition: Partition | null; sizeBytes: number }[]): void {
     for (const { partition, sizeBytes } of parts) {
       if (partition === null || sizeBytes === 0) continue
       this.#bytesOut.add(sizeBytes)

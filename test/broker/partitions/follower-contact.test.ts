@@ -1,6 +1,6 @@
 /** Whether a leader may take it that its followers still ask it. */
 import { expect, it } from 'vitest'
-import { FollowerContact } from '../../../src/broker/replication/follower-contact.ts'
+import { FollowerContact } from '../../../src/broker/partitions/follower-contact.ts'
 
 const SESSION_MS = 2_500
 

@@ -7,7 +7,7 @@
  */
 import { configsOf, type MetadataImage } from '../../coordination/metadata/image.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Partition } from '../partitions/partition.ts'
+import type { Partition } from './partition.ts'
 
 const TOPIC = 2
 const BROKER = 4

@@ -1,0 +1,56 @@
+/** One partition's outstanding requests to the controller: its pending ISR proposal and its resignation. */
+import { limits } from '../../runtime/limits.ts'
+import type { IsrProposal, PartitionController } from './partition-controller.ts'
+
+type PartitionId = Pick<IsrProposal, 'topic' | 'topicId' | 'partition'>
+
+export class ControllerRequests {
+  readonly #controller: PartitionController
+  readonly #id: PartitionId
+  readonly #onRejected: () => void
+  #pending: IsrProposal | null = null
+  #resignedMs = Number.NEGATIVE_INFINITY
+
+  /** Calls `onRejected` when the controller rejects the pending proposal. */
+  constructor(controller: PartitionController, id: PartitionId, onRejected: () => void) {
+    this.#controller = controller
+    this.#id = id
+    this.#onRejected = onRejected
+  }
+
+  get hasPendingProposal(): boolean {
+    return this.#pending !== null
+  }
+
+  proposeIsr(change: Omit<IsrProposal, keyof PartitionId | 'refused'>): void {
+    const proposal: IsrProposal = {
+      ...this.#id,
+      ...change,
+      refused: () => {
+        // The rejection of an older proposal says nothing about the pending one.
+        if (this.#pending !== proposal) return
+        this.#pending = null
+        this.#onRejected()
+      },
+    }
+    this.#pending = proposal
+    this.#controller.proposeIsr(proposal)
+  }
+
+  /** A new partition epoch either contains the pending proposal or fences it. */
+  onNewPartitionEpoch(): void {
+    this.#pending = null
+  }
+
+  /** Requests a new leader, at most once per `resignRetryMs`. */
+  resign(leaderEpoch: number, reason: string, nowMs: number): void {
+    if (nowMs - this.#resignedMs < limits.resignRetryMs) return
+    this.#resignedMs = nowMs
+    this.#controller.giveUp({ ...this.#id, leaderEpoch, reason })
+  }
+
+  /** A new leader may resign without waiting for the retry interval. */
+  onBecameLeader(): void {
+    this.#resignedMs = Number.NEGATIVE_INFINITY
+  }
+}

@@ -1,0 +1,42 @@
+/** The errors with which the quorum rejects a command or a voter change. */
+import type { VoterChangeRejection } from '../../coordination/raft/effect.ts'
+import { errorCode } from '../../protocol/errors.ts'
+
+/**
+ * This node is not, or is no longer, the active controller.
+ *
+ * A command that was appended before the node lost leadership may still commit. The caller must treat the outcome as
+ * unknown and check the image before it retries.
+ */
+export class NotController extends Error {
+  readonly errorCode = errorCode.NOT_CONTROLLER
+  /** The last known leader, or -1. */
+  readonly leaderId: number
+
+  constructor(leaderId: number, reason = 'this node is not the active controller') {
+    super(reason)
+    this.name = 'NotController'
+    this.leaderId = leaderId
+  }
+}
+
+/** The command's records could not be written. None of them is in the log, so a retry is safe. */
+export class MetadataUnavailable extends Error {
+  readonly errorCode = errorCode.KAFKA_STORAGE_ERROR
+
+  constructor() {
+    super('the metadata log has no room for the change')
+    this.name = 'MetadataUnavailable'
+  }
+}
+
+/** The leader rejected a change of the voter set (KIP-853). */
+export class VotersRefused extends Error {
+  readonly reason: VoterChangeRejection
+
+  constructor(reason: VoterChangeRejection) {
+    super(`the voters cannot be changed: ${reason}`)
+    this.name = 'VotersRefused'
+    this.reason = reason
+  }
+}
