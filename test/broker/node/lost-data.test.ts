@@ -1,0 +1,186 @@
+/** Replicas and voters that lose data, in the simulator, where the order of events can be chosen. */
+import { expect, it } from 'vitest'
+import { recover } from '../../../src/broker/node/recover.ts'
+import { elect } from '../../../src/client/admin-cluster.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
+import { LATEST, lookUpOffset } from '../../../src/client/fetcher.ts'
+import { Producer } from '../../../src/client/producer.ts'
+import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
+import { Simulation } from '../../../src/simulation/simulation.ts'
+
+const LOG = '/data/t-0'
+const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
+const RECORDS = 10
+
+async function clusterWithRecords(nodes: number, replicationFactor: number, configs = {}, seed = 1) {
+  const simulation = new Simulation({ seed, nodes, keepsLines: true, hostTurn: promiseTurn })
+  await simulation.start()
+  const client = simulation.client('client')
+  await simulation.settled(createTopic(client, { name: 't', partitions: 1, replicationFactor, configs }))
+  const write = async (count: number) => {
+    for (let index = 0; index < count; index++)
+      await simulation.settled(new Producer(client).send('t', [{ value: Buffer.from(`record-${index}`) }]))
+  }
+  await write(RECORDS)
+  const partition = async () => {
+    const [described] = await simulation.settled(describePartitions(client, 't'))
+    return described ?? expect.unreachable()
+  }
+  const replicas = (await partition()).replicaNodes.map((id) => simulation.node(id))
+  return {
+    simulation,
+    client,
+    write,
+    partition,
+    replicas: replicas as [SimulatedNode, SimulatedNode, SimulatedNode],
+    endOffset: () => simulation.settled(lookUpOffset(client, 't', 0, LATEST)),
+    log: () => simulation.transcript.lines.join('\n'),
+    killAll() {
+      for (const node of simulation.nodes) node.kill()
+    },
+  }
+}
+
+function truncate({ disk }: SimulatedNode, share: number): void {
+  const file = disk.open(SEGMENT, 'read-write')
+  file.truncateSync(Math.floor(file.sizeBytes() * share))
+  file.close()
+}
+
+const losses = {
+  'its directory': (node: SimulatedNode) => node.disk.removeDirectory(LOG),
+  'its segment': (node: SimulatedNode) => node.disk.remove(SEGMENT),
+  'half of its segment': (node: SimulatedNode) => truncate(node, 0.5),
+}
+
+for (const [loss, lose] of Object.entries(losses))
+  it.each(['1', '2'])(
+    `a replica that lost ${loss} before any checkpoint does not lead, with min ISR %s`,
+    async (minIsr) => {
+      for (const victim of [0, 1, 2] as const) {
+        const cluster = await clusterWithRecords(3, 3, { 'min.insync.replicas': minIsr })
+        const bytes = cluster.replicas[0].segmentBytes('t', 0)
+        cluster.killAll()
+        lose(cluster.replicas[victim])
+        await cluster.simulation.start()
+        expect(await cluster.endOffset()).toBe(RECORDS)
+        await cluster.simulation.pass(5_000)
+        for (const node of cluster.replicas) expect(node.segmentBytes('t', 0)).toEqual(bytes)
+      }
+    },
+  )
+
+it('a replica that lost its directory waits as long as the other replica is down', async () => {
+  const { simulation, replicas, killAll, endOffset, log } = await clusterWithRecords(3, 2)
+  const [victim, other] = replicas
+  killAll()
+  victim.disk.removeDirectory(LOG)
+  await simulation.settled(
+    Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
+  )
+  await expect(endOffset()).rejects.toThrow()
+  expect(log()).toContain('is missing data on this broker and waits for another replica')
+  await simulation.start()
+  expect(await endOffset()).toBe(RECORDS)
+})
+
+it('a restarted leader with an intact log leads without a replica that stays down', async () => {
+  const { simulation, replicas, killAll, write, endOffset } = await clusterWithRecords(3, 3)
+  killAll()
+  await simulation.settled(Promise.all([replicas[0].start(), replicas[1].start()]))
+  await write(1)
+  expect(await endOffset()).toBe(RECORDS + 1)
+})
+
+it('the loss of the only replica is logged as an error', async () => {
+  const { simulation, replicas, killAll, endOffset, log } = await clusterWithRecords(3, 1)
+  killAll()
+  replicas[0].disk.removeDirectory(LOG)
+  await simulation.start()
+  expect(await endOffset()).toBe(0)
+  expect(log()).toContain('error Partition t-0 lost data on its only replica')
+})
+
+it('a follower keeps committed records as a stray when an unclean election dropped them', async () => {
+  const { simulation, client, replicas, write, partition } = await clusterWithRecords(3, 2, {
+    'min.insync.replicas': '1',
+  })
+  const [leader, follower] = replicas
+  await simulation.settled(follower.stop())
+  await write(5)
+  const bytes = leader.segmentBytes('t', 0)
+  await simulation.settled(Promise.race([leader.stop(), client.pause(10_000)]))
+  await simulation.settled(follower.start())
+  await simulation.settled(elect(client, [{ topic: 't', partitions: [0] }], true))
+  await write(1)
+  await simulation.start()
+  await simulation.pass(3_000)
+  expect((await partition()).isrNodes).toHaveLength(2)
+  expect(leader.segmentBytes('t', 0)).toEqual(follower.segmentBytes('t', 0))
+  const stray = leader.disk.list('/data').find(({ name }) => name.endsWith('-stray'))
+  expect(leader.disk.status(SEGMENT.replace('t-0', stray?.name ?? ''))?.sizeBytes).toBe(bytes.length)
+})
+
+it('a voter without its metadata log refuses to start until the operator consents', async () => {
+  const { simulation, replicas, partition, log } = await clusterWithRecords(3, 3)
+  const [node] = replicas
+  node.kill()
+  node.disk.removeDirectory('/data/__cluster_metadata-0')
+  await simulation.start()
+  expect(node.isRunning).toBe(false)
+  expect(log()).toContain('create the empty directory /data/__cluster_metadata-0')
+  node.disk.makeDirectory('/data/__cluster_metadata-0')
+  await simulation.start()
+  await simulation.pass(3_000)
+  expect((await partition()).isrNodes).toHaveLength(3)
+})
+
+it('two wiped nodes form no cluster while they can reach the survivor', async () => {
+  const { simulation, replicas, killAll, log } = await clusterWithRecords(3, 3)
+  killAll()
+  replicas[1].wipe()
+  replicas[2].wipe()
+  const started: number[] = []
+  for (const node of replicas) void node.start().then(() => started.push(node.id))
+  await simulation.pass(20_000)
+  expect(started).toEqual([])
+  expect(log()).toContain('run `sluice recover` on a surviving voter')
+})
+
+it('a recovery keeps the partitions of a second survivor, and refuses a voter that it counted as lost', async () => {
+  const { simulation, replicas, killAll, endOffset, log } = await clusterWithRecords(5, 2, {
+    'min.insync.replicas': '1',
+  })
+  const [lost, kept] = replicas
+  const [survivor = lost, ...empty] = simulation.nodes.filter((node) => !replicas.includes(node))
+  killAll()
+  for (const node of empty) node.wipe()
+  const options = { directories: ['/data'], keep: [kept.id], execute: true }
+  const report = await simulation.settled(survivor.offline((world) => recover(world, options)))
+  expect(report.partitions).toMatchObject([{ topic: 't', endOffset: null, outcome: 'in-sync' }])
+  await simulation.start()
+  expect(await endOffset()).toBe(RECORDS)
+  expect(lost.isRunning).toBe(false)
+  expect(log()).toContain(`the recovery counted node ${lost.id} as lost`)
+})
+
+it('a recovery reports a replica that was out of sync, and serves what it has', async () => {
+  const { simulation, client, replicas, write, killAll, endOffset } = await clusterWithRecords(3, 3)
+  const [leader, second, survivor] = replicas
+  // The survivor still follows the metadata log, so it learns that it has left the ISR.
+  survivor.disk.fault = (operation, path) => (operation === 'write' && path.startsWith(LOG) ? 'ENOSPC' : null)
+  await simulation.settled(new Producer(client, { acks: 1 }).send('t', [{ value: Buffer.from('missed') }]))
+  await simulation.pass(45_000)
+  await write(1)
+  killAll()
+  survivor.disk.fault = () => null
+  leader.wipe()
+  second.wipe()
+  const options = { directories: ['/data'], keep: [], execute: true }
+  const report = await simulation.settled(survivor.offline((world) => recover(world, options)))
+  expect(report.partitions).toMatchObject([{ topic: 't', endOffset: RECORDS, outcome: 'out-of-sync' }])
+  await simulation.start()
+  await write(1)
+  expect(await endOffset()).toBe(RECORDS + 1)
+})

@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest'
+import {
+  isFuller,
+  type LogSummary,
+  LogVerification,
+} from '../../../src/coordination/replication/log-verification.ts'
+
+function summary(
+  endOffset: number,
+  epochs: Record<number, number> = { 1: 0 },
+  highWatermark = 0,
+): LogSummary {
+  const entries = Object.entries(epochs).map(([epoch, startOffset]) => ({
+    epoch: Number(epoch),
+    startOffset,
+  }))
+  return { endOffset, persistedOffset: endOffset, highWatermark, epochs: entries }
+}
+
+const own = { endOffset: 10, lastEpoch: 1 }
+
+it.each([
+  ['the same log', summary(10), false],
+  ['more records of the same epoch', summary(12), true],
+  ['more records of a later epoch', summary(12, { 1: 0, 2: 10 }), true],
+  ['a longer log that diverged in a later epoch', summary(12, { 1: 0, 2: 5 }), false],
+  ['committed records beyond the end, in a later epoch', summary(12, { 2: 11 }, 12), true],
+  ['committed records that an unclean election gave up', summary(12, { 0: 0 }, 12), false],
+])('a follower with %s is fuller: %#', (_name, follower, expected) => {
+  expect(isFuller(follower, own)).toBe(expected)
+})
+
+describe('an elected replica with an unverified log', () => {
+  function verify(
+    lostRecords: boolean,
+    reports: Record<number, LogSummary>,
+    { eligible = [3], active = [1, 2], nowMs = 0, allowsUnclean = false } = {},
+  ) {
+    const verification = new LogVerification(1, own, lostRecords, 0)
+    for (const [id, report] of Object.entries(reports)) verification.onSummary(Number(id), 7n, report, 0)
+    return verification.decide({
+      partition: {
+        leader: 1,
+        leaderEpoch: 3,
+        partitionEpoch: 3,
+        replicas: [1, 2, 3],
+        isr: [1],
+        eligibleLeaderReplicas: eligible,
+      },
+      brokerEpochs: new Map(active.map((id) => [id, 7n])),
+      allowsUnclean,
+      nowMs,
+    })
+  }
+
+  it('leads when every follower has reported no more than it has', () => {
+    expect(verify(false, { 2: summary(10), 3: summary(4) })).toEqual({ kind: 'lead', isVerified: true })
+  })
+
+  it('waits for a missing report, then leads unverified', () => {
+    expect(verify(false, { 2: summary(10) })).toEqual({ kind: 'wait' })
+    expect(verify(false, { 2: summary(10) }, { nowMs: 2_000 })).toEqual({ kind: 'lead', isVerified: false })
+  })
+
+  it('transfers leadership to a fuller follower once that one is active and has synced', () => {
+    expect(verify(false, { 2: summary(12) })).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, { 2: summary(12) }, { active: [1] })).toEqual({ kind: 'wait' })
+    expect(verify(false, { 2: { ...summary(12), persistedOffset: 9 } })).toEqual({ kind: 'wait' })
+  })
+
+  it('after a proven loss, yields only to an eligible replica, however long that takes', () => {
+    expect(verify(true, { 2: summary(12) }, { nowMs: 60_000 })).toEqual({ kind: 'wait' })
+    expect(verify(true, {}, { active: [1, 3] })).toEqual({ kind: 'transfer', isr: [3] })
+  })
+
+  it('after a proven loss with no eligible replica, needs a report or unclean elections', () => {
+    expect(verify(true, {}, { eligible: [], nowMs: 60_000 })).toEqual({ kind: 'wait' })
+    expect(verify(true, { 2: summary(12) }, { eligible: [] })).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(true, {}, { nowMs: 60_000, allowsUnclean: true })).toMatchObject({ kind: 'lead' })
+  })
+})
