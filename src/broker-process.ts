@@ -97,11 +97,11 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
       return
     }
     stoppingSinceMs = nowMs
-    log.info('stopping', { signal })
+    log.info('Shutting down', { signal })
     broker.stop().then(
       () => terminal.exit(0),
       (error: unknown) => {
-        log.error('the stop was not clean', { error: String(error) })
+        log.error('Graceful shutdown failed', { error: String(error) })
         terminal.exit(1)
       },
     )

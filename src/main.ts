@@ -1,8 +1,7 @@
 /**
- * The program: opens the command line, and the broker only when `start` asks for it.
+ * The entry point: connects the CLI, the broker and the Node runtime.
  *
- * The one place that knows both rooms and the real machine. Nothing is loaded before it is needed, so that a
- * command answers quickly and a broker carries no command line.
+ * The broker is imported on demand, so that client commands start quickly.
  */
 import { runProgram, type StartBroker } from './cli/program.ts'
 import { createNodeClock } from './runtime/node/clock.ts'

@@ -5,7 +5,7 @@ import type { Signal, Terminal } from '../src/runtime/terminal.ts'
 
 async function* nothing(): AsyncGenerator<Buffer> {}
 
-/** A broker in this process, and what its signals and its end would be. */
+/** Starts a broker in this process, with a fake terminal for signals and the exit code. */
 async function startBroker(dataDirectory: string) {
   const onSignal = new Map<Signal, () => void>()
   const exitCodes: number[] = []
@@ -49,7 +49,7 @@ afterEach(() => {
   folder.remove()
 })
 
-it('stops in order when one Ctrl-C comes from the terminal and from who started it', async () => {
+it('shuts down gracefully when both the terminal and the parent process deliver one Ctrl-C', async () => {
   const broker = await startBroker(folder.path)
   broker.signal('SIGINT')
   broker.signal('SIGTERM')
@@ -57,7 +57,7 @@ it('stops in order when one Ctrl-C comes from the terminal and from who started 
   expect(broker.exitCodes).toEqual([0])
 })
 
-it('stops at once when it is told again', async () => {
+it('exits immediately on a later second signal', async () => {
   const broker = await startBroker(folder.path)
   broker.signal('SIGINT')
   const now = performance.now.bind(performance)

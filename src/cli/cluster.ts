@@ -70,7 +70,7 @@ async function quorum(cluster: Cluster) {
   return { rows, columns: ['node', 'role', 'endpoint', 'directory', 'logEndOffset', 'lag'] }
 }
 
-/** What an operator looks at first: is anything not as it should be? */
+/** Scripts read the `what` values, so they must not change. */
 async function health(cluster: Cluster) {
   const [registered, topics] = [await describeBrokers(cluster), await describeTopics(cluster, null)]
   const { quorum: described } = await quorumOf(cluster)
@@ -98,11 +98,11 @@ async function health(cluster: Cluster) {
 }
 
 export function addClusterCommands(program: Command, context: CliContext): void {
-  const parent = program.command('cluster').description('the cluster itself')
-  command(parent, context, 'info', 'id, controller and brokers', (cluster, flags) =>
+  const parent = program.command('cluster').description('inspect the cluster')
+  command(parent, context, 'info', 'show the cluster id, controller and brokers', (cluster, flags) =>
     info(cluster, context, flags),
   )
-  command(parent, context, 'brokers', 'every registered broker and what it holds', brokers)
-  command(parent, context, 'quorum', 'voters and observers of the metadata quorum', quorum)
-  command(parent, context, 'describe', 'whether everything is as it should be', health)
+  command(parent, context, 'brokers', 'list registered brokers with their leader and replica counts', brokers)
+  command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', quorum)
+  command(parent, context, 'describe', 'summarize cluster health', health)
 }

@@ -1,11 +1,11 @@
-/** `sluice config …` and `sluice cluster info`: settings of topics, brokers and groups; who is there. */
+/** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
 import { type Command, Option } from 'commander'
 import { type ConfigChange, changeConfigs, type ResourceKind, readConfigs } from '../client/admin-configs.ts'
 import {
   type CliContext,
   type ClusterFlags,
-  gatherPair,
-  gatherText,
+  collectPair,
+  collectText,
   withCluster,
   withClusterFlags,
 } from './context.ts'
@@ -24,7 +24,7 @@ interface AlterFlags extends ResourceFlags {
 
 function withResource(command: Command): Command {
   return command.addOption(
-    new Option('-t, --type <kind>', 'of what').choices(['topic', 'broker', 'group']).default('topic'),
+    new Option('-t, --type <kind>', 'resource type').choices(['topic', 'broker', 'group']).default('topic'),
   )
 }
 
@@ -40,39 +40,41 @@ function changesOf(flags: AlterFlags): ConfigChange[] {
 }
 
 export function addConfigCommands(program: Command, context: CliContext): void {
-  const config = program.command('config').description('settings of topics, brokers and groups')
+  const config = program.command('config').description('manage the configs of topics, brokers and groups')
   withResource(
     withClusterFlags(
-      config.command('describe <name>').description('show settings; a broker goes by its id'),
+      config.command('describe <name>').description('show configs; for a broker, <name> is its id'),
       context,
     ),
   )
-    .option('--all', 'those at their default too')
+    .option('--all', 'include configs that have their default value')
     .action((name: string, flags: ResourceFlags & { all?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
         const configs = await readConfigs(cluster, flags.type, name)
         const rows = configs
-          .filter((one) => flags.all === true || one.source !== 'default')
-          .map((one) => ({ ...one }))
+          .filter((entry) => flags.all === true || entry.source !== 'default')
+          .map((entry) => ({ ...entry }))
         await printRows(context.terminal, flags.output, rows, ['name', 'value', 'source', 'readOnly'])
       }),
     )
   withResource(
     withClusterFlags(
-      config.command('alter <name>').description('change settings; "" stands for all brokers'),
+      config.command('alter <name>').description('change configs; the broker name "" means all brokers'),
       context,
     ),
   )
-    .option('--set <key=value>', 'set a setting, repeatable', gatherPair)
-    .option('--append <key=value>', 'add to a list, repeatable', gatherPair)
-    .option('--subtract <key=value>', 'take from a list, repeatable', gatherPair)
-    .option('--unset <key>', 'go back to the default, repeatable', gatherText)
+    .option('--set <key=value>', 'set a config, repeatable', collectPair)
+    .option('--append <key=value>', 'append to a list config, repeatable', collectPair)
+    .option('--subtract <key=value>', 'remove from a list config, repeatable', collectPair)
+    .option('--unset <key>', 'reset a config to its default, repeatable', collectText)
     .action((name: string, flags: AlterFlags) =>
       withCluster(context, flags, async (cluster) => {
         const changes = changesOf(flags)
-        if (changes.length === 0) throw new Error('nothing to change; write --set key=value or --unset key')
+        if (changes.length === 0) throw new Error('nothing to change; use --set key=value or --unset key')
         await changeConfigs(cluster, flags.type, name, changes)
-        await context.terminal.write(`${flags.type} ${name} is changed\n`)
+        await context.terminal.write(
+          `Updated config for ${name === '' ? 'all brokers' : `${flags.type} ${name}`}\n`,
+        )
       }),
     )
 }

@@ -1,9 +1,8 @@
 /**
- * `sluice consume TOPIC`: prints records, alone or as a member of a group.
+ * `sluice consume TOPIC`: prints records, standalone or as a member of a consumer group.
  *
- * Without `--follow` it ends when it has read what was there at the start; with a group it commits after
- * printing. The format string knows %t topic, %p partition, %o offset, %T timestamp, %k key, %v value, %h
- * headers, \n and \t.
+ * Without `--follow`, it stops at the end offsets that it saw at startup. With a group, it commits after
+ * printing.
  */
 import type { Command } from 'commander'
 import type { Cluster } from '../client/cluster.ts'
@@ -13,14 +12,14 @@ import type { ReceivedRecord } from '../client/record-set.ts'
 import {
   type CliContext,
   type ClusterFlags,
-  timeOf,
-  wholeNumber,
+  parseTime,
+  parseWholeNumber,
   withCluster,
   withClusterFlags,
 } from './context.ts'
 
-/** Whoever does not follow wants an end, but a broker that died has a successor by then. */
-const PATIENCE_MS = 30_000
+/** How long to retry without `--follow`. Long enough for a leader failover. */
+const RETRY_TIMEOUT_MS = 30_000
 
 interface ConsumeFlags extends ClusterFlags {
   readonly fromBeginning?: boolean
@@ -40,7 +39,7 @@ interface Position {
   readonly offset: number
 }
 
-/** Bytes as characters, one for each: what is no text passes through unchanged. */
+/** Maps each byte to one character, so that binary data passes through unchanged. */
 function bytesOf(content: string | Buffer | null): string {
   return (typeof content === 'string' ? Buffer.from(content) : content)?.toString('latin1') ?? ''
 }
@@ -49,8 +48,8 @@ function headersText(record: ReceivedRecord): string {
   return record.headers.map((header) => `${bytesOf(header.key)}=${bytesOf(header.value)}`).join(',')
 }
 
-/** One record by the format string, as bytes. */
-function formatted(format: string, topic: string, partition: number, record: ReceivedRecord): string {
+/** Formats a record. The result has one character per byte. */
+function formatRecord(format: string, topic: string, partition: number, record: ReceivedRecord): string {
   return bytesOf(format).replace(
     /%([tpoTkvh%])|\\([nt\\])/g,
     (_, field: string | undefined, escaped: string | undefined) => {
@@ -98,11 +97,11 @@ async function startOffset(
 ): Promise<number> {
   const lookUp = (time: bigint) => lookUpOffset(cluster, topic, partition, time, flags.readCommitted)
   if (flags.offset !== undefined) {
-    // Behind the end it would be out of range, and the reading begin anew with the first record that is left.
+    // An offset past the end would be out of range, and the consumer would reset to the log start.
     return Math.min(Math.max(flags.offset, await lookUp(EARLIEST)), await lookUp(LATEST))
   }
   if (flags.timestamp !== undefined) {
-    const found = await lookUp(timeOf(flags.timestamp))
+    const found = await lookUp(parseTime(flags.timestamp))
     return found < 0 ? lookUp(LATEST) : found
   }
   return lookUp(flags.fromBeginning === true ? EARLIEST : LATEST)
@@ -110,12 +109,12 @@ async function startOffset(
 
 async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags): Promise<Position[]> {
   const { partitions } = await cluster.topic(topic)
-  const wanted = partitions
+  const selected = partitions
     .map((partition) => partition.partitionIndex)
     .filter((index) => flags.partition === undefined || index === flags.partition)
-  if (wanted.length === 0) throw new Error(`topic ${topic} has no partition ${flags.partition}`)
+  if (selected.length === 0) throw new Error(`topic ${topic} has no partition ${flags.partition}`)
   return Promise.all(
-    wanted.map(async (partition) => ({
+    selected.map(async (partition) => ({
       topic,
       partition,
       offset: await startOffset(cluster, topic, partition, flags),
@@ -123,12 +122,12 @@ async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags)
   )
 }
 
-/** Prints what comes; says when it is enough. */
+/** Prints fetched records and tracks whether the command is finished. */
 class Printer {
   readonly #context: CliContext
   readonly #flags: ConsumeFlags
   #printed = 0
-  /** Ends of the partitions when the reading began; those that are reached are taken out. */
+  /** The end offsets at startup, for the partitions that have not reached them yet. */
   readonly #ends: Map<number, number>
 
   constructor(context: CliContext, flags: ConsumeFlags, ends: ReadonlyMap<number, number>) {
@@ -144,7 +143,10 @@ class Printer {
     )
   }
 
-  /** Whether all ends lie behind these positions: what stood there may be gone by now, or not be for readers. */
+  /**
+   * Whether all positions have reached their end offsets. The last records may never arrive, because they
+   * were deleted or are control records.
+   */
   isPast(positions: readonly Position[]): boolean {
     return positions.every(({ partition, offset }) => offset >= (this.#ends.get(partition) ?? 0))
   }
@@ -156,7 +158,7 @@ class Printer {
       this.#printed++
       text +=
         this.#flags.output === 'table'
-          ? formatted(this.#flags.format, topic, partition, record)
+          ? formatRecord(this.#flags.format, topic, partition, record)
           : bytesOf(jsonLine(topic, partition, record))
     }
     if (text !== '') await this.#context.terminal.write(Buffer.from(text, 'latin1'))
@@ -176,7 +178,7 @@ async function endsOf(
   const ends = new Map<number, number>()
   const { partitions } = await cluster.topic(topic)
   for (const { partitionIndex } of partitions) {
-    const position = positions?.find((one) => one.partition === partitionIndex)
+    const position = positions?.find((candidate) => candidate.partition === partitionIndex)
     if (positions !== null && position === undefined) continue
     const end = await lookUpOffset(cluster, topic, partitionIndex, LATEST, readCommitted)
     if (end > (position?.offset ?? 0)) ends.set(partitionIndex, end)
@@ -190,22 +192,22 @@ async function consume(
   topic: string,
   flags: ConsumeFlags,
 ): Promise<void> {
-  // It would commit for the whole group, whatever the reader had in mind.
+  // Seeking would move the committed offsets of the whole group.
   if (flags.group !== undefined && (flags.partition ?? flags.offset ?? flags.timestamp) !== undefined)
-    throw new Error('a group says where its members read; leave out --partition, --offset and --timestamp')
-  // Whoever reads from a place of the past wants what is left of it when retention is faster.
+    throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
+  // If retention deletes the requested position, continue from the log start instead of the end.
   const isFromPast = flags.group === undefined && (flags.offset ?? flags.timestamp) !== undefined
   const consumer = new Consumer(cluster, {
     fromBeginning: flags.fromBeginning ?? isFromPast,
     readCommitted: flags.readCommitted ?? false,
     ...(flags.max === undefined ? {} : { recordsMax: flags.max }),
-    ...(flags.follow === true ? {} : { retryTimeoutMs: PATIENCE_MS }),
+    ...(flags.follow === true ? {} : { retryTimeoutMs: RETRY_TIMEOUT_MS }),
   })
   context.terminal.onSignal('SIGINT', () => consumer.stop())
   context.terminal.onSignal('SIGTERM', () => consumer.stop())
   if (flags.group !== undefined) {
     const printer = new Printer(context, flags, await endsOf(cluster, topic, null, flags.readCommitted))
-    // A group may have read all there is before: quiet means done, unless more is wanted.
+    // The group may have consumed everything already, so stop when a fetch is empty, unless following.
     await consumer.readAsMember(
       flags.group,
       [topic],
@@ -230,18 +232,25 @@ async function consume(
 
 export function addConsumeCommand(program: Command, context: CliContext): void {
   withClusterFlags(program.command('consume <topic>').description('print the records of a topic'), context)
-    .option('-b, --from-beginning', 'start at the first record (of a group: where nothing was committed)')
-    .option('--offset <n>', 'start at this offset', wholeNumber)
+    .option(
+      '-b, --from-beginning',
+      'start at the earliest offset (with --group: only if no offset is committed)',
+    )
+    .option('--offset <n>', 'start at this offset', parseWholeNumber)
     .option(
       '--timestamp <time>',
-      'start at the first record of this time: a date, or milliseconds since 1970',
+      'start at the first record at or after this time: a date, or milliseconds since 1970',
     )
-    .option('-p, --partition <n>', 'only this partition', wholeNumber)
-    .option('-g, --group <id>', 'read as a member of this group and commit')
-    .option('--format <text>', 'how to print a record', '%v\\n')
-    .option('-F, --follow', 'wait for more records')
-    .option('-n, --max <n>', 'end after so many records', wholeNumber)
-    .option('--read-committed', 'leave out what transactions have not committed')
+    .option('-p, --partition <n>', 'read only this partition', parseWholeNumber)
+    .option('-g, --group <id>', 'join this consumer group and commit offsets')
+    .option(
+      '--format <text>',
+      'record format: %t topic, %p partition, %o offset, %T timestamp, %k key, %v value, %h headers',
+      '%v\\n',
+    )
+    .option('-F, --follow', 'keep waiting for new records')
+    .option('-n, --max <n>', 'exit after this many records', parseWholeNumber)
+    .option('--read-committed', 'skip records of open and aborted transactions')
     .action((topic: string, flags: ConsumeFlags) =>
       withCluster(context, flags, (cluster) => consume(context, cluster, topic, flags)),
     )

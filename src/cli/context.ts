@@ -1,7 +1,7 @@
 /**
- * What every command that talks to a cluster has in common: where it is, how answers look, how failures end.
+ * The options, argument parsers and error handling that the commands share.
  *
- * A failure is one line on standard error that says what to do, and exit code 1; a stack trace only for bugs.
+ * A failure prints one line to standard error and sets exit code 1.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError } from '../client/client-error.ts'
@@ -20,14 +20,14 @@ export interface ClusterFlags {
 }
 
 const BOOTSTRAP_DEFAULT = 'localhost:9092'
-/** A person waits: long enough for a broker that restarts, short enough to see a wrong address. */
+/** Long enough for a broker restart, and short enough to report a wrong address promptly. */
 const RETRY_MS = 5_000
 
 /** Adds `--bootstrap` and `-o` to a command. */
 export function withClusterFlags(command: Command, context: CliContext): Command {
   const preset = context.terminal.environment.SLUICE_BOOTSTRAP ?? BOOTSTRAP_DEFAULT
   return command
-    .option('--bootstrap <host:port>', 'a broker of the cluster, or several with commas', preset)
+    .option('--bootstrap <host:port>', 'bootstrap brokers, separated by commas', preset)
     .addOption(outputOption())
 }
 
@@ -37,45 +37,48 @@ export function outputOption(): Option {
     .default('table')
 }
 
-export function wholeNumber(text: string): number {
+export function parseWholeNumber(text: string): number {
   const value = Number(text)
-  // To JavaScript nothing at all is 0.
+  // Number('') is 0, so check the text as well.
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw new InvalidArgumentError('write a whole number of 0 or more.')
+    throw new InvalidArgumentError('expected a non-negative integer.')
   return value
 }
 
-/** A date, or milliseconds since 1970. */
-export function timeOf(text: string): bigint {
+/** Parses a date, or milliseconds since 1970. */
+export function parseTime(text: string): bigint {
   const isNumber = /^\d+$/.test(text)
   const ms = isNumber ? Number(text) : Date.parse(text)
-  if (!Number.isFinite(ms) || !(isNumber || namesYear(text, ms)))
+  if (!Number.isFinite(ms) || !(isNumber || containsYear(text, ms)))
     throw new Error(`"${text}" is neither a date nor milliseconds since 1970`)
   return BigInt(ms)
 }
 
-/** Where no year stands JavaScript takes 2001: "-1", which is the end to Kafka's tools, would be the beginning. */
-function namesYear(text: string, ms: number): boolean {
+/**
+ * Date.parse assumes 2001 if the text has no year. "-1", which means "latest" to Kafka's tools, would then
+ * select the earliest record.
+ */
+function containsYear(text: string, ms: number): boolean {
   const year = new Date(ms).getUTCFullYear()
-  // Around New Year it is another one elsewhere.
+  // Around New Year, the local year can differ from the UTC year.
   return !text.startsWith('-') && [year - 1, year, year + 1].some((near) => text.includes(String(near)))
 }
 
-/** Gathers `key=value` options into a record. */
-export function gatherPair(
+/** Collects repeated `key=value` options. */
+export function collectPair(
   text: string,
   before: Readonly<Record<string, string>> | undefined,
 ): Record<string, string> {
   const equals = text.indexOf('=')
-  if (equals <= 0) throw new InvalidArgumentError('write key=value.')
+  if (equals <= 0) throw new InvalidArgumentError('expected key=value.')
   return { ...before, [text.slice(0, equals)]: text.slice(equals + 1) }
 }
 
-export function gatherText(text: string, before: readonly string[] | undefined): string[] {
+export function collectText(text: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), text]
 }
 
-/** Runs work against the cluster and closes it after; failures end as this file says. */
+/** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
   context: CliContext,
   flags: { readonly bootstrap: string },
@@ -96,7 +99,7 @@ export async function withCluster(
   }
 }
 
-/** Tells a failure and sets the exit code. */
+/** Prints the error and sets the exit code. */
 export function fail(terminal: Terminal, error: unknown): void {
   if (error instanceof ClientError)
     terminal.writeError(

@@ -1,4 +1,4 @@
-/** `sluice group …`: list, describe with lag, move offsets, delete. */
+/** `sluice group …`: list, describe, reset, delete. */
 import { type Command, Option } from 'commander'
 import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin-groups.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -6,8 +6,8 @@ import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
 import {
   type CliContext,
   type ClusterFlags,
-  timeOf,
-  wholeNumber,
+  parseTime,
+  parseWholeNumber,
   withCluster,
   withClusterFlags,
 } from './context.ts'
@@ -30,9 +30,9 @@ async function targetOffset(cluster: Cluster, flags: ResetFlags, partition: numb
     case 'latest':
       return latest
     case 'offset':
-      return Math.min(latest, Math.max(earliest, wholeNumber(flags.value ?? '')))
+      return Math.min(latest, Math.max(earliest, parseWholeNumber(flags.value ?? '')))
     case 'time': {
-      const found = await lookUpOffset(cluster, flags.topic, partition, timeOf(flags.value ?? ''))
+      const found = await lookUpOffset(cluster, flags.topic, partition, parseTime(flags.value ?? ''))
       return found < 0 ? latest : found
     }
   }
@@ -45,34 +45,33 @@ async function reset(
   flags: ResetFlags,
 ): Promise<void> {
   if ((flags.to === 'offset' || flags.to === 'time') && flags.value === undefined)
-    throw new Error(`--to ${flags.to} needs --value`)
+    throw new Error(`--to ${flags.to} requires --value`)
   const { partitions } = await cluster.topic(flags.topic)
-  const wanted = partitions
-    .map((one) => one.partitionIndex)
+  const selected = partitions
+    .map((info) => info.partitionIndex)
     .filter((index) => flags.partition === undefined || index === flags.partition)
-  if (wanted.length === 0) throw new Error(`topic ${flags.topic} has no partition ${flags.partition}`)
+  if (selected.length === 0) throw new Error(`topic ${flags.topic} has no partition ${flags.partition}`)
   const offsets = []
-  for (const partition of wanted.sort((a, b) => a - b))
+  for (const partition of selected.sort((a, b) => a - b))
     offsets.push({ topic: flags.topic, partition, offset: await targetOffset(cluster, flags, partition) })
   if (flags.dryRun !== true) await resetOffsets(cluster, groupId, offsets)
   await printRows(context.terminal, flags.output, offsets, ['topic', 'partition', 'offset'])
 }
 
 export function addGroupCommands(program: Command, context: CliContext): void {
-  const group = program.command('group').description('administer consumer groups')
-  withClusterFlags(group.command('list').description('the groups of the cluster'), context).action(
-    (flags: ClusterFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        const rows = (await listAllGroups(cluster)).map(({ groupId, state, protocolType }) => ({
-          group: groupId,
-          state,
-          protocolType,
-        }))
-        await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType'])
-      }),
+  const group = program.command('group').description('manage consumer groups')
+  withClusterFlags(group.command('list').description('list groups'), context).action((flags: ClusterFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const rows = (await listAllGroups(cluster)).map(({ groupId, state, protocolType }) => ({
+        group: groupId,
+        state,
+        protocolType,
+      }))
+      await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType'])
+    }),
   )
   withClusterFlags(
-    group.command('describe <group>').description('offsets and lag of a group'),
+    group.command('describe <group>').description("show a group's offsets and lag"),
     context,
   ).action((groupId: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
@@ -94,29 +93,29 @@ export function addGroupCommands(program: Command, context: CliContext): void {
     }),
   )
   withClusterFlags(
-    group.command('reset <group>').description('move the offsets of a group without members'),
+    group.command('reset <group>').description('reset the offsets of a group that has no active members'),
     context,
   )
-    .requiredOption('-t, --topic <name>', 'the topic')
+    .requiredOption('-t, --topic <name>', 'topic whose offsets to reset')
     .addOption(
-      new Option('--to <where>', 'where to')
+      new Option('--to <where>', 'position to reset to')
         .choices(['earliest', 'latest', 'offset', 'time'])
         .makeOptionMandatory(),
     )
-    .option('--value <text>', 'the offset, or the time')
-    .option('-p, --partition <n>', 'only this partition', wholeNumber)
-    .option('--dry-run', 'show what would be committed')
+    .option('--value <text>', 'the offset for --to offset, or the time for --to time')
+    .option('-p, --partition <n>', 'reset only this partition', parseWholeNumber)
+    .option('--dry-run', 'show the new offsets without committing them')
     .action((groupId: string, flags: ResetFlags) =>
       withCluster(context, flags, (cluster) => reset(context, cluster, groupId, flags)),
     )
   withClusterFlags(
-    group.command('delete <group...>').description('forget groups with their offsets'),
+    group.command('delete <group...>').description('delete groups and their offsets'),
     context,
   ).action((groupIds: string[], flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
       for (const groupId of groupIds) {
         await deleteGroup(cluster, groupId)
-        await context.terminal.write(`group ${groupId} is deleted\n`)
+        await context.terminal.write(`Deleted group ${groupId}\n`)
       }
     }),
   )

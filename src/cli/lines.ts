@@ -1,4 +1,4 @@
-/** Cuts a stream of bytes into lines, without their ends; a last line needs none. */
+/** Splits a byte stream into lines, without their terminators. The last line needs no terminator. */
 
 const NEWLINE = 0x0a
 const CARRIAGE_RETURN = 0x0d
@@ -7,7 +7,7 @@ function trimmed(line: Buffer): Buffer {
   return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line
 }
 
-/** The lines as bytes: nothing is decoded, so binary text passes through. */
+/** Lines are not decoded, so binary data passes through. */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let rest: Buffer[] = []
   for await (const piece of input) {

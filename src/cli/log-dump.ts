@@ -1,7 +1,7 @@
 /**
- * `sluice log dump FILE…`: the batches and records of segment files, read without a broker.
+ * `sluice log dump FILE…`: prints the batches or records of segment files, without a broker.
  *
- * It only reads, and says where a file stops being whole instead of stopping itself.
+ * It never modifies a file. For a corrupt file it prints the valid prefix and reports where that ends.
  */
 import type { Command } from 'commander'
 import { BATCH_HEADER_BYTES, batchSizeBytes } from '../protocol/records/batch.ts'
@@ -73,10 +73,10 @@ function recordRows(batch: ReadBatch): Row[] {
   return rows
 }
 
-/** Whole batches as they come, so that a file of any size can be dumped. */
+/** Splits the stream into batches, without reading the whole file first. */
 async function* batchesOf(
   chunks: AsyncIterable<Buffer>,
-): AsyncGenerator<{ position: number; bytes: Buffer; whole: boolean }> {
+): AsyncGenerator<{ position: number; bytes: Buffer; isComplete: boolean }> {
   let rest: Buffer = Buffer.alloc(0)
   let position = 0
   for await (const chunk of chunks) {
@@ -84,30 +84,30 @@ async function* batchesOf(
     while (rest.length >= BATCH_HEADER_BYTES) {
       const sizeBytes = batchSizeBytes(rest, 0)
       if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > limits.frameSizeBytesMax) {
-        yield { position, bytes: rest, whole: false }
+        yield { position, bytes: rest, isComplete: false }
         return
       }
       if (rest.length < sizeBytes) break
-      yield { position, bytes: rest.subarray(0, sizeBytes), whole: true }
+      yield { position, bytes: rest.subarray(0, sizeBytes), isComplete: true }
       rest = rest.subarray(sizeBytes)
       position += sizeBytes
     }
   }
-  if (rest.length > 0) yield { position, bytes: rest, whole: false }
+  if (rest.length > 0) yield { position, bytes: rest, isComplete: false }
 }
 
 async function dump(context: CliContext, path: string, flags: DumpFlags): Promise<boolean> {
-  let sound = true
+  let isValid = true
   const rows: Row[] = []
-  for await (const { position, bytes, whole } of batchesOf(context.terminal.readFile(path))) {
-    const read = whole ? readRecordSet(bytes, limits.decompressedBatchBytesMax) : null
+  for await (const { position, bytes, isComplete } of batchesOf(context.terminal.readFile(path))) {
+    const read = isComplete ? readRecordSet(bytes, limits.decompressedBatchBytesMax) : null
     const [batch] = read?.ok === true ? read.value.batches : []
     if (batch === undefined) {
-      sound = false
-      context.terminal.writeError(`sluice: ${path}: no whole batch at byte ${position}\n`)
+      isValid = false
+      context.terminal.writeError(`sluice: ${path}: incomplete or corrupt batch at byte ${position}\n`)
       break
     }
-    if (batch.records === null) sound = false
+    if (batch.records === null) isValid = false
     if (flags.records === true) rows.push(...recordRows(batch))
     else rows.push(batchRow(path, position, batch))
   }
@@ -117,16 +117,16 @@ async function dump(context: CliContext, path: string, flags: DumpFlags): Promis
     rows,
     flags.records === true ? RECORD_COLUMNS : BATCH_COLUMNS,
   )
-  return sound
+  return isValid
 }
 
 export function addLogCommands(program: Command, context: CliContext): void {
-  const log = program.command('log').description('look into segment files and log directories')
+  const log = program.command('log').description('inspect segment files and log directories')
   addLogDirsCommand(log, context)
   log
     .command('dump <file...>')
-    .description('batches of .log and .checkpoint files')
-    .option('-r, --records', 'the records instead of the batches')
+    .description('print the batches of .log and .checkpoint files')
+    .option('-r, --records', 'print records instead of batches')
     .option('-o, --output <format>', 'table, json or jsonl', 'table')
     .action(async (paths: string[], flags: DumpFlags) => {
       for (const path of paths) if (!(await dump(context, path, flags))) context.terminal.setExitCode(1)

@@ -1,6 +1,6 @@
 /**
- * Carries out a plan of moves for a person: shows it, and with `--execute` begins it, throttled where asked, and tells how
- * far it is until it is done.
+ * Prints a reassignment plan. With `--execute`, also sets the throttle, starts the reassignments and waits
+ * for them.
  */
 import { type Command, InvalidArgumentError } from 'commander'
 import { reassign, unfinished } from '../client/admin-cluster.ts'
@@ -9,137 +9,147 @@ import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { PartitionMove } from '../client/reassignment-plan.ts'
 import type { CliContext, ClusterFlags } from './context.ts'
-import { printRows } from './output.ts'
+import { countOf, printRows } from './output.ts'
 
-export interface MoveFlags {
+export interface ReassignmentFlags {
   readonly execute?: boolean
   readonly wait?: boolean
   readonly throttle?: number
 }
 
-const LOOK_MS = 500
-/** Whoever gave up while moves are under way would leave their throttle behind. */
-const PATIENCE_MS = 60_000
-const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
-const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
+const CLEAR_LINE = '\r\x1b[K'
+const POLL_INTERVAL_MS = 500
+/** Generous, because giving up during a reassignment would leave its throttle in place. */
+const RETRY_TIMEOUT_MS = 60_000
+const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
+const REPLICA_CONFIGS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 
-function rate(text: string): number {
+function parseRate(text: string): number {
   const match = /^(\d+)([KMG]?)$/i.exec(text)
   const factor = { '': 1, K: 1024, M: 1024 ** 2, G: 1024 ** 3 }[match?.[2]?.toUpperCase() ?? '']
   if (match === null || factor === undefined)
-    throw new InvalidArgumentError('write bytes a second, such as 50M.')
+    throw new InvalidArgumentError('expected bytes per second, such as 50M.')
   return Number(match[1]) * factor
 }
 
-export function withMoveFlags(command: Command): Command {
+export function withReassignmentFlags(command: Command): Command {
   return command
-    .option('--execute', 'do it; without this the plan is only shown')
-    .option('--no-wait', 'do not wait until the moves are done')
-    .option('--throttle <rate>', 'bytes a second that each broker may spend on them, such as 50M', rate)
+    .option('--execute', 'execute the plan instead of only printing it')
+    .option('--no-wait', 'do not wait for the reassignments to complete')
+    .option('--throttle <rate>', 'replication limit per broker in bytes per second, such as 50M', parseRate)
 }
 
-export async function carryOutMoves(
+export async function runReassignmentPlan(
   cluster: Cluster,
   context: CliContext,
-  flags: ClusterFlags & MoveFlags,
-  moves: readonly PartitionMove[],
+  flags: ClusterFlags & ReassignmentFlags,
+  plan: readonly PartitionMove[],
 ): Promise<void> {
-  const rows = moves.map((move) => ({
-    topic: move.topic,
-    partition: move.partition,
-    before: move.replicas.join(','),
-    after: move.target.join(','),
+  const rows = plan.map((entry) => ({
+    topic: entry.topic,
+    partition: entry.partition,
+    before: entry.replicas.join(','),
+    after: entry.target.join(','),
   }))
   await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'before', 'after'])
-  if (moves.length === 0 || flags.execute !== true) {
-    if (moves.length > 0) context.terminal.writeError('this is the plan; --execute carries it out\n')
+  if (plan.length === 0 || flags.execute !== true) {
+    if (plan.length > 0)
+      context.terminal.writeError(
+        'Nothing was changed. To execute this plan, repeat the command with --execute.\n',
+      )
     return
   }
   try {
-    if (flags.throttle !== undefined) await setThrottle(cluster, moves, flags.throttle)
+    if (flags.throttle !== undefined) await setThrottle(cluster, plan, flags.throttle)
     await reassign(
       cluster,
-      moves.map(({ topic, partition, target }) => ({ topic, partition, replicas: target })),
+      plan.map(({ topic, partition, target }) => ({ topic, partition, replicas: target })),
       true,
     )
   } catch (error) {
     if (flags.throttle !== undefined)
-      await throttleNoLonger(cluster, context, flags, moves).catch((left: unknown) => {
-        context.terminal.writeError(`the throttle is still there: ${left}\n`)
+      await removeThrottleAfterFailure(cluster, context, flags, plan).catch((cause: unknown) => {
+        context.terminal.writeError(`Failed to remove the throttle: ${cause}\n`)
       })
     throw error
   }
   if (flags.wait === false) return
-  await untilDone(cluster, context, moves)
-  if (flags.throttle !== undefined) await setThrottle(cluster, moves, null)
+  await awaitCompletion(cluster, context, plan)
+  if (flags.throttle !== undefined) await setThrottle(cluster, plan, null)
 }
 
-/** After a failure. Some moves may have begun beside the one that was refused: their throttle ends with them. */
-async function throttleNoLonger(
+/** Some reassignments may have started despite the failure. They keep their throttle until they complete. */
+async function removeThrottleAfterFailure(
   cluster: Cluster,
   context: CliContext,
-  flags: MoveFlags,
-  moves: readonly PartitionMove[],
+  flags: ReassignmentFlags,
+  plan: readonly PartitionMove[],
 ): Promise<void> {
-  const begun = await cluster.retrying(() => unfinished(cluster, moves), PATIENCE_MS)
-  if (begun.length > 0) {
+  const started = await cluster.retrying(() => unfinished(cluster, plan), RETRY_TIMEOUT_MS)
+  if (started.length > 0) {
     if (flags.wait === false) return
-    context.terminal.writeError(`not all has begun; waiting for ${begun.length} throttled moves that have\n`)
-    await untilDone(cluster, context, begun)
+    context.terminal.writeError(
+      `Waiting for the throttled reassignments that started despite the error: ${started.length}\n`,
+    )
+    await awaitCompletion(cluster, context, started)
   }
-  await setThrottle(cluster, moves, null)
+  await setThrottle(cluster, plan, null)
 }
 
-async function untilDone(
+async function awaitCompletion(
   cluster: Cluster,
   context: CliContext,
-  moves: readonly PartitionMove[],
+  plan: readonly PartitionMove[],
 ): Promise<void> {
   const { terminal } = context
   for (;;) {
-    const left = await cluster.retrying(() => unfinished(cluster, moves), PATIENCE_MS)
+    const remaining = await cluster.retrying(() => unfinished(cluster, plan), RETRY_TIMEOUT_MS)
     if (terminal.errorIsTerminal)
-      terminal.writeError(`\r${moves.length - left.length} of ${moves.length} moved`)
-    if (left.length === 0) break
-    await cluster.pause(LOOK_MS)
+      terminal.writeError(
+        `\rReassigned ${plan.length - remaining.length} of ${countOf(plan.length, 'partition')}`,
+      )
+    if (remaining.length === 0) break
+    await cluster.pause(POLL_INTERVAL_MS)
   }
-  terminal.writeError(`${terminal.errorIsTerminal ? '\r' : ''}${moves.length} partitions moved\n`)
+  terminal.writeError(
+    `${terminal.errorIsTerminal ? CLEAR_LINE : ''}Reassigned ${countOf(plan.length, 'partition')}\n`,
+  )
 }
 
 /**
- * Throttles the brokers and replicas that the moves concern, or with null nobody any more. Tried again: a broker that dies
- * just then, or a controller that changes, must not leave them throttled for ever.
+ * Throttles the affected brokers and topics, or removes the throttle if the rate is null. Retries, so that a
+ * broker failure or controller failover does not leave the throttle in place.
  */
 function setThrottle(
   cluster: Cluster,
-  moves: readonly PartitionMove[],
+  plan: readonly PartitionMove[],
   bytesPerSecond: number | null,
 ): Promise<void> {
-  const attempt = (): Promise<void> => setThrottleOnce(cluster, moves, bytesPerSecond)
-  return bytesPerSecond === null ? cluster.retrying(attempt, PATIENCE_MS) : cluster.retrying(attempt)
+  const attempt = (): Promise<void> => setThrottleOnce(cluster, plan, bytesPerSecond)
+  return bytesPerSecond === null ? cluster.retrying(attempt, RETRY_TIMEOUT_MS) : cluster.retrying(attempt)
 }
 
 async function setThrottleOnce(
   cluster: Cluster,
-  moves: readonly PartitionMove[],
+  plan: readonly PartitionMove[],
   bytesPerSecond: number | null,
 ): Promise<void> {
   const change = (name: string, value: string): ConfigChange =>
     bytesPerSecond === null ? { kind: 'delete', name } : { kind: 'set', name, value }
-  const rates = RATES.map((name) => change(name, String(bytesPerSecond)))
-  const concerned = new Set(moves.flatMap(({ replicas, target }) => [...replicas, ...target]))
+  const rates = RATE_CONFIGS.map((name) => change(name, String(bytesPerSecond)))
+  const affected = new Set(plan.flatMap(({ replicas, target }) => [...replicas, ...target]))
   await cluster.refresh([])
-  // One that is away cannot be told, and spends nothing.
+  // A broker that is down cannot be reconfigured, and does not replicate anyway.
   for (const { nodeId } of cluster.nodes)
-    if (concerned.has(nodeId)) await changeConfigs(cluster, 'broker', String(nodeId), rates)
-  for (const topic of new Set(moves.map((move) => move.topic)))
+    if (affected.has(nodeId)) await changeConfigs(cluster, 'broker', String(nodeId), rates)
+  for (const topic of new Set(plan.map((entry) => entry.topic)))
     await changeConfigs(
       cluster,
       'topic',
       topic,
-      REPLICAS.map((name) => change(name, '*')),
+      REPLICA_CONFIGS.map((name) => change(name, '*')),
     ).catch((error: unknown) => {
-      // Deleted since the moves were planned: the other topics must not stay throttled for it.
+      // The topic was deleted after planning. The other topics must still be updated.
       if (!(error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
     })
 }

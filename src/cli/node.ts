@@ -1,66 +1,70 @@
 /**
- * `sluice node …`: a node joins the quorum, gives up what it holds, leaves for good.
+ * `sluice node …`: adds, drains and removes nodes.
  *
- * `drain` cordons a broker, so that nothing new comes to it, and moves every replica away; `remove` takes a drained node
- * out of the quorum and makes the cluster forget it, its cordon too.
+ * `drain` cordons a broker and reassigns all its replicas. `remove` takes a drained node out of the quorum
+ * and unregisters it, which also deletes its cordon.
  */
 import type { Command } from 'commander'
 import { describeBrokers } from '../client/admin-cluster.ts'
 import { addNode, cordon, drainPlan, removeNode } from '../client/node-changes.ts'
-import { type CliContext, type ClusterFlags, wholeNumber, withCluster, withClusterFlags } from './context.ts'
-import { carryOutMoves, type MoveFlags, withMoveFlags } from './moves.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  parseWholeNumber,
+  withCluster,
+  withClusterFlags,
+} from './context.ts'
+import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './moves.ts'
 
 const ADDRESS = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/
 
-function addAdd(parent: Command, context: CliContext): void {
+function addAddCommand(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
       .command('add <id> <host:port>')
-      .description('make a node that runs with this cluster a voter of its quorum, reached at that address'),
+      .description('add a running node to the quorum as a voter at this address'),
     context,
   ).action((id: string, address: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const node = wholeNumber(id)
+      const node = parseWholeNumber(id)
       const match = ADDRESS.exec(address)
       if (match === null) throw new Error(`"${address}" is not HOST:PORT`)
-      const [, six, four, port] = match
-      if (!(await addNode(cluster, { id: node, host: six ?? four ?? '', port: Number(port) })))
+      const [, ipv6Host, host, port] = match
+      if (!(await addNode(cluster, { id: node, host: ipv6Host ?? host ?? '', port: Number(port) })))
         throw new Error(
-          `node ${node} does not follow the quorum; start it with this cluster's --quorum first`,
+          `node ${node} is not an observer of the quorum; start it with this cluster's --quorum first`,
         )
-      await context.terminal.write(`node ${node} votes\n`)
+      await context.terminal.write(`Added node ${node} to the quorum as a voter\n`)
     }),
   )
 }
 
 function addDrain(parent: Command, context: CliContext): void {
-  withMoveFlags(
+  withReassignmentFlags(
     withClusterFlags(
       parent
         .command('drain <id>')
-        .description(
-          'let nothing new come to a broker and move every replica away from it; --execute does it',
-        ),
+        .description('cordon a broker and reassign all its replicas; only prints the plan without --execute'),
       context,
     ),
   )
-    .option('--undo', 'let new replicas come to it again; what has moved away stays away')
-    .action((id: string, flags: ClusterFlags & MoveFlags & { readonly undo?: boolean }) =>
+    .option('--undo', 'uncordon the broker; replicas are not moved back')
+    .action((id: string, flags: ClusterFlags & ReassignmentFlags & { readonly undo?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
-        const node = wholeNumber(id)
+        const node = parseWholeNumber(id)
         if (!(await describeBrokers(cluster)).some(({ brokerId }) => brokerId === node))
-          throw new Error(`there is no broker ${node}`)
+          throw new Error(`broker ${node} is not registered`)
         if (flags.undo === true) {
           if ((await cordon(cluster, node, false)) !== 'applied')
-            throw new Error(`broker ${node} is away and cannot be told; ask again when it is back`)
-          await context.terminal.write(`new replicas may come to broker ${node} again\n`)
+            throw new Error(`broker ${node} is unavailable; try again when it is back`)
+          await context.terminal.write(`Uncordoned broker ${node}\n`)
           return
         }
         if (flags.execute === true && (await cordon(cluster, node, true)) !== 'applied')
           context.terminal.writeError(
-            `broker ${node} is away: should it return, new replicas may come to it\n`,
+            `Warning: broker ${node} is unavailable and was not cordoned. It may receive new replicas if it restarts.\n`,
           )
-        await carryOutMoves(cluster, context, flags, await drainPlan(cluster, node))
+        await runReassignmentPlan(cluster, context, flags, await drainPlan(cluster, node))
       }),
     )
 }
@@ -69,23 +73,23 @@ function addRemove(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
       .command('remove <id>')
-      .description('take a drained node out of the quorum and forget it; stop it first'),
+      .description('remove a drained, stopped node from the quorum and unregister it'),
     context,
   ).action((id: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const node = wholeNumber(id)
+      const node = parseWholeNumber(id)
       if (!(await removeNode(cluster, node)))
         throw new Error(
-          `broker ${node} still holds replicas; sluice node drain ${node} --execute moves them away`,
+          `broker ${node} still holds replicas; to reassign them, run: sluice node drain ${node} --execute`,
         )
-      await context.terminal.write(`node ${node} is not part of the cluster any more\n`)
+      await context.terminal.write(`Removed node ${node} from the cluster\n`)
     }),
   )
 }
 
 export function addNodeCommands(program: Command, context: CliContext): void {
-  const parent = program.command('node').description('nodes that join and leave')
-  addAdd(parent, context)
+  const parent = program.command('node').description('add, drain and remove nodes')
+  addAddCommand(parent, context)
   addDrain(parent, context)
   addRemove(parent, context)
 }

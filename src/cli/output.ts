@@ -1,8 +1,4 @@
-/**
- * How answers look: a table for people, one JSON document, or one JSON line for each row.
- *
- * Rows are plain values; nothing here knows what they mean. Offsets are numbers in JSON too.
- */
+/** Prints rows as a table, one JSON document, or JSON lines. Offsets are JSON numbers. */
 import type { Terminal } from '../runtime/terminal.ts'
 
 export type OutputFormat = 'table' | 'json' | 'jsonl'
@@ -10,12 +6,16 @@ export type OutputFormat = 'table' | 'json' | 'jsonl'
 export type Cell = string | number | boolean | null
 export type Row = Readonly<Record<string, Cell>>
 
+export function countOf(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
 function text(cell: Cell | undefined): string {
   if (cell === null || cell === undefined) return '-'
   return String(cell)
 }
 
-/** Columns as wide as their widest cell, numbers to the right; the header in capitals. */
+/** Numeric columns are right-aligned. */
 export function table(rows: readonly Row[], columns: readonly string[]): string {
   const header = columns.map((column) => column.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase())
   const cells = rows.map((row) => columns.map((column) => text(row[column])))
@@ -36,7 +36,6 @@ export function table(rows: readonly Row[], columns: readonly string[]): string 
   return `${[header, ...cells].map(line).join('\n')}\n`
 }
 
-/** Prints rows in the format asked for. */
 export async function printRows(
   terminal: Terminal,
   format: OutputFormat,

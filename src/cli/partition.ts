@@ -1,25 +1,31 @@
-/** `sluice partition …`: where replicas lie and who leads: reassign, list-reassignments, cancel, elect-leader. */
+/** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
 import type { Command } from 'commander'
 import { elect, listReassignments, reassign } from '../client/admin-cluster.ts'
 import { describeTopics } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type PartitionMove, placesOf, planMoves } from '../client/reassignment-plan.ts'
 import { errorName } from '../protocol/errors.ts'
-import { type CliContext, type ClusterFlags, wholeNumber, withCluster, withClusterFlags } from './context.ts'
-import { carryOutMoves, type MoveFlags, withMoveFlags } from './moves.ts'
-import { printRows } from './output.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  parseWholeNumber,
+  withCluster,
+  withClusterFlags,
+} from './context.ts'
+import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './moves.ts'
+import { countOf, printRows } from './output.ts'
 
-function numbers(text: string): number[] {
-  return text.split(',').map((part) => wholeNumber(part.trim()))
+function parseNumberList(text: string): number[] {
+  return text.split(',').map((part) => parseWholeNumber(part.trim()))
 }
 
-interface ReassignFlags extends ClusterFlags, MoveFlags {
+interface ReassignFlags extends ClusterFlags, ReassignmentFlags {
   readonly to: number[]
   readonly partitions?: number[]
   readonly exactly?: boolean
 }
 
-async function plannedMoves(
+async function buildPlan(
   cluster: Cluster,
   topics: readonly string[],
   flags: ReassignFlags,
@@ -39,48 +45,51 @@ async function plannedMoves(
 function addReassign(parent: Command, context: CliContext): void {
   const described = parent
     .command('reassign <topic...>')
-    .description('move replicas to other brokers; shows the plan and moves with --execute')
-    .requiredOption('--to <brokers>', 'brokers that shall hold the partitions, with commas', numbers)
-    .option('--partitions <numbers>', 'only these partitions', numbers)
-    .option('--exactly', 'give every partition exactly these brokers, in this order')
-  withMoveFlags(withClusterFlags(described, context)).action((topics: string[], flags: ReassignFlags) =>
-    withCluster(context, flags, async (cluster) =>
-      carryOutMoves(cluster, context, flags, await plannedMoves(cluster, topics, flags)),
-    ),
+    .description('reassign replicas to other brokers; only prints the plan without --execute')
+    .requiredOption('--to <brokers>', 'target broker ids, separated by commas', parseNumberList)
+    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+    .option('--exactly', 'assign every partition to exactly these brokers, in this order')
+  withReassignmentFlags(withClusterFlags(described, context)).action(
+    (topics: string[], flags: ReassignFlags) =>
+      withCluster(context, flags, async (cluster) =>
+        runReassignmentPlan(cluster, context, flags, await buildPlan(cluster, topics, flags)),
+      ),
   )
 }
 
 function addList(parent: Command, context: CliContext): void {
-  withClusterFlags(parent.command('list-reassignments').description('moves under way'), context).action(
-    (flags: ClusterFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        const rows = (await listReassignments(cluster)).flatMap(({ name, partitions }) =>
-          partitions.map((one) => ({
-            topic: name,
-            partition: one.partitionIndex,
-            replicas: one.replicas.join(','),
-            adding: one.addingReplicas.join(','),
-            removing: one.removingReplicas.join(','),
-          })),
-        )
-        await printRows(context.terminal, flags.output, rows, [
-          'topic',
-          'partition',
-          'replicas',
-          'adding',
-          'removing',
-        ])
-      }),
+  withClusterFlags(
+    parent.command('list-reassignments').description('list reassignments in progress'),
+    context,
+  ).action((flags: ClusterFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const rows = (await listReassignments(cluster)).flatMap(({ name, partitions }) =>
+        partitions.map((reassignment) => ({
+          topic: name,
+          partition: reassignment.partitionIndex,
+          replicas: reassignment.replicas.join(','),
+          adding: reassignment.addingReplicas.join(','),
+          removing: reassignment.removingReplicas.join(','),
+        })),
+      )
+      await printRows(context.terminal, flags.output, rows, [
+        'topic',
+        'partition',
+        'replicas',
+        'adding',
+        'removing',
+      ])
+    }),
   )
 }
 
 function addCancel(parent: Command, context: CliContext): void {
   withClusterFlags(
-    parent.command('cancel [topic...]').description('take moves back, all of them or those of some topics'),
+    parent.command('cancel [topic...]').description('cancel all reassignments, or those of the given topics'),
     context,
   ).action((topics: string[], flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const moves = (await listReassignments(cluster))
+      const cancellations = (await listReassignments(cluster))
         .filter(({ name }) => topics.length === 0 || topics.includes(name))
         .flatMap(({ name, partitions }) =>
           partitions.map(({ partitionIndex }) => ({
@@ -89,8 +98,8 @@ function addCancel(parent: Command, context: CliContext): void {
             replicas: null,
           })),
         )
-      if (moves.length > 0) await reassign(cluster, moves)
-      await context.terminal.write(`${moves.length} moves taken back\n`)
+      if (cancellations.length > 0) await reassign(cluster, cancellations)
+      await context.terminal.write(`Cancelled ${countOf(cancellations.length, 'reassignment')}\n`)
     }),
   )
 }
@@ -104,34 +113,31 @@ function addElect(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
       .command('elect-leader [topic...]')
-      .description('give preferred leaders back what they should lead'),
+      .description('elect the preferred leaders of all partitions, or of the given topics'),
     context,
   )
-    .option('--partitions <numbers>', 'only these partitions', numbers)
-    .option(
-      '--unclean',
-      'elect a replica that is not in sync where nobody else can lead: records may be lost',
-    )
+    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+    .option('--unclean', 'elect an out-of-sync replica for partitions without a leader; may lose records')
     .action((topics: string[], flags: ElectFlags) =>
       withCluster(context, flags, async (cluster) => {
-        // Without a topic all partitions of the cluster are meant, and an unclean election may cost their records.
+        // Without a topic the request covers every partition, and an unclean election could lose their
+        // records.
         if (topics.length === 0 && flags.partitions !== undefined)
-          throw new Error('--partitions needs the topic that has them')
-        const asked =
+          throw new Error('--partitions requires a topic')
+        const requested =
           topics.length === 0
             ? null
             : (await describeTopics(cluster, topics)).map(({ name, partitions }) => ({
                 topic: name ?? '',
                 partitions: flags.partitions ?? partitions.map(({ partitionIndex }) => partitionIndex),
               }))
-        const results = await elect(cluster, asked, flags.unclean === true)
+        const results = await elect(cluster, requested, flags.unclean === true)
         const rows = results.map((result) => ({
           topic: result.topic,
           partition: result.partition,
           result: result.errorCode === 0 ? 'elected' : errorName(result.errorCode),
         }))
         await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'result'])
-        // That an election is not needed is no failure.
         if (
           results.some(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== 'ELECTION_NOT_NEEDED')
         )
@@ -141,7 +147,9 @@ function addElect(parent: Command, context: CliContext): void {
 }
 
 export function addPartitionCommands(program: Command, context: CliContext): void {
-  const parent = program.command('partition').description('where partitions lie and who leads them')
+  const parent = program
+    .command('partition')
+    .description('manage partition reassignments and leader elections')
   addReassign(parent, context)
   addList(parent, context)
   addCancel(parent, context)

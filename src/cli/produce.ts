@@ -1,15 +1,15 @@
 /**
- * `sluice produce TOPIC`: one record for each line of standard input or a file.
+ * `sluice produce TOPIC`: produces one record per line of standard input or a file.
  *
- * Lines are gathered into batches; the count that is told at the end is what the broker acknowledged. On a
- * terminal it shows how far it is.
+ * Lines are sent in batches. The reported count includes only the records whose send completed.
  */
 import { type Command, Option } from 'commander'
 import { type OutgoingRecord, Producer } from '../client/producer.ts'
 import type { Timer } from '../runtime/clock.ts'
 import type { Terminal } from '../runtime/terminal.ts'
-import { type CliContext, gatherPair, wholeNumber, withCluster, withClusterFlags } from './context.ts'
+import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from './context.ts'
 import { linesOf } from './lines.ts'
+import { countOf } from './output.ts'
 
 interface ProduceFlags {
   readonly bootstrap: string
@@ -25,12 +25,12 @@ interface ProduceFlags {
 }
 
 const LINES_PER_BATCH = 1_000
-const BATCHES_UNDER_WAY = 4
-/** How long a line waits for more at most. */
+const BATCHES_IN_FLIGHT_MAX = 4
+/** The longest that a line waits for its batch to fill. */
 const LINGER_MS = 100
 const ACKS: Readonly<Record<string, 0 | 1 | -1>> = { '0': 0, '1': 1, '-1': -1, all: -1 }
 
-/** Null where the line has no key. */
+/** Returns null if the line lacks the key separator. */
 function recordOf(line: Buffer, flags: ProduceFlags): OutgoingRecord | null {
   let key: Buffer | null = flags.key === undefined ? null : Buffer.from(flags.key)
   let value: Buffer | null = line
@@ -48,21 +48,21 @@ function recordOf(line: Buffer, flags: ProduceFlags): OutgoingRecord | null {
   return { key, value, headers, ...(flags.partition === undefined ? {} : { partition: flags.partition }) }
 }
 
-/** A line that is written over while work goes on; only where a person sees it. */
-function progress(terminal: Terminal, count: number, done: boolean): void {
+/** Overwrites the progress line. Prints nothing unless standard error is a terminal and the input is not. */
+function showProgress(terminal: Terminal, count: number, done: boolean): void {
   if (terminal.errorIsTerminal && !terminal.inputIsTerminal)
     terminal.writeError(`\r${count} records sent${done ? '\n' : ''}`)
 }
 
-/** The lines as far as they can be read; `broken` hears why there are no more. */
-async function* readable(
+/** Yields lines until the input ends or fails. A failure is reported to `onError`. */
+async function* readLines(
   input: AsyncIterable<Buffer>,
-  broken: (reason: string) => void,
+  onError: (reason: string) => void,
 ): AsyncGenerator<Buffer> {
   try {
     yield* linesOf(input)
   } catch (error) {
-    broken(error instanceof Error ? error.message : String(error))
+    onError(error instanceof Error ? error.message : String(error))
   }
 }
 
@@ -76,74 +76,73 @@ async function produceLines(
   const input = flags.file === undefined ? terminal.readInput() : terminal.readFile(flags.file)
   let sent = 0
   let batch: OutgoingRecord[] = []
-  let underWay: Promise<void>[] = []
+  let inFlight: Promise<void>[] = []
   const send = (records: readonly OutgoingRecord[]): Promise<void> =>
     producer.send(topic, records).then(() => {
       sent += records.length
-      progress(terminal, sent, false)
+      showProgress(terminal, sent, false)
     })
   let linger: Timer | null = null
   const flush = (): void => {
     linger?.cancel()
     if (batch.length === 0) return
     const sending = send(batch)
-    // It may fail while the next line is waited for: what became of it is looked at below.
+    // Avoid an unhandled rejection while waiting for the next line. `awaitInFlight` rethrows the error.
     sending.catch(() => {})
-    underWay.push(sending)
+    inFlight.push(sending)
     batch = []
   }
-  const settled = async (): Promise<void> => {
-    const sending = underWay
-    underWay = []
+  const awaitInFlight = async (): Promise<void> => {
+    const sending = inFlight
+    inFlight = []
     await Promise.all(sending)
   }
   let problem: string | null = null
-  const broken = (reason: string): void => {
+  const onError = (reason: string): void => {
     problem = `cannot be read: ${reason}`
   }
-  for await (const line of readable(input, broken)) {
+  for await (const line of readLines(input, onError)) {
     const record = recordOf(line, flags)
     if (record === null) {
       problem = `has no "${flags.keySeparator}" between key and value: ${line.toString('utf8', 0, 60)}`
       break
     }
     batch.push(record)
-    // Whoever writes may say nothing more for long, and be ended then.
+    // The writer may pause indefinitely and then be killed, so do not wait for a full batch.
     if (batch.length === 1) linger = context.world.clock.schedule(LINGER_MS, flush)
-    // A person who types wants each line sent when it is finished.
+    // Send interactive input line by line.
     if (batch.length >= LINES_PER_BATCH || terminal.inputIsTerminal) flush()
-    if (underWay.length >= BATCHES_UNDER_WAY || terminal.inputIsTerminal) await settled()
+    if (inFlight.length >= BATCHES_IN_FLIGHT_MAX || terminal.inputIsTerminal) await awaitInFlight()
   }
   flush()
-  await settled()
-  // Whoever mends the line goes on from there; what had come before must not be missing, nor come twice.
-  if (problem !== null) throw new Error(`line ${sent + 1} ${problem}; the ${sent} before it are sent`)
-  progress(terminal, sent, true)
+  await awaitInFlight()
+  // All earlier lines are sent by now, so the user can resume at this line without gaps or duplicates.
+  if (problem !== null)
+    throw new Error(`line ${sent + 1} ${problem}; sent the ${countOf(sent, 'line')} before it`)
+  showProgress(terminal, sent, true)
   return sent
 }
 
 export function addProduceCommand(program: Command, context: CliContext): void {
   withClusterFlags(
-    program.command('produce <topic>').description('send lines of standard input as records'),
+    program.command('produce <topic>').description('produce one record per line of standard input'),
     context,
   )
     .option('-f, --file <path>', 'read lines from a file instead')
-    .option('-k, --key <text>', 'the same key for every record')
-    .option('--key-separator <text>', 'the key stands before this text in each line')
-    .option('-H, --header <name=value>', 'a header of every record, repeatable', gatherPair)
-    .option('-p, --partition <n>', 'send to this partition', wholeNumber)
+    .option('-k, --key <text>', 'key for every record')
+    .option('--key-separator <text>', 'split each line into key and value at this text')
+    .option('-H, --header <name=value>', 'header for every record, repeatable', collectPair)
+    .option('-p, --partition <n>', 'send to this partition', parseWholeNumber)
     .addOption(
-      new Option('--acks <n>', 'how many replicas must have a record')
-        .choices(Object.keys(ACKS))
-        .default('all'),
+      new Option('--acks <n>', 'required acknowledgements').choices(Object.keys(ACKS)).default('all'),
     )
     .addOption(
-      new Option('--compression <codec>', 'how batches are packed')
+      new Option('--compression <codec>', 'compression codec')
         .choices(['none', 'gzip', 'snappy', 'lz4', 'zstd'])
         .default('none'),
     )
-    .option('--idempotent', 'a retry cannot double a record')
-    .option('--null-on-empty', 'an empty value is a tombstone')
+    .option('--idempotent', 'use an idempotent producer, so that retries cannot duplicate records')
+    .option('--null-on-empty', 'send empty values as null (tombstones)')
     .action((topic: string, flags: ProduceFlags) =>
       withCluster(context, flags, async (cluster) => {
         const producer = new Producer(cluster, {

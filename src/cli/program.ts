@@ -1,8 +1,8 @@
 /**
- * The command line: every command and its options, and how failures end.
+ * Assembles the `sluice` commands.
  *
- * A command answers on standard output, speaks to people on standard error, and ends with an exit code other
- * than 0 whenever it did not do what it was asked.
+ * Results go to standard output, and progress and errors to standard error. A failed command has a non-zero
+ * exit code.
  */
 import { Command } from 'commander'
 import type { ClientWorld } from '../client/cluster.ts'
@@ -23,7 +23,6 @@ import { addWireCommands } from './wire.ts'
 
 export type StartBroker = (options: StartOptions) => Promise<void>
 
-/** Reads the terminal's arguments and runs what they ask for. */
 export async function runProgram(
   terminal: Terminal,
   world: ClientWorld,
@@ -32,8 +31,8 @@ export async function runProgram(
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
-    .description("a log broker that speaks Kafka's protocol")
-    .showHelpAfterError('(sluice --help tells more)')
+    .description('a Kafka-compatible broker')
+    .showHelpAfterError('(run sluice --help for usage)')
     .configureOutput({
       writeOut: (text) => void terminal.write(text),
       writeErr: (text) => terminal.writeError(text),

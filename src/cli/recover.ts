@@ -1,6 +1,6 @@
 /** `sluice recover`: continues a cluster from one surviving voter. The entry point supplies the offline work. */
 import type { Command } from 'commander'
-import { type CliContext, gatherText, outputOption, wholeNumber } from './context.ts'
+import { type CliContext, collectText, outputOption, parseWholeNumber } from './context.ts'
 import { type OutputFormat, printRows } from './output.ts'
 
 export type Recover = (options: {
@@ -64,10 +64,10 @@ export function addRecoverCommand(program: Command, { terminal }: CliContext, re
     .requiredOption(
       '--data-dir <dir>',
       "the survivor's data directory; repeat it for each of its directories",
-      gatherText,
+      collectText,
     )
     .option('--keep <ids>', 'other voters whose data survived, separated by commas', (text) =>
-      text.split(',').map(wholeNumber),
+      text.split(',').map(parseWholeNumber),
     )
     .option('--execute', 'recover; without it, only show what the node holds')
     .addOption(outputOption())

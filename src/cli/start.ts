@@ -1,6 +1,7 @@
 /** `sluice start`: translates its options into configs. The entry point supplies the function that starts the nodes. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { limits } from '../runtime/limits.ts'
+import { collectText } from './context.ts'
 
 export interface StartOptions {
   /** Path of a properties file. */
@@ -24,18 +25,14 @@ interface Flags {
   readonly set?: [string, string][]
 }
 
-function gather(value: string, before: string[] | undefined): string[] {
-  return [...(before ?? []), value]
-}
-
-function gatherConfig(value: string, before: [string, string][] | undefined): [string, string][] {
+function collectConfig(value: string, before: [string, string][] | undefined): [string, string][] {
   const equals = value.indexOf('=')
-  if (equals <= 0) throw new InvalidArgumentError('write key=value.')
+  if (equals <= 0) throw new InvalidArgumentError('expected key=value.')
   return [...(before ?? []), [value.slice(0, equals).trim(), value.slice(equals + 1).trim()]]
 }
 
 /** `HOST:PORT` alone is the PLAINTEXT listener. */
-function named(endpoints: readonly string[]): string {
+function toListeners(endpoints: readonly string[]): string {
   return endpoints
     .map((endpoint) => (endpoint.includes('://') ? endpoint : `PLAINTEXT://${endpoint}`))
     .join(',')
@@ -44,8 +41,8 @@ function named(endpoints: readonly string[]): string {
 function overridesOf(flags: Flags): [string, string][] {
   const overrides: [string, string][] = []
   if (flags.nodeId !== undefined) overrides.push(['node.id', flags.nodeId])
-  if (flags.listen !== undefined) overrides.push(['listeners', named(flags.listen)])
-  if (flags.advertise !== undefined) overrides.push(['advertised.listeners', named(flags.advertise)])
+  if (flags.listen !== undefined) overrides.push(['listeners', toListeners(flags.listen)])
+  if (flags.advertise !== undefined) overrides.push(['advertised.listeners', toListeners(flags.advertise)])
   if (flags.dataDir !== undefined) overrides.push(['log.dirs', flags.dataDir.join(',')])
   if (flags.quorum !== undefined) overrides.push(['controller.quorum.voters', flags.quorum])
   if (flags.roles !== undefined)
@@ -57,7 +54,7 @@ function overridesOf(flags: Flags): [string, string][] {
 function nodeCount(text: string): number {
   const nodes = Number(text)
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > limits.localNodesMax)
-    throw new InvalidArgumentError(`write a number from 1 to ${limits.localNodesMax}.`)
+    throw new InvalidArgumentError(`expected a number from 1 to ${limits.localNodesMax}.`)
   return nodes
 }
 
@@ -68,7 +65,6 @@ function startOptionsOf(flags: Flags): StartOptions {
   return { configFile: config, overrides: overridesOf(flags), nodes }
 }
 
-/** Adds `start` to the program. */
 export function addStartCommand(program: Command, start: (options: StartOptions) => Promise<void>): void {
   program
     .command('start')
@@ -77,22 +73,26 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
     .option(
       '--listen <endpoint>',
       '[NAME://]HOST:PORT to listen on, repeatable; port 0 picks a free one',
-      gather,
+      collectText,
     )
-    .option('--advertise <endpoint>', '[NAME://]HOST:PORT to advertise to clients, repeatable', gather)
-    .option('--data-dir <dir>', 'where the data lives (log.dirs), repeatable', gather)
+    .option('--advertise <endpoint>', '[NAME://]HOST:PORT to advertise to clients, repeatable', collectText)
+    .option('--data-dir <dir>', 'log directory (log.dirs), repeatable', collectText)
     .option(
       '--quorum <voters>',
       '1@HOST:PORT,2@HOST:PORT,…: the voters of the cluster, the same on every node',
     )
     .option('--roles <roles>', 'broker, controller or both (process.roles)')
     .option('--rack <rack>', 'rack of this node (broker.rack)')
-    .option('--nodes <n>', 'run a cluster of n nodes on this machine, on ports from --listen on', nodeCount)
+    .option(
+      '--nodes <n>',
+      'run a cluster of n nodes on this machine, on consecutive ports starting at --listen',
+      nodeCount,
+    )
     .option('--config <file>', "a properties file with Kafka's config names (default: $SLUICE_CONFIG)")
     .option(
       '--set <key=value>',
-      'one config, repeatable; wins over the file and the environment',
-      gatherConfig,
+      'set a config, repeatable; overrides the file and the environment',
+      collectConfig,
     )
     .action((flags: Flags) => start(startOptionsOf(flags)))
 }

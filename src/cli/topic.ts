@@ -16,9 +16,9 @@ import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
 import {
   type CliContext,
   type ClusterFlags,
-  gatherPair,
-  gatherText,
-  wholeNumber,
+  collectPair,
+  collectText,
+  parseWholeNumber,
   withCluster,
   withClusterFlags,
 } from './context.ts'
@@ -39,37 +39,46 @@ interface AlterFlags extends ClusterFlags {
 const BROKER_DEFAULT = -1
 
 function addList(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('list').description('the topics of the cluster'), context)
-    .option('--internal', 'internal topics too')
+  withClusterFlags(topic.command('list').description('list topics'), context)
+    .option('--internal', 'include internal topics')
     .action((flags: ClusterFlags & { internal?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
         const topics = await describeTopics(cluster, null)
         const rows = topics
-          .filter((one) => flags.internal === true || !one.isInternal)
-          .map((one) => ({
-            topic: one.name,
-            partitions: one.partitions.length,
-            replicas: one.partitions[0]?.replicaNodes.length ?? 0,
+          .filter((info) => flags.internal === true || !info.isInternal)
+          .map((info) => ({
+            topic: info.name,
+            partitions: info.partitions.length,
+            replicas: info.partitions[0]?.replicaNodes.length ?? 0,
           }))
         await printRows(context.terminal, flags.output, rows, ['topic', 'partitions', 'replicas'])
       }),
     )
 }
 
-async function ensureTopic(cluster: Cluster, name: string, flags: CreateFlags): Promise<TopicLayout> {
+async function ensureTopic(
+  cluster: Cluster,
+  name: string,
+  flags: CreateFlags,
+): Promise<TopicLayout & { readonly isNew: boolean }> {
   try {
-    return await createTopic(cluster, {
+    const layout = await createTopic(cluster, {
       name,
       partitions: flags.partitions ?? BROKER_DEFAULT,
       replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
       configs: flags.config ?? {},
     })
+    return { ...layout, isNew: true }
   } catch (error) {
     const exists = error instanceof Error && 'code' in error && error.code === 'TOPIC_ALREADY_EXISTS'
     if (!(exists && flags.ifNotExists === true)) throw error
     const [existing] = await describeTopics(cluster, [name])
     const partitions = existing?.partitions ?? []
-    return { partitions: partitions.length, replicationFactor: partitions[0]?.replicaNodes.length ?? 0 }
+    return {
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
+      isNew: false,
+    }
   }
 }
 
@@ -78,16 +87,21 @@ function addCreate(topic: Command, context: CliContext): void {
     .option(
       '-p, --partitions <n>',
       "number of partitions (default: the broker's num.partitions)",
-      wholeNumber,
+      parseWholeNumber,
     )
-    .option('-r, --replication-factor <n>', "replicas of each partition (default: the broker's)", wholeNumber)
-    .option('-c, --config <key=value>', 'a setting of the topic, repeatable', gatherPair)
-    .option('--if-not-exists', 'be content when the topic is there')
+    .option(
+      '-r, --replication-factor <n>',
+      "replicas per partition (default: the broker's default.replication.factor)",
+      parseWholeNumber,
+    )
+    .option('-c, --config <key=value>', 'topic config, repeatable', collectPair)
+    .option('--if-not-exists', 'succeed if the topic already exists')
     .action((name: string, flags: CreateFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const { partitions, replicationFactor } = await ensureTopic(cluster, name, flags)
+        const { partitions, replicationFactor, isNew } = await ensureTopic(cluster, name, flags)
+        const headline = isNew ? `Created topic ${name}` : `Topic ${name} already exists`
         await context.terminal.write(
-          `topic ${name} is there\npartitions: ${partitions}, replication factor: ${replicationFactor}\n`,
+          `${headline}\npartitions: ${partitions}, replication factor: ${replicationFactor}\n`,
         )
       }),
     )
@@ -95,7 +109,7 @@ function addCreate(topic: Command, context: CliContext): void {
 
 function addDescribe(topic: Command, context: CliContext): void {
   withClusterFlags(
-    topic.command('describe <name>').description('partitions, offsets and settings of a topic'),
+    topic.command('describe <name>').description("show a topic's partitions, offsets and configs"),
     context,
   ).action((name: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
@@ -140,7 +154,7 @@ function addDescribe(topic: Command, context: CliContext): void {
   )
 }
 
-/** Null where nobody leads: only a leader knows. */
+/** Returns null if the partition has no leader to query. */
 function offsetOf(
   cluster: Cluster,
   topic: string,
@@ -152,22 +166,22 @@ function offsetOf(
 
 function addDelete(topic: Command, context: CliContext): void {
   withClusterFlags(
-    topic.command('delete <name...>').description('delete topics with all their records'),
+    topic.command('delete <name...>').description('delete topics and their records'),
     context,
   ).action((names: string[], flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
       for (const name of names) {
         await deleteTopic(cluster, name)
-        await context.terminal.write(`topic ${name} is deleted\n`)
+        await context.terminal.write(`Deleted topic ${name}\n`)
       }
     }),
   )
 }
 
 function addAlter(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('alter <name>').description('change settings of a topic'), context)
-    .option('--set <key=value>', 'set a setting, repeatable', gatherPair)
-    .option('--unset <key>', 'go back to the default, repeatable', gatherText)
+  withClusterFlags(topic.command('alter <name>').description("change a topic's configs"), context)
+    .option('--set <key=value>', 'set a config, repeatable', collectPair)
+    .option('--unset <key>', 'reset a config to its default, repeatable', collectText)
     .action((name: string, flags: AlterFlags) =>
       withCluster(context, flags, async (cluster) => {
         const sets = Object.entries(flags.set ?? {}).map(([key, value]) => ({
@@ -177,38 +191,45 @@ function addAlter(topic: Command, context: CliContext): void {
         }))
         const unsets = (flags.unset ?? []).map((key) => ({ kind: 'delete' as const, name: key }))
         if (sets.length + unsets.length === 0)
-          throw new Error('nothing to change; write --set key=value or --unset key')
+          throw new Error('nothing to change; use --set key=value or --unset key')
         await changeConfigs(cluster, 'topic', name, [...sets, ...unsets])
-        await context.terminal.write(`topic ${name} is changed\n`)
+        await context.terminal.write(`Updated config for topic ${name}\n`)
       }),
     )
 }
 
 function addGrow(topic: Command, context: CliContext): void {
   withClusterFlags(
-    topic.command('add-partitions <name> <count>').description('grow a topic to that many partitions in all'),
+    topic
+      .command('add-partitions <name> <count>')
+      .description("increase a topic's partition count to <count>"),
     context,
   ).action((name: string, count: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      await addPartitions(cluster, name, wholeNumber(count))
-      await context.terminal.write(`topic ${name} has ${count} partitions\n`)
+      await addPartitions(cluster, name, parseWholeNumber(count))
+      await context.terminal.write(`Topic ${name} now has ${count} partitions\n`)
     }),
   )
   withClusterFlags(
     topic
       .command('delete-records <name> <partition> <offset>')
-      .description('remove records before an offset'),
+      .description('delete the records before an offset'),
     context,
   ).action((name: string, partition: string, offset: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const start = await deleteRecordsBefore(cluster, name, wholeNumber(partition), wholeNumber(offset))
-      await context.terminal.write(`${name}-${partition} begins at offset ${start}\n`)
+      const start = await deleteRecordsBefore(
+        cluster,
+        name,
+        parseWholeNumber(partition),
+        parseWholeNumber(offset),
+      )
+      await context.terminal.write(`Partition ${name}-${partition} now starts at offset ${start}\n`)
     }),
   )
 }
 
 export function addTopicCommands(program: Command, context: CliContext): void {
-  const topic = program.command('topic').description('administer topics')
+  const topic = program.command('topic').description('manage topics')
   addList(topic, context)
   addCreate(topic, context)
   addDescribe(topic, context)

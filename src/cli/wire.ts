@@ -1,6 +1,8 @@
 /**
- * `sluice wire decode|encode`: frames and records between bytes and JSON, line by line, for people who debug
- * them. A line that cannot be read is answered with an `error` line, and the next one is read.
+ * `sluice wire decode|encode`: converts protocol messages and records between hex and JSON, one per line, for
+ * debugging.
+ *
+ * An invalid line produces an `error` line and does not stop the command.
  */
 import type { Command } from 'commander'
 import { type WireMode, wireLine } from '../protocol/wire/line.ts'
@@ -14,7 +16,7 @@ async function convert(context: CliContext, mode: WireMode): Promise<void> {
 }
 
 export function addWireCommands(program: Command, context: CliContext): void {
-  const wire = program.command('wire').description('decode and encode frames of the protocol, as JSON lines')
+  const wire = program.command('wire').description('decode and encode protocol messages as JSON lines')
   wire
     .command('decode')
     .description('{"api","version","kind","hex"} → {"api","version","kind","json"}')

@@ -1,4 +1,4 @@
-/** The command line against a cluster of three that `start --nodes 3` runs, as an operator uses both. */
+/** Runs admin commands against a cluster started with `start --nodes 3`. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -56,7 +56,7 @@ beforeAll(async () => {
       output += chunk.toString()
       if (output.includes('point any Kafka client at')) done()
     })
-    nodes.once('exit', (code) => fail(new Error(`the nodes ended with ${code}`)))
+    nodes.once('exit', (code) => fail(new Error(`The cluster exited with code ${code}`)))
   })
 }, 60_000)
 
@@ -67,7 +67,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true })
 }, 30_000)
 
-/** Ends one of the node processes in order, as an operator on its machine would. */
+/** Gracefully stops one node process of this test's cluster. */
 async function stopNode(node: number): Promise<void> {
   const list = await new Promise<string>((done) => {
     const found = spawn('pgrep', ['-f', `start --node-id ${node} .*${directory}/${node}`])
@@ -95,7 +95,7 @@ interface Placed {
 }
 
 describe('sluice, with three nodes', () => {
-  it('tells who there is, who votes, and that all is well', async () => {
+  it('lists brokers, voters and cluster health', async () => {
     const brokers = await rows<{ broker: number; fenced: boolean }>('cluster brokers')
     expect(brokers.map(({ broker, fenced }) => [broker, fenced])).toEqual([
       [1, false],
@@ -109,15 +109,17 @@ describe('sluice, with three nodes', () => {
     expect(await rows<{ broker: number }>('log dirs')).toHaveLength(3)
   })
 
-  it('shows a plan, carries it out, throttled, and has taken the throttle away after', async () => {
+  it('prints a plan, executes it with a throttle, and removes the throttle', async () => {
     const created = await run(['topic', 'create', 'orders', '-p', '4', '--replication-factor', '2'])
     const existing = await run(['topic', 'create', 'orders', '--if-not-exists'])
+    expect(created.output).toContain('Created topic orders\n')
+    expect(existing.output).toContain('Topic orders already exists\n')
     for (const result of [created, existing])
       expect(result.output).toContain('partitions: 4, replication factor: 2')
     const plan = await run(['partition', 'reassign', 'orders', '--to', '1,2'])
-    expect(plan.errors).toContain('--execute carries it out')
+    expect(plan.errors).toContain('repeat the command with --execute')
     const done = await run('partition reassign orders --to 1,2 --execute --throttle 50M'.split(' '))
-    expect([done.code, done.errors]).toEqual([0, expect.stringContaining('partitions moved')])
+    expect([done.code, done.errors]).toEqual([0, expect.stringContaining('Reassigned')])
     const placed = await rows<Placed>('topic describe orders')
     for (const { replicas } of placed) expect(replicas).not.toContain('3')
     expect(await rows('partition list-reassignments')).toEqual([])
@@ -127,17 +129,17 @@ describe('sluice, with three nodes', () => {
     )
   })
 
-  it('gives preferred leaders back what they should lead', async () => {
+  it('elects preferred leaders', async () => {
     const { code } = await run(['partition', 'elect-leader'])
     expect(code).toBe(0)
     const placed = await rows<Placed>('topic describe orders')
     for (const { leader, replicas } of placed) expect(String(leader)).toBe(replicas.split(',')[0])
   })
 
-  it('lets replicas come again to a node that shall not leave after all', async () => {
+  it('uncordons a broker with drain --undo', async () => {
     expect((await run('node drain 3 --execute'.split(' '))).code).toBe(0)
     const undone = await run('node drain 3 --undo'.split(' '))
-    expect([undone.code, undone.output]).toEqual([0, 'new replicas may come to broker 3 again\n'])
+    expect([undone.code, undone.output]).toEqual([0, 'Uncordoned broker 3\n'])
     await run('topic create wide -p 3 --replication-factor 3'.split(' '))
     for (const { isr } of await rows<Placed>('topic describe wide')) expect(isr.split(',')).toHaveLength(3)
     const unknown = await run('config alter 3 -t broker --set cordoned.log.dirs=/nope'.split(' '))
@@ -145,7 +147,7 @@ describe('sluice, with three nodes', () => {
     await run(['topic', 'delete', 'wide'])
   })
 
-  it('drains a node, and takes one out of the quorum that holds nothing', async () => {
+  it('drains a node and removes it from the quorum once it has no replicas', async () => {
     const early = await run(['node', 'remove', '2'])
     expect([early.code, early.errors]).toEqual([1, expect.stringContaining('still holds replicas')])
     expect((await run('node drain 2 --execute'.split(' '))).code).toBe(0)
@@ -157,18 +159,18 @@ describe('sluice, with three nodes', () => {
     expect(states.map(({ state }) => state)).toEqual(['online', 'cordoned', 'online'])
     await stopNode(2)
     const undone = await run('node drain 2 --undo'.split(' '))
-    expect([undone.code, undone.errors]).toEqual([1, expect.stringContaining('broker 2 is away')])
+    expect([undone.code, undone.errors]).toEqual([1, expect.stringContaining('broker 2 is unavailable')])
     const again = await run('node drain 2 --execute'.split(' '))
-    expect([again.code, again.errors]).toEqual([0, expect.stringContaining('broker 2 is away')])
+    expect([again.code, again.errors]).toEqual([0, expect.stringContaining('broker 2 is unavailable')])
     const removed = await run(['node', 'remove', '2'])
-    expect([removed.code, removed.output]).toEqual([0, 'node 2 is not part of the cluster any more\n'])
-    await until('node 2 votes no more', 10_000, async () => {
+    expect([removed.code, removed.output]).toEqual([0, 'Removed node 2 from the cluster\n'])
+    await until('node 2 is no longer a voter', 10_000, async () => {
       const quorum = await rows<{ node: number; role: string }>('cluster quorum')
       return quorum.some(({ node, role }) => node === 2 && role !== 'observer') ? null : true
     })
   })
 
-  it('refuses what one node alone can be told', async () => {
+  it('rejects single-node options with --nodes', async () => {
     const { code, errors } = await run(['start', '--nodes', '3', '--node-id', '7'])
     expect([code, errors]).toEqual([1, expect.stringContaining('--nodes sets node.id for each node')])
   })

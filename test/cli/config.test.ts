@@ -1,10 +1,10 @@
-/** `sluice config` for what has no settings. */
+/** `sluice config` with an invalid resource name. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 it.each(['config describe one -t broker', 'config alter one -t broker --set log.retention.ms=1'])(
-  'says in %s that a broker goes by its id',
+  '%s requires a numeric broker id',
   async (words) => {
     await using world = await startSimulation()
     const { errors, exitCode } = await sluiceIn(world, words)

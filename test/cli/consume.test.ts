@@ -1,4 +1,4 @@
-/** `sluice consume`: what it does not print is there for the next reader, and it ends when nothing is left. */
+/** `sluice consume`: start positions, commits and when it exits. */
 import { expect, it } from 'vitest'
 import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
@@ -7,20 +7,20 @@ import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('commits no further than it has printed', async () => {
+it('commits only the records that it printed', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b', 'c', 'd'] } })
   expect((await sluiceIn(world, 'consume orders -b -g team -n 1')).output).toBe('a\n')
   expect((await sluiceIn(world, 'consume orders -b -g team -n 2')).output).toBe('b\nc\n')
   expect((await sluiceIn(world, 'consume orders -b -g team')).output).toBe('d\n')
 })
 
-it('begins with the first record that is left where the offset is gone', async () => {
+it('starts at the log start offset if the requested offset was deleted', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b', 'c'] } })
   await world.settled(deleteRecordsBefore(world.client(), 'orders', 0, 1))
   expect((await sluiceIn(world, 'consume orders --offset 0')).output).toBe('b\nc\n')
 })
 
-it('ends when what it was to read is removed before its eyes', async () => {
+it('exits if all records are deleted during the fetch', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b', 'c'] } })
   world.delay('Fetch', { ms: 1_000, times: 1 })
   const cleaner = world.client()
@@ -29,7 +29,7 @@ it('ends when what it was to read is removed before its eyes', async () => {
   expect(await world.settled(removed)).toBe(3)
 })
 
-it('prints the very bytes of a record, also where they are no text', async () => {
+it('prints binary records unchanged', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const value = Buffer.from([0xff, 0xfe, 0x00, 0xc3, 0xbc])
   const headers = [{ key: 'ü', value: Buffer.from([0x80]) }]
@@ -41,7 +41,7 @@ it('prints the very bytes of a record, also where they are no text', async () =>
   expect(bytes).toEqual(Buffer.concat([Buffer.from('öü='), Buffer.from([0x80])]))
 })
 
-it('goes on with what is left where a part is removed before its eyes', async () => {
+it('continues from the log start offset if some records are deleted during the fetch', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b', 'c'] } })
   world.delay('Fetch', { ms: 1_000, times: 1 })
   const cleaner = world.client()
@@ -50,7 +50,7 @@ it('goes on with what is left where a part is removed before its eyes', async ()
   expect(await world.settled(removed)).toBe(1)
 })
 
-it('waits for what comes where the offset is not reached yet, and prints nothing older', async () => {
+it('waits at the log end if the requested offset is beyond it', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['old'] } })
   const writer = world.client()
   const sent = writer
@@ -60,7 +60,7 @@ it('waits for what comes where the offset is not reached yet, and prints nothing
   await world.settled(sent)
 })
 
-it('ends where a part is gone though more comes beside it without end', async () => {
+it('exits if one partition is emptied while another keeps growing', async () => {
   const records = { orders: [0, 1].map((partition) => ({ partition, value: 'there' })) }
   await using world = await startSimulation({ topics: [{ name: 'orders', partitions: 2 }], records })
   world.delay('Fetch', { ms: 1_000, times: 1 })
@@ -79,19 +79,19 @@ it('ends where a part is gone though more comes beside it without end', async ()
   await world.settled(writing)
 })
 
-it('reads and commits nothing for a group where it was told to read elsewhere than the group', async () => {
+it('rejects --group with --partition, --offset or --timestamp', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a'] } })
   for (const place of ['--partition 0', '--offset 0', '--timestamp 0']) {
     const { output, errors, exitCode } = await sluiceIn(world, `consume orders -b -g team ${place}`)
     expect({ output, errors, exitCode }).toEqual({
       output: '',
-      errors: expect.stringContaining('leave out'),
+      errors: expect.stringContaining('cannot be combined'),
       exitCode: 1,
     })
   }
 })
 
-it('ends with an error where it is not to wait and nobody leads what is left', async () => {
+it('fails without --follow if a partition has no leader', async () => {
   const topics = [{ name: 'orders', partitions: 2, replicationFactor: 1 }]
   const records = { orders: [0, 1].map((partition) => ({ partition, value: `of ${partition}` })) }
   await using world = await startSimulation({ nodes: 3, topics, records })
@@ -107,27 +107,24 @@ it('ends with an error where it is not to wait and nobody leads what is left', a
   await killed
 })
 
-it.each(['', ' -g team'])(
-  'follows also over a while in which nobody answers (options "%s")',
-  async (options) => {
-    await using world = await startSimulation({ topics: ['orders'] })
-    const other = world.client()
-    const sent = other
-      .pause(2_000)
-      .then(() => world.kill(1))
-      .then(() => other.pause(40_000))
-      .then(() => world.restart(1))
-      .then(() => other.pause(2_000))
-      .then(() => new Producer(other).send('orders', [{ value: Buffer.from('new') }]))
-    expect(await sluiceIn(world, `consume orders -F -n 1${options}`)).toMatchObject({
-      output: 'new\n',
-      errors: '',
-    })
-    await world.settled(sent)
-  },
-)
+it.each(['', ' -g team'])('keeps following through a broker outage (options "%s")', async (options) => {
+  await using world = await startSimulation({ topics: ['orders'] })
+  const other = world.client()
+  const sent = other
+    .pause(2_000)
+    .then(() => world.kill(1))
+    .then(() => other.pause(40_000))
+    .then(() => world.restart(1))
+    .then(() => other.pause(2_000))
+    .then(() => new Producer(other).send('orders', [{ value: Buffer.from('new') }]))
+  expect(await sluiceIn(world, `consume orders -F -n 1${options}`)).toMatchObject({
+    output: 'new\n',
+    errors: '',
+  })
+  await world.settled(sent)
+})
 
-it('ends before a transaction that is open, where it reads only what is committed', async () => {
+it('stops at an open transaction with --read-committed', async () => {
   const configs = { 'transaction.partition.verification.enable': false }
   await using world = await startSimulation({ configs, topics: ['orders'], records: { orders: ['a'] } })
   const client = world.client()

@@ -1,21 +1,21 @@
-/** What all commands read alike. */
+/** The argument parsers that the commands share. */
 import { expect, it } from 'vitest'
-import { timeOf } from '../../src/cli/context.ts'
+import { parseTime } from '../../src/cli/context.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('takes a variable of a script that is empty for no number', async () => {
+it('rejects an empty string as a number', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b'] } })
   const { errors, output, exitCode } = await sluiceIn(world, 'topic delete-records orders  2')
   expect({ errors, output, exitCode }).toEqual({
-    errors: 'sluice: write a whole number of 0 or more.\n',
+    errors: 'sluice: expected a non-negative integer.\n',
     output: '',
     exitCode: 1,
   })
 })
 
-it.each(['-2000', 'Dec 18 17:00 +0100'])('takes no other number of "%s" for its year', (text) => {
-  expect(() => timeOf(text)).toThrow('is neither a date')
+it.each(['-2000', 'Dec 18 17:00 +0100'])('rejects "%s", which has no year', (text) => {
+  expect(() => parseTime(text)).toThrow('is neither a date')
 })
 
 it.each([
@@ -23,6 +23,6 @@ it.each([
   ['Fri Dec 18 00:00:00 UTC 2026', 1_797_552_000_000n],
   ['2002-01-01T00:00+14:00', 1_009_792_800_000n],
   ['1797552000000', 1_797_552_000_000n],
-])('reads the time "%s"', (text, ms) => {
-  expect(timeOf(text)).toBe(ms)
+])('parses the time "%s"', (text, ms) => {
+  expect(parseTime(text)).toBe(ms)
 })

@@ -1,15 +1,15 @@
-/** `sluice group reset`: it moves what it was told to, or says why not. */
+/** `sluice group reset` and `sluice group list`. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('does not pass over a partition that there is not', async () => {
+it('rejects an unknown partition', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { errors, exitCode } = await sluiceIn(world, 'group reset team -t orders --to latest -p 7')
   expect({ errors, exitCode }).toEqual({ errors: 'sluice: topic orders has no partition 7\n', exitCode: 1 })
 })
 
-it('takes the time as a date or in milliseconds, however early', async () => {
+it('accepts a date or milliseconds, even close to 1970', async () => {
   const records = { orders: [100, 200, 300].map((timestampMs) => ({ value: 'x', timestampMs })) }
   const topics = [{ name: 'orders', configs: { 'retention.ms': -1 } }]
   await using world = await startSimulation({ topics, records })
@@ -22,13 +22,13 @@ it('takes the time as a date or in milliseconds, however early', async () => {
   expect(await offsetAt('1970-01-01T00:00:00.201Z')).toBe(2)
 })
 
-it('lists groups also while a broker still reads its own', async () => {
+it('lists groups while a coordinator is loading', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   world.fail('ListGroups', { code: 'COORDINATOR_LOAD_IN_PROGRESS', times: 1 })
   expect(await sluiceIn(world, 'group list -o json')).toMatchObject({ output: '[]\n', exitCode: 0 })
 })
 
-it('takes no text without a year for a date', async () => {
+it('rejects a date without a year', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b'] } })
   expect(await sluiceIn(world, 'group reset team -t orders --to time --value -1')).toMatchObject({
     errors: 'sluice: "-1" is neither a date nor milliseconds since 1970\n',

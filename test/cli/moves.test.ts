@@ -1,4 +1,4 @@
-/** `sluice partition reassign` with a throttle: it is there for as long as something moves. */
+/** `sluice partition reassign --throttle` keeps the throttle exactly as long as a reassignment runs. */
 import { expect, it } from 'vitest'
 import { listReassignments } from '../../src/client/admin-cluster.ts'
 import { readConfigs } from '../../src/client/admin-configs.ts'
@@ -7,37 +7,35 @@ import { type SimulatedCluster, startSimulation } from '../../src/embedded/start
 import { sluiceIn } from './simulated-terminal.ts'
 
 async function throttledOf(world: SimulatedCluster, topic: string): Promise<unknown[]> {
-  const settings = await world.settled(readConfigs(world.client(), 'topic', topic))
-  return settings.filter(({ name, source }) => name.includes('throttled') && source === 'topic')
+  const configs = await world.settled(readConfigs(world.client(), 'topic', topic))
+  return configs.filter(({ name, source }) => name.includes('throttled') && source === 'topic')
 }
 
-it('leaves nobody throttled for moves that were refused', async () => {
+it('removes the throttle if the reassignment is rejected', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
   const words = 'partition reassign orders --to 1,9 --exactly --execute --throttle 1M'
   const { errors, exitCode } = await sluiceIn(world, words)
   expect({ errors, exitCode }).toEqual({ errors: expect.stringContaining('orders-0'), exitCode: 1 })
-  const settings = [
+  const configs = [
     ...(await world.settled(readConfigs(world.client(), 'broker', '1'))),
     ...(await world.settled(readConfigs(world.client(), 'topic', 'orders'))),
   ]
-  expect(settings.filter(({ name, source }) => name.includes('throttled') && source !== 'default')).toEqual(
-    [],
-  )
+  expect(configs.filter(({ name, source }) => name.includes('throttled') && source !== 'default')).toEqual([])
 })
 
-it('leaves nobody throttled where a topic is deleted while it moves', async () => {
+it('removes the throttle if a topic is deleted during the reassignment', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['doomed', 'orders'] })
   world.delay('ListPartitionReassignments', { ms: 1_000, times: 1 })
   const other = world.client()
   const deleted = other.pause(500).then(() => deleteTopic(other, 'doomed'))
   const words = 'partition reassign doomed orders --to 2,1 --exactly --execute --throttle 1M'
-  expect(await sluiceIn(world, words)).toMatchObject({ errors: '2 partitions moved\n', exitCode: 0 })
+  expect(await sluiceIn(world, words)).toMatchObject({ errors: 'Reassigned 2 partitions\n', exitCode: 0 })
   await world.settled(deleted)
-  const settings = await world.settled(readConfigs(other, 'topic', 'orders'))
-  expect(settings.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
+  const configs = await world.settled(readConfigs(other, 'topic', 'orders'))
+  expect(configs.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
 })
 
-it('leaves nobody throttled where the controller cannot be asked just as the moves end', async () => {
+it('retries removing the throttle after a timeout', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
   world.delay('ListPartitionReassignments', { ms: 1_000, times: 1 })
   const other = world.client()
@@ -45,13 +43,13 @@ it('leaves nobody throttled where the controller cannot be asked just as the mov
     .pause(500)
     .then(() => world.fail('IncrementalAlterConfigs', { code: 'REQUEST_TIMED_OUT', times: 1 }))
   const words = 'partition reassign orders --to 2,1 --exactly --execute --throttle 1M'
-  expect(await sluiceIn(world, words)).toMatchObject({ errors: '1 partitions moved\n', exitCode: 0 })
+  expect(await sluiceIn(world, words)).toMatchObject({ errors: 'Reassigned 1 partition\n', exitCode: 0 })
   expect((await refused).struck).toBe(1)
-  const settings = await world.settled(readConfigs(other, 'topic', 'orders'))
-  expect(settings.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
+  const configs = await world.settled(readConfigs(other, 'topic', 'orders'))
+  expect(configs.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
 })
 
-it('throttles for as long as something moves, though it was told that it does not', async () => {
+it('keeps the throttle for a reassignment that started despite a timeout', async () => {
   await using world = await startSimulation({ nodes: 2 })
   const other = world.client()
   await world.settled(
@@ -69,21 +67,21 @@ it('throttles for as long as something moves, though it was told that it does no
   expect(await throttledOf(world, 'orders')).toEqual([])
 })
 
-it('leaves nobody throttled where nobody tells for a while whether anything moves', async () => {
+it('removes the throttle after ListPartitionReassignments times out repeatedly', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
-  const looks = world.fail('ListPartitionReassignments', { code: 'REQUEST_TIMED_OUT', times: 10 })
+  const polls = world.fail('ListPartitionReassignments', { code: 'REQUEST_TIMED_OUT', times: 10 })
   const words = 'partition reassign orders --to 1,9 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({
     errors: expect.stringContaining('orders-0'),
     exitCode: 1,
   })
-  expect(looks.struck).toBe(10)
+  expect(polls.struck).toBe(10)
   expect(await throttledOf(world, 'orders')).toEqual([])
 })
 
-it('leaves nobody throttled where not all could be', async () => {
+it('removes a partially applied throttle', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['first', 'second'] })
-  // Two brokers and the first topic are told, one after the other.
+  // The first three requests throttle the two brokers and the first topic.
   world.delay('IncrementalAlterConfigs', { ms: 1_000, times: 3 })
   const refused = world
     .client()

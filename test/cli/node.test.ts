@@ -1,10 +1,10 @@
-/** `sluice node drain` for a machine that is dead already. */
+/** `sluice node drain` with a dead or unknown broker. */
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin-topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('moves away what a dead node held, throttled too', async () => {
+it('reassigns the replicas of a dead broker, with a throttle', async () => {
   const topics = [{ name: 'orders', replicationFactor: 2 }]
   await using world = await startSimulation({ nodes: 3, topics, records: { orders: ['a'] } })
   const placed = async () => (await world.settled(describePartitions(world.client(), 'orders')))[0]
@@ -12,13 +12,13 @@ it('moves away what a dead node held, throttled too', async () => {
   await world.kill(dead)
   await world.advance('10s')
   const { errors, exitCode } = await sluiceIn(world, `node drain ${dead} --execute --throttle 50M`)
-  expect(errors).toContain('partitions moved')
+  expect(errors).toContain('Reassigned')
   expect(exitCode).toBe(0)
   expect((await placed())?.replicaNodes).not.toContain(dead)
 })
 
-it('says that there is no such broker, also where it would only show its plan', async () => {
+it('rejects an unknown broker, even without --execute', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { output, errors, exitCode } = await sluiceIn(world, 'node drain 7')
-  expect([output, errors, exitCode]).toEqual(['', 'sluice: there is no broker 7\n', 1])
+  expect([output, errors, exitCode]).toEqual(['', 'sluice: broker 7 is not registered\n', 1])
 })

@@ -1,18 +1,18 @@
-/** `sluice partition …` where what is asked for is not there, or not said. */
+/** `sluice partition …` with missing or invalid arguments. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('elects nobody elsewhere for who names partitions and forgets the topic', async () => {
+it('rejects elect-leader --partitions without a topic', async () => {
   await using world = await startSimulation({ topics: ['orders', 'prices'] })
   const { output, errors, exitCode } = await sluiceIn(
     world,
     'partition elect-leader --unclean --partitions 0',
   )
-  expect([output, errors, exitCode]).toEqual(['', 'sluice: --partitions needs the topic that has them\n', 1])
+  expect([output, errors, exitCode]).toEqual(['', 'sluice: --partitions requires a topic\n', 1])
 })
 
-it('says that a topic has no such partition', async () => {
+it('rejects an unknown partition', async () => {
   await using world = await startSimulation({ topics: ['orders', 'prices'] })
   const { output, errors, exitCode } = await sluiceIn(
     world,

@@ -1,10 +1,10 @@
-/** `sluice produce`: what becomes of lines that cannot be sent, or come one by one. */
+/** `sluice produce` with slow, invalid or failing input. */
 import { expect, it } from 'vitest'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
-it('tells of a refused batch while it waits for more lines', async () => {
+it('reports a batch that failed while it waited for input', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { clock } = world.client().world
   async function* slowly(): AsyncGenerator<Buffer> {
@@ -20,7 +20,7 @@ it('tells of a refused batch while it waits for more lines', async () => {
   expect(errors).toBe('sluice: orders-0: not authorized to access the topic (TOPIC_AUTHORIZATION_FAILED)\n')
 })
 
-it('sends a line of a program that says nothing more for a while', async () => {
+it('sends a partial batch when the input pauses', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const client = world.client()
   const ends: number[] = []
@@ -35,7 +35,7 @@ it('sends a line of a program that says nothing more for a while', async () => {
   expect(ends).toEqual([1, 3])
 })
 
-it('sends all lines before one that it cannot read, and says how many', async () => {
+it('sends and counts the lines before an invalid line', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   async function* lines(): AsyncGenerator<Buffer> {
     yield Buffer.from('a:1\nb:2\nc\nd:4\n')
@@ -43,12 +43,12 @@ it('sends all lines before one that it cannot read, and says how many', async ()
   const { errors, exitCode } = await sluiceIn(world, 'produce orders --key-separator :', lines())
   expect([exitCode, errors]).toEqual([
     1,
-    'sluice: line 3 has no ":" between key and value: c; the 2 before it are sent\n',
+    'sluice: line 3 has no ":" between key and value: c; sent the 2 lines before it\n',
   ])
   expect(await world.settled(lookUpOffset(world.client(), 'orders', 0, LATEST))).toBe(2)
 })
 
-it('sends all lines before the end of what can be read, and says how many', async () => {
+it('sends and counts the lines before a read error', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   async function* lines(): AsyncGenerator<Buffer> {
     yield Buffer.from('a\nb\n')
@@ -57,7 +57,7 @@ it('sends all lines before the end of what can be read, and says how many', asyn
   const { errors, exitCode } = await sluiceIn(world, 'produce orders', lines())
   expect([exitCode, errors]).toEqual([
     1,
-    'sluice: line 3 cannot be read: EIO: i/o error, read; the 2 before it are sent\n',
+    'sluice: line 3 cannot be read: EIO: i/o error, read; sent the 2 lines before it\n',
   ])
   expect(await world.settled(lookUpOffset(world.client(), 'orders', 0, LATEST))).toBe(2)
 })

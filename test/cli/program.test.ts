@@ -1,6 +1,4 @@
-/**
- * The command line as a person or script uses it: the built program against a broker of its own.
- */
+/** Runs the built CLI against a broker process. */
 import { spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -62,7 +60,7 @@ describe('sluice topic', () => {
     expect(await sluice('topic list')).not.toContain('plants')
   })
 
-  it("uses the broker's defaults and is content with --if-not-exists", async () => {
+  it("uses the broker's defaults and accepts an existing topic with --if-not-exists", async () => {
     await sluice('topic create twice')
     await sluice('topic create twice --if-not-exists')
     expect(JSON.parse(await sluice('topic describe twice -o json'))).toHaveLength(2)
@@ -71,7 +69,7 @@ describe('sluice topic', () => {
 
 describe('sluice produce and consume', () => {
   it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(
-    'carry lines unchanged with compression %s',
+    'round-trip lines with compression %s',
     async (codec) => {
       const lines = Array.from({ length: 500 }, (_, index) => `k${index}:line ${index} — ümlaut`)
       await sluice(
@@ -83,7 +81,7 @@ describe('sluice produce and consume', () => {
     },
   )
 
-  it('start where they are told to: offset, timestamp, partition, number', async () => {
+  it('honour --offset, --timestamp, --partition and --max', async () => {
     await sluice('produce starts -p 1', 'a\nb\nc\nd')
     expect(await sluice('consume starts -p 1 --offset 2')).toBe('c\nd\n')
     expect(await sluice('consume starts -p 1 -b -n 2')).toBe('a\nb\n')
@@ -93,14 +91,14 @@ describe('sluice produce and consume', () => {
     expect(await sluice('consume starts')).toBe('')
   })
 
-  it('tombstones and fixed keys', async () => {
+  it('support tombstones and fixed keys', async () => {
     await sluice('produce stones -k same --null-on-empty', 'first\n\n')
     expect(await sluice('consume stones -b -o jsonl')).toMatch(/"key":"same","value":null/)
   })
 })
 
 describe('sluice group', () => {
-  it('reads as a member, shows lag, moves offsets, forgets', async () => {
+  it('consumes in a group, shows lag, resets offsets and deletes the group', async () => {
     await sluice('produce grouped -p 0', '1\n2\n3')
     expect(await sluice('consume grouped -g readers -b')).toBe('1\n2\n3\n')
     await sluice('produce grouped -p 0', '4')
@@ -118,7 +116,7 @@ describe('sluice group', () => {
 })
 
 describe('sluice config and cluster', () => {
-  it('read and change settings of topics and brokers', async () => {
+  it('describe and alter topic and broker configs', async () => {
     await sluice('topic create tuned')
     await sluice('config alter tuned --set retention.ms=5000')
     expect(await sluice('config describe tuned')).toMatch(/retention.ms +5000 +topic/)
@@ -131,7 +129,7 @@ describe('sluice config and cluster', () => {
 })
 
 describe('sluice log dump', () => {
-  it('shows batches and records of a segment file, and says where one is torn', async () => {
+  it('prints batches and records, and reports the position of a corrupt batch', async () => {
     await sluice('produce dumped -p 0 -k key', 'value')
     const file = join(broker.dataDirectory, 'dumped-0', '00000000000000000000.log')
     expect(readdirSync(join(broker.dataDirectory, 'dumped-0'))).toContain('00000000000000000000.log')
@@ -139,12 +137,12 @@ describe('sluice log dump', () => {
     expect(await sluice(`log dump ${file} --records -o jsonl`)).toMatch(/"key":"key","value":"value"/)
     const torn = await run(['log', 'dump', PROGRAM])
     expect(torn.code).toBe(1)
-    expect(torn.errors).toContain('no whole batch at byte 0')
+    expect(torn.errors).toContain('incomplete or corrupt batch at byte 0')
   })
 })
 
 describe('sluice wire', () => {
-  it('turns JSON into bytes and back, line by line, past what it cannot read', async () => {
+  it('round-trips JSON lines and continues after an invalid line', async () => {
     const json =
       '{"api":"Heartbeat","version":0,"kind":"request","json":{"groupId":"g","generationId":1,"memberId":"m"}}'
     const encoded = await sluice('wire encode', `${json}\nnonsense\n`)
@@ -169,15 +167,15 @@ describe('failures', () => {
     [['consume', 'nowhere'], 'does not exist'],
     [['topic', 'list', '--bootstrap', '127.0.0.1:1'], 'is the broker running there?'],
     [['no-such-command'], 'unknown command'],
-    [['topic', 'create', 'x', '-p', 'many'], 'whole number'],
-  ])('%j ends with a sentence and an exit code', async (words, sentence) => {
+    [['topic', 'create', 'x', '-p', 'many'], 'non-negative integer'],
+  ])('%j prints an error and exits with a non-zero code', async (words, sentence) => {
     const { code, output, errors } = await run(words)
     expect(errors).toContain(sentence)
     expect(code).toBeGreaterThan(0)
     expect(output).toBe('')
   })
 
-  it('a start that cannot be says why: a bad setting, a folder in use', async () => {
+  it('start reports an invalid config or a locked directory', async () => {
     const bad = await run(['start', '--set', 'log.retention.ms=abc'])
     expect(bad).toMatchObject({ code: 1, errors: expect.stringContaining('Not a number of type LONG') })
     const taken = await run(['start', '--listen', '127.0.0.1:0', '--data-dir', broker.dataDirectory])

@@ -1,26 +1,26 @@
-/** The command line inside a simulated world: what a person would see of one command. */
+/** Runs a CLI command against a simulated cluster and captures its output. */
 import { runProgram } from '../../src/cli/program.ts'
 import type { SimulatedCluster } from '../../src/embedded/start-simulation.ts'
 import type { Terminal } from '../../src/runtime/terminal.ts'
 
-export interface Seen {
+export interface CommandResult {
   readonly output: string
-  /** The same before it is taken for text. */
+  /** Standard output before decoding. */
   readonly bytes: Buffer
   readonly errors: string
   readonly exitCode: number
 }
 
-async function* nothing(): AsyncGenerator<Buffer> {}
+async function* emptyInput(): AsyncGenerator<Buffer> {}
 
-/** Runs `sluice` with these words; `input` is what stands on its standard input. */
+/** `words` is split at spaces. `input` is standard input. */
 export async function sluiceIn(
   world: SimulatedCluster,
   words: string,
-  input: AsyncIterable<Buffer> = nothing(),
-): Promise<Seen> {
+  input: AsyncIterable<Buffer> = emptyInput(),
+): Promise<CommandResult> {
   const written: Buffer[] = []
-  const seen = { errors: '', exitCode: 0 }
+  const result = { errors: '', exitCode: 0 }
   const terminal: Terminal = {
     arguments: words.split(' '),
     environment: { SLUICE_BOOTSTRAP: world.nodes.map((id) => `node-${id}:9092`).join(',') },
@@ -33,20 +33,27 @@ export async function sluiceIn(
       written.push(Buffer.from(text))
     },
     writeError: (text) => {
-      seen.errors += text
+      result.errors += text
     },
     readInput: () => input,
-    readFile: () => nothing(),
+    readFile: () => emptyInput(),
     onSignal() {},
     stayAlive() {},
     setExitCode: (code) => {
-      seen.exitCode = code
+      result.exitCode = code
     },
     exit: (code) => {
-      throw new Error(`the program ended itself with ${code}`)
+      throw new Error(`The program called exit(${code})`)
     },
   }
-  await world.settled(runProgram(terminal, world.client().world, async () => {}, () => Promise.reject(new Error('no disk'))))
+  await world.settled(
+    runProgram(
+      terminal,
+      world.client().world,
+      async () => {},
+      () => Promise.reject(new Error('no disk')),
+    ),
+  )
   const bytes = Buffer.concat(written)
-  return { ...seen, output: bytes.toString(), bytes }
+  return { ...result, output: bytes.toString(), bytes }
 }

@@ -1,4 +1,4 @@
-/** `sluice start` as a process: what it prints, what it refuses, and how it supervises `--nodes`. */
+/** `sluice start` as a process: its output, config validation and the `--nodes` supervisor. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
