@@ -1,7 +1,8 @@
 /**
- * Operations as the bit sets that answers carry (KIP-430), and what is allowed where nobody restricts anything.
+ * The authorized-operations bit sets of responses (KIP-430).
  *
- * Which bits a client really has is the authorizer's to say; these are all bits that a resource type knows.
+ * Each set has every operation that its resource type supports, which is what a client may do without an
+ * authorizer.
  */
 const operation = {
   read: 3,
@@ -22,7 +23,6 @@ function bits(...operations: readonly number[]): number {
 
 const { read, write, create, alter, describe, clusterAction, describeConfigs, alterConfigs } = operation
 
-/** Everything that can be done to a topic. */
 export const topicOperations = bits(
   read,
   write,
@@ -34,7 +34,6 @@ export const topicOperations = bits(
   alterConfigs,
 )
 
-/** Everything that can be done to the cluster. */
 export const clusterOperations = bits(
   create,
   alter,
@@ -45,8 +44,7 @@ export const clusterOperations = bits(
   operation.idempotentWrite,
 )
 
-/** Everything that can be done to a group. */
 export const groupOperations = bits(read, operation.delete, describe, describeConfigs, alterConfigs)
 
-/** What an answer carries when the client did not ask. */
+/** The value to return when the client did not request authorized operations. */
 export const operationsNotAsked = -2_147_483_648

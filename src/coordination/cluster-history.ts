@@ -17,7 +17,7 @@ export interface ClusterHistory {
 /** The history of a metadata log that Kafka or Sluice 0.1.0 started. */
 export const LEGACY_HISTORY: ClusterHistory = { id: ZERO_UUID, recovery: null }
 
-/** What a node says about its metadata log. Sluice 0.1.0 sends no claim. */
+/** What a node reports about its metadata log. Sluice 0.1.0 sends no claim. */
 export interface HistoryClaim {
   /** Null while the log is empty. */
   readonly history: ClusterHistory | null

@@ -1,21 +1,26 @@
-/**
- * Bounds of the coordination room, with their units; each names the Kafka setting that it is, where there is one.
- *
- * Pure rooms may not import the runtime, so they keep their own.
- */
+/** Limits of the coordination module, which cannot import the runtime's limits. */
 export const coordinationLimits = {
-  /** Partitions that one CreateTopics or CreatePartitions request may add; Kafka's own bound on records of a batch. */
+  /**
+   * Partitions that one CreateTopics or CreatePartitions request may add. This is Kafka's limit on records
+   * per batch.
+   */
   partitionsPerRequestMax: 10_000,
-  /** Partitions in one answer of DescribeTopicPartitions; `max.request.partition.size.limit`. */
+  /** Partitions per DescribeTopicPartitions response (`max.request.partition.size.limit`). */
   describedPartitionsMax: 2_000,
-  /** Producer ids handed out at once; Kafka's block size. */
+  /** Producer ids per allocation, as in Kafka. */
   producerIdBlockSize: 1_000,
-  /** A rebalance is given at least this long, whatever the client says: Kafka evicts members that ask for 0 ms. */
+  /** Lower bound on a client's rebalance timeout. Kafka has none, and evicts members that request 0 ms. */
   rebalanceTimeoutMsMin: 1_000,
-  /** Strategies that one member may offer; clients offer up to four, and each is looked for with every other member. */
+  /**
+   * Assignment protocols per member. Clients offer at most four, and each one is checked against every other
+   * member.
+   */
   protocolsPerMemberMax: 100,
-  /** Ids of one group that were handed out and not joined with yet; one more takes the place of another, whose client asks anew. */
+  /**
+   * Member ids per group that were issued but have not joined. A further id evicts one, whose client must
+   * request a new id.
+   */
   pendingMembersPerGroupMax: 1_000,
-  /** A new member whose join is not answered is forgotten after this long: it cannot send heartbeats yet. */
+  /** How long a new member may wait for its JoinGroup response. It cannot send heartbeats yet. */
   newMemberJoinTimeoutMs: 300_000,
 } as const

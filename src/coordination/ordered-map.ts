@@ -1,11 +1,9 @@
 /**
- * An immutable map that keeps its keys in order and shares structure between versions.
+ * A persistent sorted map, used by the metadata image and the coordinators' states.
  *
- * The metadata image and the coordinators' states are made of these: an update copies one path of a
- * B+ tree (three nodes for a hundred thousand keys), so creating ten thousand topics one by one stays
- * cheap and yesterday's image stays valid. Order is that of `<` on numbers and on strings (UTF-16 code
- * units), so answers and snapshots come out in the same order on every node.
- * It must never hand out a node that a later update could change.
+ * An update copies one path of a B+ tree (three or four nodes for 100,000 keys), so it is cheap and earlier
+ * versions stay valid. Nodes are never mutated. Keys are ordered by `<` (UTF-16 code units for strings), so
+ * responses and snapshots have the same order on every node.
  */
 export type OrderedKey = string | number
 
@@ -17,10 +15,10 @@ type Branch<K, V> = {
 }
 type Node<K, V> = Leaf<K, V> | Branch<K, V>
 
-/** Entries of one node above which it is split in two halves. */
+/** A node with more entries is split. */
 const NODE_ENTRIES_MAX = 32
 
-/** Index of the first key that is not below `key`. */
+/** The index of the first key that is at least `key`. */
 function lowerBound<K extends OrderedKey>(keys: readonly K[], key: K): number {
   let low = 0
   let high = keys.length
@@ -33,13 +31,16 @@ function lowerBound<K extends OrderedKey>(keys: readonly K[], key: K): number {
   return low
 }
 
-/** Which child holds `key`: a branch's `keys[i]` is the smallest key that child `i` had when it was made. */
+/** The index of the child that covers `key`. A branch's `keys[i]` is the smallest key of child `i`. */
 function childIndex<K extends OrderedKey>(keys: readonly K[], key: K): number {
   const at = lowerBound(keys, key)
   return keys[at] === key ? at : Math.max(0, at - 1)
 }
 
-/** The nodes that replace `node` once `key` is `value`: one, or two after a split; the same node if nothing changed. */
+/**
+ * Returns the replacement for `node`: one node, or two after a split. Returns `node` itself if nothing
+ * changed.
+ */
 function inserted<K extends OrderedKey, V>(node: Node<K, V>, key: K, value: V): readonly Node<K, V>[] {
   if (node.leaf) {
     const at = lowerBound(node.keys, key)
@@ -50,7 +51,8 @@ function inserted<K extends OrderedKey, V>(node: Node<K, V>, key: K, value: V): 
     const keys = node.keys.toSpliced(at, 0, key)
     const values = node.values.toSpliced(at, 0, value)
     if (keys.length <= NODE_ENTRIES_MAX) return [{ leaf: true, keys, values }]
-    // Keys mostly arrive in ascending order (partition numbers, broker ids): leave the left node full then.
+    // Keys usually arrive in ascending order (partitions, broker ids), so an append leaves the left node
+    // full.
     const half = at === keys.length - 1 ? NODE_ENTRIES_MAX : keys.length >>> 1
     return [
       { leaf: true, keys: keys.slice(0, half), values: values.slice(0, half) },
@@ -59,7 +61,7 @@ function inserted<K extends OrderedKey, V>(node: Node<K, V>, key: K, value: V): 
   }
   const at = childIndex(node.keys, key)
   const child = node.children[at]
-  if (child === undefined) throw new Error('a branch without the child that its keys promise')
+  if (child === undefined) throw new Error('OrderedMap branch has a key without a child')
   const replacement = inserted(child, key, value)
   if (replacement.length === 1 && replacement[0] === child) return [node]
   const children = node.children.toSpliced(at, 1, ...replacement)
@@ -74,11 +76,11 @@ function inserted<K extends OrderedKey, V>(node: Node<K, V>, key: K, value: V): 
 
 function smallestKey<K extends OrderedKey, V>(node: Node<K, V>): K {
   const key = node.keys[0]
-  if (key === undefined) throw new Error('an empty node in an ordered map')
+  if (key === undefined) throw new Error('OrderedMap node is empty')
   return key
 }
 
-/** The node without `key`; undefined when nothing is left of it; the same node when the key is not there. */
+/** Returns undefined if the node becomes empty, and `node` itself if it does not contain `key`. */
 function removed<K extends OrderedKey, V>(node: Node<K, V>, key: K): Node<K, V> | undefined {
   if (node.leaf) {
     const at = lowerBound(node.keys, key)
@@ -93,7 +95,7 @@ function removed<K extends OrderedKey, V>(node: Node<K, V>, key: K): Node<K, V> 
   if (replacement === child) return node
   if (replacement === undefined) {
     if (node.children.length === 1) return undefined
-    // Nodes are not merged when they grow thin: an emptied one goes, which bounds the waste well enough.
+    // Sparse nodes are not merged. Dropping empty nodes limits the waste well enough.
     const keys = node.keys.toSpliced(at, 1)
     return { leaf: false, keys, children: node.children.toSpliced(at, 1) }
   }
@@ -109,7 +111,7 @@ function* walk<K extends OrderedKey, V>(node: Node<K, V>, from: K | undefined): 
   for (let at = start; at < node.keys.length; at++) {
     if (node.leaf) {
       const key = node.keys[at]
-      // The value's type may hold undefined, so the key alone tells whether the entry is there.
+      // Values may be undefined, so only the key shows whether the entry exists.
       if (key !== undefined) yield [key, node.values[at] as V]
       continue
     }
@@ -118,7 +120,7 @@ function* walk<K extends OrderedKey, V>(node: Node<K, V>, from: K | undefined): 
   }
 }
 
-/** An immutable ordered map; `with` and `without` return the changed map, and the same one when nothing changed. */
+/** `with` and `without` return a new map, or the same map if nothing changed. */
 export class OrderedMap<K extends OrderedKey, V> {
   readonly size: number
   readonly #root: Node<K, V> | undefined
@@ -128,19 +130,17 @@ export class OrderedMap<K extends OrderedKey, V> {
     this.size = size
   }
 
-  /** A map without entries. */
   static empty<K extends OrderedKey, V>(): OrderedMap<K, V> {
     return new OrderedMap<K, V>(undefined, 0)
   }
 
-  /** A map of the given entries; a later entry of the same key wins. */
+  /** The last entry for a key wins. */
   static of<K extends OrderedKey, V>(entries: Iterable<readonly [K, V]>): OrderedMap<K, V> {
     let map = OrderedMap.empty<K, V>()
     for (const [key, value] of entries) map = map.with(key, value)
     return map
   }
 
-  /** The value of `key`, or undefined. */
   get(key: K): V | undefined {
     let node = this.#root
     while (node !== undefined && !node.leaf) node = node.children[childIndex(node.keys, key)]
@@ -149,14 +149,12 @@ export class OrderedMap<K extends OrderedKey, V> {
     return node.keys[at] === key ? node.values[at] : undefined
   }
 
-  /** Whether `key` has an entry. */
   has(key: K): boolean {
     let node = this.#root
     while (node !== undefined && !node.leaf) node = node.children[childIndex(node.keys, key)]
     return node !== undefined && node.keys[lowerBound(node.keys, key)] === key
   }
 
-  /** The map in which `key` is `value`. */
   with(key: K, value: V): OrderedMap<K, V> {
     const root = this.#root
     if (root === undefined) return new OrderedMap<K, V>({ leaf: true, keys: [key], values: [value] }, 1)
@@ -171,7 +169,6 @@ export class OrderedMap<K extends OrderedKey, V> {
     )
   }
 
-  /** The map without `key`. */
   without(key: K): OrderedMap<K, V> {
     const root = this.#root
     if (root === undefined) return this
@@ -181,17 +178,15 @@ export class OrderedMap<K extends OrderedKey, V> {
     return new OrderedMap<K, V>(node, this.size - 1)
   }
 
-  /** Entries in order of their keys, beginning at the first key that is not below `from`. */
+  /** Iterates in key order, starting at the first key that is at least `from`. */
   *entries(from?: K): Generator<[K, V]> {
     if (this.#root !== undefined) yield* walk(this.#root, from)
   }
 
-  /** Keys in order, beginning at the first that is not below `from`. */
   *keys(from?: K): Generator<K> {
     for (const [key] of this.entries(from)) yield key
   }
 
-  /** Values in order of their keys. */
   *values(from?: K): Generator<V> {
     for (const [, value] of this.entries(from)) yield value
   }

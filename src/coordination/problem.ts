@@ -1,16 +1,20 @@
 /**
- * Why a command was refused, in the two fields that every API of Kafka has for it.
+ * An error code and message for a Kafka response.
  *
- * A value, never thrown: a decision that refuses part of a command still answers the rest.
+ * It is returned instead of thrown, so that a decision can reject one part of a request and execute the rest.
  */
+import { errorCode } from '../protocol/errors.ts'
 export interface Problem {
-  /** One of `protocol/errors.ts`, not 0. */
+  /** A non-zero code from `protocol/errors.ts`. */
   readonly errorCode: number
-  /** What Kafka's tools print; null where Kafka says nothing. */
+  /** Null where Kafka sends no message. */
   readonly errorMessage: string | null
 }
 
-/** Tells a refusal from what was asked for. */
 export function isProblem(value: unknown): value is Problem {
   return typeof value === 'object' && value !== null && 'errorCode' in value && 'errorMessage' in value
+}
+
+export function invalidRequest(errorMessage: string): Problem {
+  return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }

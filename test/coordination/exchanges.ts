@@ -1,8 +1,8 @@
 /**
- * What a running Kafka answered (`test/golden/exchanges.jsonl.gz`), to ask of our decisions.
+ * Compares Sluice's responses with those recorded from Kafka (`test/golden/exchanges.jsonl.gz`).
  *
- * Compared as the codec writes it: only the fields of the version that was asked. Texts of errors are not in the
- * recorded answers; arrays that Kafka leaves in the order of a hash are compared sorted.
+ * Responses go through the codec, so only the fields of the requested version count. The recordings have no
+ * error messages. Arrays that Kafka returns in hash order are sorted.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,7 +24,7 @@ export interface Exchange {
 
 const SIZE_BYTES = 4
 const file = join(import.meta.dirname, '../golden/exchanges.jsonl.gz')
-/** Exchanges with the broker's listener, in the order in which they were asked. */
+/** The exchanges with the broker listener, in request order. */
 export const exchanges = gunzipSync(readFileSync(file))
   .toString()
   .trim()
@@ -32,7 +32,7 @@ export const exchanges = gunzipSync(readFileSync(file))
   .map((line): Exchange => JSON.parse(line))
   .filter(({ listener }) => listener === 'broker')
 
-/** Without texts, and in one order. */
+/** Removes error messages and sorts arrays. */
 function comparable(value: unknown): unknown {
   if (Array.isArray(value)) {
     return value.map(comparable).sort((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)))
@@ -52,7 +52,7 @@ function decoded<F extends Fields>(
   return outcome.value
 }
 
-/** Compares the answers to all recorded requests of an API, which must be `count`. */
+/** Compares the responses to all recorded requests of an API. Expects `count` of them. */
 export function compareAll<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   count: number,

@@ -1,4 +1,4 @@
-/** Logs that Kafka wrote, read as ours: its metadata log and snapshot give one image, its groups log gives its groups. */
+/** Loads a metadata log, a metadata snapshot and a `__consumer_offsets` log that Kafka wrote. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -37,7 +37,7 @@ interface ReadRecord {
   readonly producerId: bigint
 }
 
-/** The records of a log or snapshot in the archive; none of them is compressed. */
+/** Reads a log or snapshot from the archive. None is compressed. */
 function recordsOf(file: string): ReadRecord[] {
   const bytes = execFileSync('tar', ['xzOf', archive, `./${file}`], { maxBuffer: 1 << 26 })
   const records: ReadRecord[] = []
@@ -71,7 +71,7 @@ function metadataRecords(records: readonly ReadRecord[]): MetadataRecord[] {
     })
 }
 
-/** Its snapshot forgets which broker got the last producer ids, and lists features in another order. */
+/** Kafka's snapshot omits the broker of the last producer id block, and orders features differently. */
 function comparable(image: MetadataImage): unknown {
   let { brokers } = image
   for (const [id, broker] of brokers) {
@@ -81,10 +81,10 @@ function comparable(image: MetadataImage): unknown {
   return plain({ ...image, brokers, producerIds: image.producerIds.nextProducerId })
 }
 
-describe('the metadata log of Kafka', () => {
+describe("Kafka's metadata log", () => {
   const log = recordsOf('__cluster_metadata-0/00000000000000000000.log')
 
-  it('gives the cluster that it was', () => {
+  it('loads as the original cluster', () => {
     const image = applied(emptyImage, metadataRecords(log))
     expect([...image.topicIds.keys()]).toEqual(
       expect.arrayContaining(['__consumer_offsets', '__share_group_state', 'compact', 'plain', 'txn']),
@@ -92,7 +92,7 @@ describe('the metadata log of Kafka', () => {
     expect(image.features.get('metadata.version')).toBe(30)
     expect(topicByName(image, 'plain')?.partitions.get(0)).toMatchObject({
       replicas: [1],
-      // It was stopped with eligible leader replicas on: nobody is in sync, one may lead.
+      // The cluster was stopped with ELR enabled, so the ISR is empty and one replica is eligible.
       isr: [],
       eligibleLeaderReplicas: [1],
       leader: -1,
@@ -103,7 +103,7 @@ describe('the metadata log of Kafka', () => {
     expect(image.openTransaction).toBeNull()
   })
 
-  it('and its snapshot say the same', () => {
+  it('gives the same image as its snapshot', () => {
     const before = metadataRecords(log.filter(({ offset }) => offset < 97))
     const snapshot = recordsOf('__cluster_metadata-0/00000000000000000097-0000000001.checkpoint')
     const rebuilt = applied(emptyImage, metadataRecords(snapshot))
@@ -113,8 +113,8 @@ describe('the metadata log of Kafka', () => {
   })
 })
 
-describe('the groups log of Kafka', () => {
-  it('gives its classic group, its offsets, and word of the groups of newer protocols', () => {
+describe("Kafka's __consumer_offsets log", () => {
+  it('loads the classic group and its offsets, and reports groups of newer protocols', () => {
     let state = emptyGroups
     const notices = new Set<string>()
     let inTransaction: CommittedOffset | undefined

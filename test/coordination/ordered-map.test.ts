@@ -1,10 +1,10 @@
-/** The ordered map against the language's own Map, and its promise that old versions stay as they were. */
+/** Compares OrderedMap with Map, and checks that earlier versions never change. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { OrderedMap } from '../../src/coordination/ordered-map.ts'
 
 describe('OrderedMap', () => {
-  it('holds what a Map holds, in order, whatever is put in and taken out', () => {
+  it('matches a sorted Map after any inserts and deletes', () => {
     const change = fc.record({ key: fc.integer({ min: 0, max: 120 }), add: fc.boolean() })
     fc.assert(
       fc.property(fc.array(change, { maxLength: 600, size: 'max' }), (changes) => {
@@ -32,7 +32,7 @@ describe('OrderedMap', () => {
     )
   })
 
-  it('keeps every older version as it was', () => {
+  it('leaves earlier versions unchanged', () => {
     const versions = [OrderedMap.empty<string, number>()]
     for (let n = 0; n < 300; n++) {
       const last = versions[n] ?? OrderedMap.empty<string, number>()
@@ -43,7 +43,7 @@ describe('OrderedMap', () => {
     expect([...(middle?.values() ?? [])].every((value) => value < 150)).toBe(true)
   })
 
-  it('is the same map when nothing changes', () => {
+  it('returns the same map when nothing changes', () => {
     const map = OrderedMap.of([
       ['a', 1],
       ['b', 2],
@@ -61,7 +61,7 @@ describe('OrderedMap', () => {
     expect(map.has('a')).toBe(true)
   })
 
-  it('begins a walk at the first key that is not below the given one', () => {
+  it('starts iterating at the lower bound of a key', () => {
     const map = OrderedMap.of([...Array(1000).keys()].map((n) => [n * 2, n] as const))
     expect([...map.keys(1995)]).toEqual([1996, 1998])
     expect([...map.keys(1996)]).toEqual([1996, 1998])

@@ -1,4 +1,4 @@
-/** A small seeded generator (mulberry32): the same seed, the same history. */
+/** A small seeded random generator (mulberry32). */
 export class Random {
   #state: number
 
@@ -6,7 +6,7 @@ export class Random {
     this.#state = seed >>> 0
   }
 
-  /** From 0 up to, not including, 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0
     let mixed = this.#state
@@ -27,7 +27,7 @@ export class Random {
     return items[this.below(items.length)]
   }
 
-  /** One of some that there are in any case. */
+  /** Picks one element of a non-empty list. */
   of<T>(choices: readonly [T, ...T[]]): T {
     return choices[this.below(choices.length)] ?? choices[0]
   }

@@ -1,10 +1,12 @@
 /**
- * How every kind of story is told: blocks between empty lines, each with its comments and steps, a divider, and the
- * transcript of what happened. Telling a story again gives the text that its file should have.
+ * Replays a story file, and returns the text that the file should have.
+ *
+ * Empty lines separate the blocks. Each block has comments and steps, a divider, and the transcript of those
+ * steps.
  */
 const DIVIDER = '----'
 
-/** `stepsOf` picks the steps of a block's head (its lines before the divider), `step` carries one out. */
+/** `stepsOf` selects the steps from the lines before a block's divider, and `step` executes one. */
 export function retell(
   text: string,
   stepsOf: (head: readonly string[]) => readonly string[],
@@ -24,7 +26,6 @@ export function retell(
   return `${blocks.join('\n\n')}\n`
 }
 
-/** Everything but comments. */
 export function withoutComments(head: readonly string[]): readonly string[] {
   return head.filter((line) => !line.startsWith('#'))
 }

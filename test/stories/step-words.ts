@@ -1,7 +1,4 @@
-/**
- * One step of a story, taken apart: its verb, its plain words, and its `name=value` parts. What they mean is each kind of
- * story's own to say.
- */
+/** Parses one step of a story into its verb, positional words and `name=value` parts. */
 export class StepWords {
   readonly verb: string
   readonly words: readonly string[]
@@ -21,7 +18,7 @@ export class StepWords {
     )
   }
 
-  /** What stands behind `name=`; undefined when the step does not have it. */
+  /** Returns the value of `name=`, or undefined if the step has none. */
   part(name: string): string | undefined {
     return this.#parts.get(name)
   }

@@ -1,8 +1,6 @@
-/**
- * How records of brokers, controllers, features and producer ids change the image.
- */
+/** Applies broker, controller, feature and producer id records to the image. */
 
-import { forgetEligibleLeaders } from './apply-topics.ts'
+import { clearAllEligibleLeaders } from './apply-topics.ts'
 import type { Draft } from './draft.ts'
 import { ELIGIBLE_LEADERS_FEATURE } from './features.ts'
 import type { BrokerImage } from './image.ts'
@@ -37,11 +35,12 @@ function putBroker(draft: Draft, broker: BrokerImage): void {
   draft.brokers.add(broker.id)
 }
 
-/** The broker, or why the record does not fit it: an epoch of another life of it must change nothing. */
+/** Returns the broker, or an error message. A record for a different broker epoch must not change it. */
 function brokerOfEpoch(draft: Draft, id: number, epoch: bigint): BrokerImage | string {
   const broker = draft.image.brokers.get(id)
   if (broker === undefined) return `broker ${id} is not registered`
-  if (broker.epoch !== epoch) return `broker ${id} has epoch ${broker.epoch}, the record ${epoch}`
+  if (broker.epoch !== epoch)
+    return `broker ${id} has epoch ${broker.epoch}, but the record has epoch ${epoch}`
   return broker
 }
 
@@ -65,7 +64,7 @@ export function applyBrokerChange(draft: Draft, record: BrokerRegistrationChange
   if (typeof broker === 'string') return broker
   putBroker(draft, {
     ...broker,
-    // 1 fences, -1 unfences, 0 leaves it.
+    // 1 fences, -1 unfences, 0 means unchanged.
     fenced: record.fenced === 0 ? broker.fenced : record.fenced > 0,
     inControlledShutdown: record.inControlledShutdown === 0 ? broker.inControlledShutdown : true,
     directories: record.logDirs.length === 0 ? broker.directories : record.logDirs,
@@ -90,12 +89,13 @@ export function applyFeatureLevel(draft: Draft, record: FeatureLevelRecord): und
       : features.with(record.name, record.featureLevel)
   draft.image = { ...draft.image, features: changed }
   draft.features.add(record.name)
-  if (record.name === ELIGIBLE_LEADERS_FEATURE && record.featureLevel === 0) forgetEligibleLeaders(draft)
+  if (record.name === ELIGIBLE_LEADERS_FEATURE && record.featureLevel === 0) clearAllEligibleLeaders(draft)
 }
 
 export function applyProducerIds(draft: Draft, record: ProducerIdsRecord): string | undefined {
   const { nextProducerId } = draft.image.producerIds
-  // Trap 16: an id that was handed out once must never be handed out again.
+  // A producer id must never be allocated twice, or brokers would drop one producer's batches as duplicates
+  // of the other's.
   if (record.nextProducerId < nextProducerId) {
     return `next producer id ${record.nextProducerId} is below ${nextProducerId}`
   }

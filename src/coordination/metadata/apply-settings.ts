@@ -1,7 +1,7 @@
 /**
- * How records of configs, quotas, ACLs, SCRAM users and delegation tokens change the image.
+ * Applies config, quota, ACL, SCRAM and delegation token records to the image.
  *
- * Removing what is not there is no fault: such a record has nothing left to say.
+ * Removing an entry that does not exist is a no-op.
  */
 
 import { OrderedMap } from '../ordered-map.ts'
@@ -31,7 +31,10 @@ export function applyConfig(draft: Draft, record: ConfigRecord): undefined {
   draft.configs.add(key)
 }
 
-/** The key of a quota's entity in an image: its parts in order, so that (user, client) is (client, user). */
+/**
+ * The entity's key in the image. The parts are sorted, so (user, client) and (client, user) have the same
+ * key.
+ */
 export function quotaEntityKey(entity: ClientQuotaRecord['entity']): string {
   const parts = entity.map((part) => JSON.stringify([part.entityType, part.entityName]))
   return parts.sort().join()
@@ -57,7 +60,7 @@ export function applyRemoveAcl(draft: Draft, record: RemoveAccessControlEntryRec
   draft.image = { ...draft.image, acls: draft.image.acls.without(record.id) }
 }
 
-/** The key of a user's credential in an image: one user may have one for each mechanism. */
+/** The credential's key in the image. A user has at most one credential per mechanism. */
 export function scramUserKey(user: { readonly name: string; readonly mechanism: number }): string {
   return `${user.mechanism}:${user.name}`
 }

@@ -1,7 +1,8 @@
 /**
- * How records of topics and partitions change the image, its index of names and its loads.
+ * Applies topic and partition records to the image, and maintains its name indexes and broker loads.
  *
- * A record that names a topic or partition that is not there is a fault of the log, told as a text.
+ * A record for an unknown topic or partition means that the log is inconsistent. The functions return an
+ * error message for it.
  */
 
 import { configResourceType } from '../configs/definition.ts'
@@ -22,35 +23,41 @@ import type {
   RemoveTopicRecord,
   TopicRecord,
 } from './record.ts'
-import { topicNameHasTwin, unifiedTopicName } from './topic-name.ts'
+import { hasCollisionChars, normalizeTopicName } from './topic-name.ts'
 import { LEADER_UNCHANGED, RECOVERY_UNCHANGED } from './unchanged-partition.ts'
 
 export function applyTopic(draft: Draft, record: TopicRecord): string | undefined {
   const { image } = draft
-  if (image.topics.has(record.topicId)) return `topic id ${record.topicId} is taken`
-  if (image.topicIds.has(record.name)) return `topic ${record.name} exists`
+  if (image.topics.has(record.topicId)) return `topic id ${record.topicId} already exists`
+  if (image.topicIds.has(record.name)) return `topic ${record.name} already exists`
   const topic: TopicImage = { name: record.name, id: record.topicId, partitions: OrderedMap.empty() }
   draft.image = {
     ...image,
     topics: image.topics.with(topic.id, topic),
     topicIds: image.topicIds.with(topic.name, topic.id),
-    twinNames: withTwin(image.twinNames, topic.name),
+    collidingNames: addCollidingName(image.collidingNames, topic.name),
   }
   draft.topics.add(topic.id)
   return undefined
 }
 
-function withTwin(twins: MetadataImage['twinNames'], name: string): MetadataImage['twinNames'] {
-  if (!topicNameHasTwin(name)) return twins
-  const unified = unifiedTopicName(name)
-  return twins.with(unified, [...(twins.get(unified) ?? []), name])
+function addCollidingName(
+  index: MetadataImage['collidingNames'],
+  name: string,
+): MetadataImage['collidingNames'] {
+  if (!hasCollisionChars(name)) return index
+  const normalized = normalizeTopicName(name)
+  return index.with(normalized, [...(index.get(normalized) ?? []), name])
 }
 
-function withoutTwin(twins: MetadataImage['twinNames'], name: string): MetadataImage['twinNames'] {
-  if (!topicNameHasTwin(name)) return twins
-  const unified = unifiedTopicName(name)
-  const left = (twins.get(unified) ?? []).filter((twin) => twin !== name)
-  return left.length === 0 ? twins.without(unified) : twins.with(unified, left)
+function removeCollidingName(
+  index: MetadataImage['collidingNames'],
+  name: string,
+): MetadataImage['collidingNames'] {
+  if (!hasCollisionChars(name)) return index
+  const normalized = normalizeTopicName(name)
+  const remaining = (index.get(normalized) ?? []).filter((other) => other !== name)
+  return remaining.length === 0 ? index.without(normalized) : index.with(normalized, remaining)
 }
 
 export function applyPartition(draft: Draft, record: PartitionRecord): string | undefined {
@@ -72,7 +79,7 @@ export function applyPartition(draft: Draft, record: PartitionRecord): string | 
 export function applyPartitionChange(draft: Draft, record: PartitionChangeRecord): string | undefined {
   const before = draft.image.topics.get(record.topicId)?.partitions.get(record.partitionId)
   if (before === undefined)
-    return `partition ${record.partitionId} of topic id ${record.topicId} is not there`
+    return `partition ${record.partitionId} of topic id ${record.topicId} does not exist`
   const leaderChanges = record.leader !== LEADER_UNCHANGED
   const recoveryChanges = record.leaderRecoveryState !== RECOVERY_UNCHANGED
   return putPartition(draft, record.topicId, record.partitionId, {
@@ -98,12 +105,12 @@ function putPartition(
 ): string | undefined {
   const { image } = draft
   const topic = image.topics.get(topicId)
-  if (topic === undefined) return `topic id ${topicId} is not there`
+  if (topic === undefined) return `topic id ${topicId} does not exist`
   const changed = { ...topic, partitions: topic.partitions.with(index, partition) }
   draft.image = {
     ...image,
     topics: image.topics.with(topicId, changed),
-    loads: reloaded(image.loads, topic.partitions.get(index), partition),
+    loads: updateLoads(image.loads, topic.partitions.get(index), partition),
   }
   touchPartition(draft, topicId, index)
   return undefined
@@ -111,19 +118,19 @@ function putPartition(
 
 type Loads = MetadataImage['loads']
 
-/** Loads once a partition changed from `before` to `after`; either may be missing. */
-function reloaded(
+/** Updates the broker loads for a partition that was created, changed or deleted. */
+function updateLoads(
   loads: Loads,
   before: PartitionImage | undefined,
   after: PartitionImage | undefined,
 ): Loads {
   let changed = loads
-  if (before !== undefined) changed = counted(changed, before, -1)
-  if (after !== undefined) changed = counted(changed, after, 1)
+  if (before !== undefined) changed = adjustLoads(changed, before, -1)
+  if (after !== undefined) changed = adjustLoads(changed, after, 1)
   return changed
 }
 
-function counted(loads: Loads, partition: PartitionImage, by: 1 | -1): Loads {
+function adjustLoads(loads: Loads, partition: PartitionImage, by: 1 | -1): Loads {
   let changed = loads
   for (const broker of partition.replicas) {
     const load: BrokerLoad = changed.get(broker) ?? { replicas: 0, leaders: 0 }
@@ -137,20 +144,20 @@ function counted(loads: Loads, partition: PartitionImage, by: 1 | -1): Loads {
 export function applyRemoveTopic(draft: Draft, record: RemoveTopicRecord): string | undefined {
   const { image } = draft
   const topic = image.topics.get(record.topicId)
-  if (topic === undefined) return `topic id ${record.topicId} is not there`
+  if (topic === undefined) return `topic id ${record.topicId} does not exist`
   let { loads } = image
   for (const [index, partition] of topic.partitions) {
-    loads = reloaded(loads, partition, undefined)
+    loads = updateLoads(loads, partition, undefined)
     touchPartition(draft, topic.id, index)
   }
-  // A topic's settings go with it: there is no record for each of them.
+  // Deleting a topic implicitly deletes its configs. The log has no ConfigRecords for that.
   const configs = configResourceKey({ type: configResourceType.topic, name: topic.name })
   if (image.configs.has(configs)) draft.configs.add(configs)
   draft.image = {
     ...image,
     topics: image.topics.without(topic.id),
     topicIds: image.topicIds.without(topic.name),
-    twinNames: withoutTwin(image.twinNames, topic.name),
+    collidingNames: removeCollidingName(image.collidingNames, topic.name),
     configs: image.configs.without(configs),
     loads,
   }
@@ -158,20 +165,20 @@ export function applyRemoveTopic(draft: Draft, record: RemoveTopicRecord): strin
   return undefined
 }
 
-/** Forgets eligible leader replicas (KIP-966), of one topic or, where the name is empty, of all. */
+/** Clears the eligible leader replicas (KIP-966) of one topic, or of all topics if the name is empty. */
 export function applyClearEligibleLeaders(draft: Draft, record: ClearElrRecord): string | undefined {
   if (record.topicName === '') {
-    forgetEligibleLeaders(draft)
+    clearAllEligibleLeaders(draft)
     return undefined
   }
   const topic = topicByName(draft.image, record.topicName)
-  if (topic === undefined) return `topic ${record.topicName} is not there`
+  if (topic === undefined) return `topic ${record.topicName} does not exist`
   clearTopic(draft, topic)
   return undefined
 }
 
-/** Without the feature nobody is eligible: its level alone says so, there is no record for each partition. */
-export function forgetEligibleLeaders(draft: Draft): void {
+/** Disabling the ELR feature implicitly clears every ELR, even without a record per partition. */
+export function clearAllEligibleLeaders(draft: Draft): void {
   for (const topic of draft.image.topics.values()) clearTopic(draft, topic)
 }
 

@@ -1,10 +1,11 @@
 /**
- * The only writer of the metadata image: committed records in, the next image and what changed out.
+ * Applies committed KRaft records to the metadata image, and returns the next image and the delta.
  *
- * Total over every KRaft record. A record that does not fit the image (an unknown topic, another life of a broker)
- * or of a type that this code does not know is answered as a problem, and then nothing of the call has happened: the
- * node must not go on with a picture that the others do not have. Records between BeginTransactionRecord and its end
- * take effect together (KIP-868).
+ * The call fails as a whole if a record has an unknown type or is inconsistent with the image, for example an
+ * unknown topic or a stale broker epoch. The node must then stop, because its image would diverge from the
+ * other nodes' images.
+ *
+ * The records of a metadata transaction take effect atomically at its EndTransactionRecord (KIP-868).
  */
 import {
   applyBrokerChange,
@@ -42,14 +43,13 @@ export type Applied =
   | { readonly ok: true; readonly image: MetadataImage; readonly delta: MetadataDelta }
   | { readonly ok: false; readonly problem: ApplyProblem }
 
-/** A record that cannot be applied: its place in the call, its type, and why. */
+/** The record that could not be applied. `index` is its position in the call's records. */
 export interface ApplyProblem {
   readonly index: number
   readonly type: string
   readonly reason: string
 }
 
-/** The image after `records`, in their order. */
 export function apply(image: MetadataImage, records: Iterable<MetadataRecord>): Applied {
   const draft = draftOf(image)
   let index = 0
@@ -66,7 +66,7 @@ function applyInTransaction(draft: Draft, record: MetadataRecord): string | unde
   const { open } = draft
   switch (record.type) {
     case 'BeginTransactionRecord':
-      if (open !== null) return 'a transaction is open already'
+      if (open !== null) return 'a transaction is already open'
       draft.open = []
       return undefined
     case 'AbortTransactionRecord':
@@ -76,9 +76,9 @@ function applyInTransaction(draft: Draft, record: MetadataRecord): string | unde
     case 'EndTransactionRecord':
       if (open === null) return 'no transaction is open'
       draft.open = null
-      for (const held of open) {
-        const reason = applyRecord(draft, held)
-        if (reason !== undefined) return `${held.type} in it: ${reason}`
+      for (const pending of open) {
+        const reason = applyRecord(draft, pending)
+        if (reason !== undefined) return `${pending.type} in the transaction: ${reason}`
       }
       return undefined
     default:
@@ -134,19 +134,19 @@ function applyRecord(draft: Draft, record: MetadataRecord): string | undefined {
       return applyDelegationToken(draft, record.value)
     case 'RemoveDelegationTokenRecord':
       return applyRemoveDelegationToken(draft, record.value)
-    // Kafka's own past: it says nothing to a cluster that never had a ZooKeeper.
+    // The migration state is irrelevant, because Sluice never uses ZooKeeper.
     case 'ZkMigrationStateRecord':
     case 'NoOpRecord':
       return undefined
     case 'BeginTransactionRecord':
     case 'EndTransactionRecord':
     case 'AbortTransactionRecord':
-      return 'a transaction within a transaction'
+      return 'transactions cannot be nested'
     default:
       return unknownType(record)
   }
 }
 
 function unknownType(record: never): string {
-  return `unknown type of record: ${JSON.stringify(record)}`
+  return `unknown record type: ${JSON.stringify(record)}`
 }

@@ -1,27 +1,31 @@
 /**
- * The active controller's ear: which brokers it has heard of lately, and whom it must fence.
+ * The state machine with which the active controller tracks broker heartbeats and decides whom to fence
+ * (KIP-631).
  *
- * A machine: heartbeats, hints and the time come as events. A hint (a stream that closed) is never believed by itself: it
- * asks for a probe. A probe that finds nobody listening ends the session at once, any other outcome leaves it to the
- * session time-out, so that a false hint costs nothing but the probe (KIP-631).
+ * A closed connection is only a hint that the broker is down, so it triggers a probe. If the probe finds no
+ * listener, the session ends immediately. Otherwise the session timeout decides, so a false hint costs only
+ * the probe.
  */
 
-/** A broker in one of its lives. */
+/** One incarnation of a broker. */
 export interface BrokerLife {
   readonly brokerId: number
   readonly brokerEpoch: bigint
 }
 
 export type SessionEvent =
-  /** It is active, and perhaps nothing was heard of it yet: then it has until its time-out. */
+  /**
+   * The image lists the broker as active. If it has no session yet, it gets one session timeout to send a
+   * heartbeat.
+   */
   | { readonly type: 'assumed'; readonly life: BrokerLife; readonly nowMs: number }
-  /** A registration or heartbeat of this life. */
+  /** The controller received a registration or a heartbeat. */
   | { readonly type: 'heard'; readonly life: BrokerLife; readonly nowMs: number }
-  /** This life is fenced, stopped or forgotten: nobody waits for it. */
+  /** The broker was fenced, shut down or unregistered, and needs no session. */
   | { readonly type: 'left'; readonly brokerId: number }
-  /** Its connection has closed. */
+  /** The broker's connection closed. */
   | { readonly type: 'hinted'; readonly brokerId: number }
-  /** Nobody listens where it should. */
+  /** The probe found no listener at the broker's address. */
   | { readonly type: 'nobody-there'; readonly life: BrokerLife }
   | { readonly type: 'tick'; readonly nowMs: number }
 
@@ -31,12 +35,12 @@ export type SessionEffect =
 
 interface Session {
   readonly brokerEpoch: bigint
-  readonly heardMs: number
-  /** False while nothing was heard of it since this controller began. */
-  readonly isKnown: boolean
+  readonly lastContactMs: number
+  /** False until this controller receives a registration or heartbeat from the broker. */
+  readonly isConfirmed: boolean
 }
 
-const NOTHING: readonly SessionEffect[] = []
+const NO_EFFECTS: readonly SessionEffect[] = []
 
 export class BrokerSessions {
   readonly #timeoutMs: number
@@ -47,19 +51,21 @@ export class BrokerSessions {
   }
 
   /**
-   * Whether the broker was truly heard of, and not given up since; one that is only assumed to live may be back as another.
-   * Time alone does not tell: what it said while this process was frozen may not be read yet.
+   * Whether this controller has received a heartbeat from the broker and its session has not ended. An
+   * assumed session does not count, because the broker may have restarted.
+   *
+   * This does not check the clock: after a pause of this process, heartbeats may still be unread.
    */
   isLive(brokerId: number): boolean {
-    return this.#sessions.get(brokerId)?.isKnown === true
+    return this.#sessions.get(brokerId)?.isConfirmed === true
   }
 
-  /** When the next session ends if nothing is heard; null without sessions. */
+  /** When the next session expires, or null if there are no sessions. */
   get nextEndMs(): number | null {
     let next: number | null = null
-    for (const { heardMs } of this.#sessions.values()) {
-      const endMs = heardMs + this.#timeoutMs
-      if (next === null || endMs < next) next = endMs
+    for (const { lastContactMs } of this.#sessions.values()) {
+      const expiryMs = lastContactMs + this.#timeoutMs
+      if (next === null || expiryMs < next) next = expiryMs
     }
     return next
   }
@@ -67,44 +73,48 @@ export class BrokerSessions {
   receive(event: SessionEvent): readonly SessionEffect[] {
     switch (event.type) {
       case 'assumed':
-        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch === event.life.brokerEpoch) return NOTHING
-        this.#heard(event.life, event.nowMs, false)
-        return NOTHING
+        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch === event.life.brokerEpoch) return NO_EFFECTS
+        this.#touch(event.life, event.nowMs, false)
+        return NO_EFFECTS
       case 'heard':
-        this.#heard(event.life, event.nowMs, true)
-        return NOTHING
+        this.#touch(event.life, event.nowMs, true)
+        return NO_EFFECTS
       case 'left':
         this.#sessions.delete(event.brokerId)
-        return NOTHING
+        return NO_EFFECTS
       case 'hinted': {
         const session = this.#sessions.get(event.brokerId)
-        if (session === undefined) return NOTHING
+        if (session === undefined) return NO_EFFECTS
         return [{ type: 'probe', life: { brokerId: event.brokerId, brokerEpoch: session.brokerEpoch } }]
       }
       case 'nobody-there':
-        // Another life may have come since the probe was sent.
-        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch !== event.life.brokerEpoch) return NOTHING
-        return this.#end([event.life])
+        // The broker may have registered again since the probe was sent.
+        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch !== event.life.brokerEpoch) return NO_EFFECTS
+        return this.#fence([event.life])
       case 'tick':
-        return this.#end(this.#silent(event.nowMs))
+        return this.#fence(this.#expired(event.nowMs))
     }
   }
 
-  #heard({ brokerId, brokerEpoch }: BrokerLife, nowMs: number, isKnown: boolean): void {
-    const known = this.#sessions.get(brokerId)
-    // A heartbeat of an older life that was long under way says nothing.
-    if (known !== undefined && known.brokerEpoch > brokerEpoch) return
-    this.#sessions.set(brokerId, { brokerEpoch, heardMs: Math.max(nowMs, known?.heardMs ?? nowMs), isKnown })
+  #touch({ brokerId, brokerEpoch }: BrokerLife, nowMs: number, isConfirmed: boolean): void {
+    const session = this.#sessions.get(brokerId)
+    // Ignore a delayed heartbeat from an earlier incarnation.
+    if (session !== undefined && session.brokerEpoch > brokerEpoch) return
+    this.#sessions.set(brokerId, {
+      brokerEpoch,
+      lastContactMs: Math.max(nowMs, session?.lastContactMs ?? nowMs),
+      isConfirmed,
+    })
   }
 
-  #silent(nowMs: number): BrokerLife[] {
+  #expired(nowMs: number): BrokerLife[] {
     return [...this.#sessions]
-      .filter(([, { heardMs }]) => nowMs - heardMs > this.#timeoutMs)
+      .filter(([, { lastContactMs }]) => nowMs - lastContactMs > this.#timeoutMs)
       .map(([brokerId, { brokerEpoch }]) => ({ brokerId, brokerEpoch }))
   }
 
-  #end(lives: readonly BrokerLife[]): readonly SessionEffect[] {
-    for (const { brokerId } of lives) this.#sessions.delete(brokerId)
-    return lives.map((life) => ({ type: 'fence', life }))
+  #fence(incarnations: readonly BrokerLife[]): readonly SessionEffect[] {
+    for (const { brokerId } of incarnations) this.#sessions.delete(brokerId)
+    return incarnations.map((life) => ({ type: 'fence', life }))
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The settings that count on one broker, read from the image and its properties file.
+ * Resolves a broker's effective configs from the image and its properties file.
  *
- * Gives every decision the same precedence (`configs/resolve.ts`), and defaults that fit the cluster's size.
+ * Every decision uses the same precedence (`configs/resolve.ts`). Some defaults depend on the cluster size.
  */
 import {
   brokerDefinition,
@@ -24,13 +24,12 @@ export const DEFAULT_REPLICAS = 3
 
 const replicatedDefaults: ConfigLookup = new Map([['default.replication.factor', String(DEFAULT_REPLICAS)]])
 
-/** The node that decides or answers, with what its properties file says. */
+/** The node that handles the request, and its static configs. */
 export interface NodeFacts {
   readonly nodeId: number
   readonly statics: ConfigLookup
 }
 
-/** The layers of broker settings as `node` has them. */
 export function brokerLayers(image: MetadataImage, node: NodeFacts): BrokerConfigLayers {
   return {
     dynamic: configsOf(image, { type: configResourceType.broker, name: String(node.nodeId) }),
@@ -40,14 +39,14 @@ export function brokerLayers(image: MetadataImage, node: NodeFacts): BrokerConfi
   }
 }
 
-/** A broker setting that Kafka defines. */
+/** Resolves a broker config. Throws if Kafka does not define `name`. */
 export function brokerConfig(image: MetadataImage, node: NodeFacts, name: string): ResolvedConfig {
   const definition = brokerDefinition(name)
-  if (definition === undefined) throw new Error(`no broker setting ${name}`)
+  if (definition === undefined) throw new Error(`Unknown broker config ${name}`)
   return resolveBrokerConfig(definition, brokerLayers(image, node))
 }
 
-/** A topic's setting that Kafka defines; the topic need not exist. */
+/** Resolves a topic config. The topic need not exist. Throws if Kafka does not define `name`. */
 export function topicConfig(
   image: MetadataImage,
   node: NodeFacts,
@@ -55,12 +54,12 @@ export function topicConfig(
   name: string,
 ): ResolvedConfig {
   const definition = topicDefinitions.get(name)
-  if (definition === undefined) throw new Error(`no topic setting ${name}`)
+  if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
   const own = configsOf(image, { type: configResourceType.topic, name: topic })
   return resolveTopicConfig(definition, own, brokerLayers(image, node))
 }
 
-/** A group's setting that Kafka defines; the group need not exist. */
+/** Resolves a group config. The group need not exist. Throws if Kafka does not define `name`. */
 export function groupConfig(
   image: MetadataImage,
   node: NodeFacts,
@@ -68,7 +67,7 @@ export function groupConfig(
   name: string,
 ): ResolvedConfig {
   const definition = groupDefinitions.get(name)
-  if (definition === undefined) throw new Error(`no group setting ${name}`)
+  if (definition === undefined) throw new Error(`Unknown group config ${name}`)
   const own = configsOf(image, { type: configResourceType.group, name: groupId })
   return resolveGroupConfig(definition, own, brokerLayers(image, node))
 }

@@ -1,12 +1,13 @@
 /**
- * What a metadata command comes to: records for the log, and the answer once they are committed.
+ * The result of a metadata command: records to append, and a response to send once they commit.
  *
- * Deciding changes nothing; the host appends the records, applies them, and holds the reply until then.
+ * Deciding has no side effects. The controller appends and applies the records, and holds the response until
+ * then.
  */
 import type { MetadataRecord } from './record.ts'
 
 export interface MetadataDecision<Reply> {
-  /** In the order in which they must be appended, in one batch; empty when there is nothing to change. */
+  /** Must be appended in this order, in one batch. Empty if nothing changes. */
   readonly records: readonly MetadataRecord[]
   readonly reply: Reply
 }

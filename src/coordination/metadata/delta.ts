@@ -1,13 +1,13 @@
 /**
- * What changed between two images, for a broker to react to.
+ * The difference between two metadata images, which brokers react to.
  *
- * Made by `apply` from what the records touched; what changed and changed back within one call is not in it. It
- * holds pictures of before and after, never instructions.
+ * `apply` builds the delta from the entries that the records touched. An entry that is created and deleted
+ * within one call is omitted.
  */
 import type { Draft } from './draft.ts'
 import type { BrokerImage, ConfigResource, MetadataImage, PartitionImage, TopicImage } from './image.ts'
 
-/** A partition that appeared, changed or went; a missing side means that it was not or is no more. */
+/** `before` is undefined for a created partition, and `after` for a deleted one. */
 export interface PartitionChange {
   readonly topicName: string
   readonly topicId: string
@@ -23,11 +23,11 @@ export interface BrokerChange {
 }
 
 export interface MetadataDelta {
-  /** As they are now, partitions included. */
+  /** From the new image, with their partitions. */
   readonly topicsCreated: readonly TopicImage[]
-  /** As they were. */
+  /** From the old image. */
   readonly topicsDeleted: readonly TopicImage[]
-  /** All of them, those of created and deleted topics included. */
+  /** Includes the partitions of created and deleted topics. */
   readonly partitionsChanged: readonly PartitionChange[]
   readonly configsChanged: readonly ConfigResource[]
   readonly brokersChanged: readonly BrokerChange[]
@@ -42,7 +42,6 @@ export interface MetadataDelta {
   readonly controllersChanged: boolean
 }
 
-/** A delta without changes. */
 export function isEmptyDelta(delta: MetadataDelta): boolean {
   return Object.values(delta).every((part) => (Array.isArray(part) ? part.length === 0 : part === false))
 }

@@ -1,7 +1,7 @@
 /**
- * The image in the making while records are applied: a shallow copy whose maps are replaced, and what was touched.
+ * The working copy of the image during one `apply` call, and the keys that the records touched.
  *
- * Lives only within one call of `apply`; nothing outside it may see a draft.
+ * A draft must not escape from that call.
  */
 import type { MetadataImage } from './image.ts'
 import type { MetadataRecord } from './record.ts'
@@ -21,7 +21,6 @@ export interface Draft {
   readonly quotas: Set<string>
 }
 
-/** A draft of the image that follows `image`. */
 export function draftOf(image: MetadataImage): Draft {
   return {
     image,
@@ -35,7 +34,6 @@ export function draftOf(image: MetadataImage): Draft {
   }
 }
 
-/** Notes that a partition changed. */
 export function touchPartition(draft: Draft, topicId: string, partition: number): void {
   const touched = draft.partitions.get(topicId)
   if (touched === undefined) draft.partitions.set(topicId, new Set([partition]))

@@ -1,7 +1,7 @@
 /**
- * What elections go by in one image: who is active, what the topics' settings and the cluster's features allow.
+ * Collects the inputs to a topic's leader elections: broker states, topic configs and feature levels.
  *
- * Read once for each decision; it elects nobody (`partition-change.ts` does).
+ * They are read once per decision. `partition-change.ts` runs the elections.
  */
 import { booleanValue, numberValue } from '../configs/typed-value.ts'
 import { type NodeFacts, topicConfig } from './config-layers.ts'
@@ -10,7 +10,6 @@ import type { MetadataImage } from './image.ts'
 import { directoryOn, isActive, isStopping } from './new-partition.ts'
 import type { ChangeFacts, Election } from './partition-change.ts'
 
-/** Facts for changing partitions of one topic. */
 export type TopicElection = Pick<
   ChangeFacts,
   'isActive' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
@@ -20,7 +19,7 @@ export type TopicElection = Pick<
   readonly allowsUnclean: boolean
 }
 
-/** The facts of a topic in `image`, as the node that decides sees its settings. */
+/** Resolves the topic's configs as `node` sees them. */
 export function topicElection(image: MetadataImage, node: NodeFacts, topic: string): TopicElection {
   return {
     isActive: (broker) => isActive(image.brokers.get(broker)),
@@ -32,7 +31,7 @@ export function topicElection(image: MetadataImage, node: NodeFacts, topic: stri
   }
 }
 
-/** The election that happens without anybody asking for one. */
+/** The election type to use when no operator requested one. */
 export function automaticElection(rules: TopicElection): Election {
   return rules.allowsUnclean ? 'unclean' : 'online'
 }

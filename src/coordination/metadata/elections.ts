@@ -1,8 +1,8 @@
 /**
- * Plan: what becomes of every partition that a broker's coming or going concerns.
+ * Plans the partition changes that follow a change of broker state, election config or the ELR feature.
  *
- * An inactive replica leaves the ISR, who leads it moves, and where nobody could lead before somebody may now. What
- * becomes of one partition is `partition-change.ts`'s to say.
+ * Inactive replicas leave the ISR, their leaderships move, and leaderless partitions get a new election.
+ * `partition-change.ts` plans the change for each partition.
  */
 import { configResourceType } from '../configs/definition.ts'
 import { apply } from './apply.ts'
@@ -13,19 +13,18 @@ import type { Loss } from './lost-data.ts'
 import { isActive } from './new-partition.ts'
 import { changePartition, NO_LEADER } from './partition-change.ts'
 import type { MetadataRecord } from './record.ts'
-import { isMoving } from './replica-move.ts'
+import { isReassigning } from './replica-move.ts'
 
-/** How a broker's state has changed. */
-export interface BrokerTurn {
+export interface BrokerStateChange {
   readonly broker: number
-  /** Came back as another process: what it led gets a new leader epoch even where it leads again. */
-  readonly isNewLife: boolean
-  /** What its logs of a topic may lack of what it had acknowledged. */
+  /** The broker restarted. Its partitions get a new leader epoch even if it remains their leader. */
+  readonly isNewIncarnation: boolean
+  /** Which acknowledged records the broker's logs of a topic may lack. */
   readonly lossOf: (topic: string) => Loss
 }
 
-/** Partitions that name the broker as leader or as member of a set, and those that wait for a leader. */
-function concerns(partition: PartitionImage, broker: number): boolean {
+/** Whether the broker is the leader or is in the ISR or ELR, or the partition has no leader. */
+function isAffected(partition: PartitionImage, broker: number): boolean {
   const { leader, isr, eligibleLeaderReplicas } = partition
   return (
     leader === broker ||
@@ -35,35 +34,45 @@ function concerns(partition: PartitionImage, broker: number): boolean {
   )
 }
 
-/** The turn of a broker that has everything it ever acknowledged. */
+/** The `lossOf` of a broker that has every record it acknowledged. */
 export const nothingLost = (): Loss => 'none'
 
-/** The records that mend every partition which the turn concerns. `image` has the broker's new state. */
-export function electionRecords(image: MetadataImage, node: NodeFacts, turn: BrokerTurn): MetadataRecord[] {
+/** Returns the changes to all affected partitions. `image` must already have the broker's new state. */
+export function electionRecords(
+  image: MetadataImage,
+  node: NodeFacts,
+  change: BrokerStateChange,
+): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (const topic of image.topics.values()) {
     const rules = topicElection(image, node, topic.name)
-    const loss = turn.lossOf(topic.name)
+    const loss = change.lossOf(topic.name)
     for (const [partitionId, partition] of topic.partitions) {
-      if (!concerns(partition, turn.broker)) continue
-      // Who stops in order goes on leading what nobody else can lead, until it is fenced.
-      const leadsToTheEnd = rules.isStopping(partition.leader) && !partition.isr.some(rules.isActive)
-      // Even so, who comes back without what it had must not be trusted: it may be elected right after.
-      if (leadsToTheEnd && loss === 'none') continue
+      if (!isAffected(partition, change.broker)) continue
+      // A broker in controlled shutdown keeps a leadership that no other replica can take, until it is
+      // fenced.
+      const leadsUntilFenced = rules.isStopping(partition.leader) && !partition.isr.some(rules.isActive)
+      // A replica that restarted with data loss must still leave the ISR, or it could be elected next.
+      if (leadsUntilFenced && loss === 'none') continue
       const record = changePartition(
         topic.id,
         partitionId,
         partition,
         {
-          isr: leadsToTheEnd
-            ? partition.isr.filter((id) => id !== turn.broker)
-            : stillInSync(image, partition, rules.keepsEligible, loss === 'everything' ? turn.broker : null),
+          isr: leadsUntilFenced
+            ? partition.isr.filter((id) => id !== change.broker)
+            : remainingIsr(
+                image,
+                partition,
+                rules.keepsEligible,
+                loss === 'everything' ? change.broker : null,
+              ),
         },
         {
           ...rules,
           election: automaticElection(rules),
-          lossOf: (id) => (id === turn.broker ? loss : 'none'),
-          renewsLeader: turn.isNewLife && partition.leader === turn.broker,
+          lossOf: (id) => (id === change.broker ? loss : 'none'),
+          bumpsLeaderEpoch: change.isNewIncarnation && partition.leader === change.broker,
         },
       )
       if (record !== null) records.push(record)
@@ -73,11 +82,12 @@ export function electionRecords(image: MetadataImage, node: NodeFacts, turn: Bro
 }
 
 /**
- * The members that are active. Without any: nobody, where eligible replicas are kept; else who was in it last, the leader
- * if it was one of them, or all. Of those, who comes back with an empty disk (`emptied`) counts only where there is nobody
- * else.
+ * Returns the active members of the ISR. With ELR, the result may be empty.
+ *
+ * Without ELR, an ISR with no active member keeps its leader, or else all its members. A broker that
+ * restarted with an empty disk (`emptied`) is then dropped, unless it is the only member.
  */
-function stillInSync(
+function remainingIsr(
   image: MetadataImage,
   partition: PartitionImage,
   keepsEligible: boolean,
@@ -91,11 +101,13 @@ function stillInSync(
 }
 
 /**
- * What goes before the end of the feature: every partition says that nobody is eligible, or its leader would not hear of it, and
- * where nobody is in sync, those who were eligible are from now on, or who led last. Without the feature only a member of the
- * ISR is ever elected.
+ * Returns the records that must precede disabling the ELR feature.
+ *
+ * Each partition's ELR is cleared with its own record, because its leader would not notice otherwise. Without
+ * the feature only ISR members can be elected, so an empty ISR is replaced by the ELR, or else by the last
+ * known leader.
  */
-export function eligibleLeadersForgotten(image: MetadataImage, node: NodeFacts): MetadataRecord[] {
+export function disableElrRecords(image: MetadataImage, node: NodeFacts): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (const topic of image.topics.values()) {
     const facts = {
@@ -115,29 +127,33 @@ export function eligibleLeadersForgotten(image: MetadataImage, node: NodeFacts):
   return records
 }
 
-/** Settings of topics that decide who may lead. */
-const ELECTION_SETTINGS: ReadonlySet<string> = new Set([
+/** The topic configs that affect leader election. */
+const ELECTION_CONFIGS: ReadonlySet<string> = new Set([
   'min.insync.replicas',
   'unclean.leader.election.enable',
 ])
 
 /**
- * What other settings mean for who may lead: who was kept while `min.insync.replicas` was higher lacks what is committed from
- * now on, and where nobody leads somebody may be allowed to now. `settings` are on their way into `image`. (Kafka forgets all
- * eligible leaders of the topic, also those without whom nobody could lead, and looks for unclean elections every 5 minutes.)
+ * Returns the partition changes that follow from `configRecords`, which are not yet applied to `image`.
+ *
+ * After `min.insync.replicas` is lowered, the ISR may commit records that the ELR members lack, so they must
+ * leave the ELR. After unclean election is enabled, a leaderless partition may get a leader.
+ *
+ * Kafka instead clears every ELR of the topic, even one that holds the only candidates, and looks for unclean
+ * elections every 5 minutes.
  */
-export function electionSettingChanges(
+export function electionsAfterConfigChange(
   image: MetadataImage,
-  settings: readonly MetadataRecord[],
+  configRecords: readonly MetadataRecord[],
   node: NodeFacts,
 ): MetadataRecord[] {
-  const changed = settings.flatMap(({ type, value }) =>
-    type === 'ConfigRecord' && ELECTION_SETTINGS.has(value.name) ? [value] : [],
+  const changed = configRecords.flatMap(({ type, value }) =>
+    type === 'ConfigRecord' && ELECTION_CONFIGS.has(value.name) ? [value] : [],
   )
   if (changed.length === 0) return []
-  const applied = apply(image, settings)
-  if (!applied.ok) throw new Error(`settings cannot be applied: ${applied.problem.reason}`)
-  // A broker's setting is the default of every topic.
+  const applied = apply(image, configRecords)
+  if (!applied.ok) throw new Error(`Cannot apply the config records: ${applied.problem.reason}`)
+  // A broker config is the default for every topic.
   const topics = changed.every(({ resourceType }) => resourceType === configResourceType.topic)
     ? changed.map(({ resourceName }) => topicByName(image, resourceName))
     : image.topics.values()
@@ -148,8 +164,8 @@ export function electionSettingChanges(
     const facts = { ...rules, election: automaticElection(rules) }
     for (const [partitionId, partition] of topic.partitions) {
       const { eligibleLeaderReplicas, leader } = partition
-      // A move may have waited for more replicas than must be in sync now.
-      if (eligibleLeaderReplicas.length === 0 && leader !== NO_LEADER && !isMoving(partition)) continue
+      // A lower min ISR may also complete a reassignment.
+      if (eligibleLeaderReplicas.length === 0 && leader !== NO_LEADER && !isReassigning(partition)) continue
       const record = changePartition(topic.id, partitionId, partition, {}, facts)
       if (record !== null) records.push(record)
     }

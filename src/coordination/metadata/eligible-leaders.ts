@@ -1,8 +1,9 @@
 /**
- * Eligible leader replicas as a feature of the cluster (KIP-966): whether they are kept, and the settings that make it safe.
+ * The eligible leader replicas (ELR) feature and the configs that it requires (KIP-966).
  *
- * They are safe only where all nodes agree on `min.insync.replicas`, for nothing is committed below it. So with the
- * feature the cluster has a value of its own in the metadata, and no broker another: what Kafka writes, in its order.
+ * ELR relies on the high watermark not advancing while the ISR is below `min.insync.replicas`, so all nodes
+ * must agree on that value. The feature therefore requires a cluster-level value and no broker-level
+ * overrides. The records and their order match Kafka's.
  */
 import { brokerDefinition, type ConfigDefinition, configResourceType } from '../configs/definition.ts'
 import { emptyLayers, resolveBrokerConfig } from '../configs/resolve.ts'
@@ -18,27 +19,30 @@ export function keepsEligibleLeaders(image: MetadataImage): boolean {
   return (image.features.get(ELIGIBLE_LEADERS_FEATURE) ?? 0) > 0
 }
 
-/** The records that the metadata needs for the feature to be on; none where all is said. `node`'s file gives the value. */
+/**
+ * Returns the config records needed to enable ELR. A missing cluster-level value comes from `node`'s static
+ * configs.
+ */
 export function eligibleLeaderSettings(image: MetadataImage, node: NodeFacts): readonly MetadataRecord[] {
   const records: MetadataRecord[] = []
   if (configsOf(image, { type: configResourceType.broker, name: '' }).get(MIN_INSYNC) === undefined)
     records.push(
-      settingOf('', resolveBrokerConfig(definition, { ...emptyLayers, static: node.statics }).value),
+      minIsrRecord('', resolveBrokerConfig(definition, { ...emptyLayers, static: node.statics }).value),
     )
   for (const { resource, values } of image.configs.values()) {
     const isOneBroker = resource.type === configResourceType.broker && resource.name !== ''
-    if (isOneBroker && values.get(MIN_INSYNC) !== undefined) records.push(settingOf(resource.name, null))
+    if (isOneBroker && values.get(MIN_INSYNC) !== undefined) records.push(minIsrRecord(resource.name, null))
   }
   return records
 }
 
-function settingOf(resourceName: string, value: string | null): MetadataRecord {
+function minIsrRecord(resourceName: string, value: string | null): MetadataRecord {
   const resourceType = configResourceType.broker
   return { type: 'ConfigRecord', value: { resourceType, resourceName, name: MIN_INSYNC, value } }
 }
 
 function minInsyncDefinition(): ConfigDefinition {
   const found = brokerDefinition(MIN_INSYNC)
-  if (found === undefined) throw new Error(`no broker setting is called ${MIN_INSYNC}`)
+  if (found === undefined) throw new Error(`Unknown broker config ${MIN_INSYNC}`)
   return found
 }

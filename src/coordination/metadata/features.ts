@@ -1,8 +1,8 @@
 /**
- * The features that a cluster can be told to use, and how far this version of the product serves each (KIP-584).
+ * The cluster features and the levels that this version of Sluice supports (KIP-584).
  *
- * A level is supported only where its behaviour is served (observed 20): clients change what they do by what they read
- * here. Raising a maximum is the last step of building a feature, never the first.
+ * Clients choose their behaviour by these levels. Raise a maximum only after the feature is fully
+ * implemented.
  */
 export interface FeatureRange {
   readonly name: string
@@ -13,13 +13,13 @@ export interface FeatureRange {
 /** 4.3-IV0, the newest metadata.version in production. */
 export const METADATA_VERSION = 30
 
-/** Keeps replicas eligible to lead that have left a small ISR (KIP-966). */
+/** Replicas that leave an ISR below `min.insync.replicas` remain eligible for leadership (KIP-966). */
 export const ELIGIBLE_LEADERS_FEATURE = 'eligible.leader.replicas.version'
 
-/** The quorum's own: its level stands in the control records of its log, and in no image. */
+/** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'
 
-/** What is supported, in the order in which answers list it. */
+/** Listed in response order. */
 export const supportedFeatures: readonly FeatureRange[] = [
   { name: ELIGIBLE_LEADERS_FEATURE, min: 0, max: 1 },
   { name: 'group.version', min: 0, max: 0 },

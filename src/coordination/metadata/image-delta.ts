@@ -1,15 +1,14 @@
 /**
- * What changed between any two images, however many records lie between them: for a node whose image was replaced by
- * a snapshot, and for one that starts.
+ * Computes the delta between two arbitrary images, at startup and after a snapshot is loaded.
  *
- * A value counts as the same when it is the same object or says the same; the delta then leaves it out. It compares
- * the whole cluster, so it is for rare moments: what records touched one by one is told by `apply`.
+ * Values are compared structurally across the whole cluster, which is slow. `apply` returns the incremental
+ * delta.
  */
 import type { OrderedKey, OrderedMap } from '../ordered-map.ts'
 import type { MetadataDelta, PartitionChange } from './delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from './image.ts'
 
-/** The delta from `before` to `after`; in the order of the images' keys, what went before what came. */
+/** Each list has the deleted entries first, and is otherwise in key order. */
 export function deltaBetween(before: MetadataImage, after: MetadataImage): MetadataDelta {
   const differs = <K extends OrderedKey, V>(a: OrderedMap<K, V>, b: OrderedMap<K, V>): boolean =>
     changedKeys(a, b).length > 0
@@ -35,20 +34,20 @@ export function deltaBetween(before: MetadataImage, after: MetadataImage): Metad
   }
 }
 
-/** Keys whose values differ or that one side lacks: first those that went, then those that changed or came. */
+/** Returns the deleted keys, followed by the changed and added keys. */
 function changedKeys<K extends OrderedKey, V>(before: OrderedMap<K, V>, after: OrderedMap<K, V>): K[] {
   if (before === after) return []
-  const gone = [...before.keys()].filter((key) => !after.has(key))
+  const deleted = [...before.keys()].filter((key) => !after.has(key))
   const changed = [...after.entries()].filter(
     ([key, value]) => !before.has(key) || !isSame(before.get(key), value),
   )
-  return [...gone, ...changed.map(([key]) => key)]
+  return [...deleted, ...changed.map(([key]) => key)]
 }
 
 function partitionChanges(before: MetadataImage, after: MetadataImage): PartitionChange[] {
-  const gone = [...before.topics.values()].filter(({ id }) => !after.topics.has(id))
+  const deleted = [...before.topics.values()].filter(({ id }) => !after.topics.has(id))
   return [
-    ...gone.flatMap((topic) => changesOf(topic, undefined)),
+    ...deleted.flatMap((topic) => changesOf(topic, undefined)),
     ...[...after.topics.values()].flatMap((topic) => changesOf(before.topics.get(topic.id), topic)),
   ]
 }
@@ -67,7 +66,7 @@ function changesOf(before: TopicImage | undefined, after: TopicImage | undefined
   return changes
 }
 
-/** Whether two values of an image say the same. */
+/** Deep equality for the values of an image. */
 function isSame(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false

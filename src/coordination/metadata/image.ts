@@ -1,9 +1,9 @@
 /**
- * The metadata image: what every node knows of the cluster at one offset of the metadata log.
+ * The metadata image: the cluster's state at one offset of the metadata log.
  *
- * Immutable; `apply` alone makes the next one, sharing all that did not change. It holds what the KRaft
- * records say and a few indexes derived from them (names, loads), and never a decision. Resources that no
- * decision looks into yet (ACLs, SCRAM users, delegation tokens) are kept as their records.
+ * An image is immutable. `apply` creates the next one, which shares all unchanged parts. It holds the content
+ * of the KRaft records and a few derived indexes (names, loads). ACLs, SCRAM users and delegation tokens are
+ * stored as their records.
  */
 
 import { OrderedMap } from '../ordered-map.ts'
@@ -17,7 +17,6 @@ import type {
   UserScramCredentialRecord,
 } from './record.ts'
 
-/** One replica set and its leadership. */
 export interface PartitionImage {
   readonly replicas: readonly number[]
   /** Log directory of each replica, in the order of `replicas`. */
@@ -28,23 +27,22 @@ export interface PartitionImage {
   /** Replicas outside the ISR that hold everything up to the high watermark (KIP-966). */
   readonly eligibleLeaderReplicas: readonly number[]
   readonly lastKnownEligibleLeaderReplicas: readonly number[]
-  /** Node id, or -1 while nobody may lead. */
+  /** The leader's node id, or -1 if there is no leader. */
   readonly leader: number
   /** 0 recovered, 1 recovering after an unclean election. */
   readonly leaderRecoveryState: number
   readonly leaderEpoch: number
-  /** Grows with every change of the partition, leadership or not. */
+  /** Incremented by every change to the partition. */
   readonly partitionEpoch: number
 }
 
-/** A topic and its partitions, by number. */
 export interface TopicImage {
   readonly name: string
   readonly id: string
   readonly partitions: OrderedMap<number, PartitionImage>
 }
 
-/** A registered broker; the fields that later records may change are those of its newest state. */
+/** A broker's registration, with all later changes applied. */
 export interface BrokerImage {
   readonly id: number
   readonly epoch: bigint
@@ -58,7 +56,10 @@ export interface BrokerImage {
   readonly cordonedDirectories: readonly string[]
 }
 
-/** Partitions that name a broker, counted as they change, so that placement need not scan the cluster. */
+/**
+ * A broker's replica and leader counts. They are updated incrementally, so placement need not scan the
+ * cluster.
+ */
 export interface BrokerLoad {
   readonly replicas: number
   readonly leaders: number
@@ -82,7 +83,7 @@ export interface EntityQuotas {
   readonly values: OrderedMap<string, number>
 }
 
-/** Producer ids: the next block starts at `nextProducerId`. */
+/** The most recent producer id allocation. The next block starts at `nextProducerId`. */
 export interface ProducerIdsImage {
   readonly brokerId: number
   readonly brokerEpoch: bigint
@@ -96,8 +97,8 @@ export interface MetadataImage {
   readonly controllers: OrderedMap<number, RegisterControllerRecord>
   readonly topics: OrderedMap<string, TopicImage>
   readonly topicIds: OrderedMap<string, string>
-  /** Names with a dot or underscore, by what they are once both count as one. */
-  readonly twinNames: OrderedMap<string, readonly string[]>
+  /** The topic names that contain a dot or an underscore, keyed by `normalizeTopicName`. */
+  readonly collidingNames: OrderedMap<string, readonly string[]>
   readonly loads: OrderedMap<number, BrokerLoad>
   readonly configs: OrderedMap<string, ResourceConfigs>
   readonly producerIds: ProducerIdsImage
@@ -105,18 +106,17 @@ export interface MetadataImage {
   readonly acls: OrderedMap<string, AccessControlEntryRecord>
   readonly scramUsers: OrderedMap<string, UserScramCredentialRecord>
   readonly delegationTokens: OrderedMap<string, DelegationTokenRecord>
-  /** Records since BeginTransactionRecord: they take effect together, at its end, or not at all. */
+  /** The records since BeginTransactionRecord. They are applied atomically when the transaction ends. */
   readonly openTransaction: readonly MetadataRecord[] | null
 }
 
-/** The image of a log without records. */
 export const emptyImage: MetadataImage = {
   features: OrderedMap.empty(),
   brokers: OrderedMap.empty(),
   controllers: OrderedMap.empty(),
   topics: OrderedMap.empty(),
   topicIds: OrderedMap.empty(),
-  twinNames: OrderedMap.empty(),
+  collidingNames: OrderedMap.empty(),
   loads: OrderedMap.empty(),
   configs: OrderedMap.empty(),
   producerIds: { brokerId: -1, brokerEpoch: -1n, nextProducerId: 0n },
@@ -127,17 +127,15 @@ export const emptyImage: MetadataImage = {
   openTransaction: null,
 }
 
-/** The key of a resource's configs in an image. */
 export function configResourceKey(resource: ConfigResource): string {
   return `${resource.type}:${resource.name}`
 }
 
-/** The configs set for a resource; an empty map when there are none. */
+/** Returns the resource's dynamic configs, which may be empty. */
 export function configsOf(image: MetadataImage, resource: ConfigResource): OrderedMap<string, string> {
   return image.configs.get(configResourceKey(resource))?.values ?? OrderedMap.empty()
 }
 
-/** The topic of that name, or undefined. */
 export function topicByName(image: MetadataImage, name: string): TopicImage | undefined {
   const id = image.topicIds.get(name)
   return id === undefined ? undefined : image.topics.get(id)

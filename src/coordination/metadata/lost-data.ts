@@ -1,12 +1,16 @@
 /**
- * What a broker may lack of what it had acknowledged, told by how its last life ended (KIP-966).
+ * Determines which acknowledged records a restarted broker may have lost (KIP-966).
  *
- * Kafka acknowledges what the operating system has not yet written, so for it every stop that was not in order may have
- * cost the end of each log. Here a record counts only once it is on the disk of every replica that it was counted on: a
- * SIGKILL or a power cut costs nothing, and throwing such a replica out would leave a cluster that lost its power without
- * anybody to lead. Kafka's rule holds for topics whose flushing was relaxed, anywhere. A log directory that is gone, or a
- * broker that was forgotten meanwhile, has nothing that can be counted on, whatever the settings. The settings are
- * those of the moment of return; whoever relaxes or tightens them while a broker lies dead is taken at his word.
+ * Kafka acknowledges records before they reach the disk, so it assumes that any unclean shutdown lost the
+ * tail of each log. Sluice counts a replica toward the high watermark only after it has synced, so SIGKILL or
+ * a power failure loses nothing. Disqualifying such replicas would leave a cluster without leaders after a
+ * power failure. Kafka's rule applies only where a topic or broker config relaxes flushing.
+ *
+ * A broker that was unregistered or lacks one of its log directories may have lost everything, whatever the
+ * configs.
+ *
+ * The configs are read at registration. A flush config that changed while the broker was down is treated as
+ * if it had applied before the shutdown.
  */
 
 import { configResourceType } from '../configs/definition.ts'
@@ -14,32 +18,32 @@ import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { type BrokerConfigLayers, type ConfigLookup, emptyLayers } from '../configs/resolve.ts'
 import { type BrokerImage, configsOf, type MetadataImage } from './image.ts'
 
-/** `tail`: the newest records of a log may be missing; `everything`: its directory may be another one. */
+/** `tail`: the newest records may be missing. `everything`: the log directory may have been replaced. */
 export type Loss = 'none' | 'tail' | 'everything'
 
-/** What a process says of the life before it. */
-export interface Return {
+/** What a registering broker reports about itself and its previous incarnation. */
+export interface BrokerRestart {
   readonly brokerId: number
   readonly logDirs: readonly string[]
-  /** Epoch of the life that ended in order; -1 where none did. */
+  /** The broker epoch at the last clean shutdown, or -1 after an unclean shutdown. */
   readonly previousBrokerEpoch: bigint
-  /** Whether its properties file relaxes flushing, for all topics. */
+  /** Whether its static configs relax flushing for all topics. */
   readonly relaxesFlushing: boolean
 }
 
-/** What the logs of a topic may lack on a broker that comes back; `before` is what was known of its last life. */
-export function lossOnReturn(
+/** Returns the possible loss per topic. `before` is the broker's previous registration. */
+export function lossAfterRestart(
   image: MetadataImage,
   before: BrokerImage | undefined,
-  back: Return,
+  restart: BrokerRestart,
 ): (topic: string) => Loss {
-  const hasItsDirectories = before?.directories.every((directory) => back.logDirs.includes(directory))
+  const hasItsDirectories = before?.directories.every((directory) => restart.logDirs.includes(directory))
   if (before === undefined || hasItsDirectories !== true) return () => 'everything'
-  if (back.previousBrokerEpoch === before.epoch) return () => 'none'
-  if (back.relaxesFlushing) return () => 'tail'
+  if (restart.previousBrokerEpoch === before.epoch) return () => 'none'
+  if (restart.relaxesFlushing) return () => 'tail'
   const layers: BrokerConfigLayers = {
     ...emptyLayers,
-    dynamic: brokerConfigs(image, String(back.brokerId)),
+    dynamic: brokerConfigs(image, String(restart.brokerId)),
     dynamicDefault: brokerConfigs(image, ''),
   }
   return (topic) => {

@@ -1,7 +1,7 @@
 /**
- * A partition at its birth: who leads it, who is in sync, in which directories its replicas lie.
+ * Builds the initial state of a partition: its leader, ISR and replica directories.
  *
- * Used by every command that makes partitions; it never chooses the replicas (placement or the client did).
+ * The replicas come from placement or from the client's manual assignment.
  */
 
 import { errorCode } from '../../protocol/errors.ts'
@@ -9,20 +9,20 @@ import { ZERO_UUID } from '../../protocol/uuid.ts'
 import type { Problem } from '../problem.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from './image.ts'
 
-/** A replica's directory when its broker shall choose (KIP-858). */
+/** The broker will choose the replica's log directory (KIP-858). */
 const DIRECTORY_UNASSIGNED = ZERO_UUID
 
-/** Whether a broker may lead and be in sync from the start. */
+/** Whether the broker may be a leader or an ISR member. */
 export function isActive(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }
 
-/** Whether a broker is on its way out, and still serves what it leads. */
+/** Whether the broker is in controlled shutdown and not yet fenced. */
 export function isStopping(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && broker.inControlledShutdown
 }
 
-/** The partition on `replicas`, led by the first of them that is active; undefined when none is. */
+/** The first active replica becomes the leader. Returns undefined if no replica is active. */
 export function newPartition(image: MetadataImage, replicas: readonly number[]): PartitionImage | undefined {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
   const [leader] = isr
@@ -42,47 +42,47 @@ export function newPartition(image: MetadataImage, replicas: readonly number[]):
   }
 }
 
-/** The directory of a new replica on a broker: its only one, or unassigned where the broker must choose. */
+/** Returns the broker's only log directory, or DIRECTORY_UNASSIGNED if the broker must choose. */
 export function directoryOn(broker: BrokerImage | undefined): string {
   const [only, ...others] = broker?.directories ?? []
   return only !== undefined && others.length === 0 ? only : DIRECTORY_UNASSIGNED
 }
 
-/** Why a client's own list of replicas cannot be used; `factor` is how many every partition must have, if known. */
+/** Validates a manual replica assignment. `factor` is the required replication factor, if known. */
 export function assignmentProblem(
   image: MetadataImage,
   replicas: readonly number[],
   factor: number | undefined,
 ): Problem | undefined {
-  if (replicas.length === 0) return refused('The manual partition assignment includes an empty replica list.')
+  if (replicas.length === 0)
+    return invalidAssignment('The manual partition assignment includes an empty replica list.')
   const seen = new Set<number>()
   for (const id of [...replicas].sort((a, b) => a - b)) {
     if (!image.brokers.has(id)) {
-      return refused(
+      return invalidAssignment(
         `The manual partition assignment includes broker ${id}, but no such broker is registered.`,
       )
     }
     if (seen.has(id)) {
-      return refused(`The manual partition assignment includes the broker ${id} more than once.`)
+      return invalidAssignment(`The manual partition assignment includes the broker ${id} more than once.`)
     }
     seen.add(id)
   }
   if (factor !== undefined && replicas.length !== factor) {
     const others = `which have ${factor} replica(s).`
-    return refused(
+    return invalidAssignment(
       `The manual partition assignment includes a partition with ${replicas.length} replica(s), but this is not consistent with previous partitions, ${others}`,
     )
   }
   return undefined
 }
 
-/** The problem of a list of replicas none of which is active. */
-export function nobodyActive(partition: number): Problem {
-  return refused(
+export function noActiveReplicaProblem(partition: number): Problem {
+  return invalidAssignment(
     `All brokers specified in the manual partition assignment for partition ${partition} are fenced or in controlled shutdown.`,
   )
 }
 
-function refused(errorMessage: string): Problem {
+function invalidAssignment(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_REPLICA_ASSIGNMENT, errorMessage }
 }

@@ -1,10 +1,17 @@
 /**
- * Plan: the one record that brings a partition to what was asked for: another ISR, other replicas, another leader.
+ * Plans the PartitionChangeRecord for a requested change of ISR or replicas, like Kafka's
+ * PartitionChangeBuilder.
  *
- * It completes a move of replicas once all that were added are in sync (KIP-455), one that leaves fewer than before once all
- * that stay are, keeps eligible leader replicas while the ISR is smaller than `min.insync.replicas` (KIP-966), and elects: who
- * leads stays where it may, then the first in-sync replica in the order of preference, then an eligible one, then, where the
- * topic allows it, anybody active, which is recorded as a recovery. Nobody leads (-1) before somebody without the data does.
+ * It also completes a reassignment when the new replicas are in sync (KIP-455), maintains the ELR while the
+ * ISR is below `min.insync.replicas` (KIP-966), and elects a leader. The candidates, in order, are:
+ *
+ * 1. The current leader.
+ * 2. The first ISR member in assignment order.
+ * 3. An ELR member.
+ * 4. Any active replica if unclean election is allowed, or else the last known leader once the ISR and ELR
+ *    are empty. This sets the leader recovery state to RECOVERING.
+ *
+ * Without a candidate the partition has no leader (-1).
  */
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { insyncReplicasNeeded } from '../replication/insync-replicas.ts'
@@ -18,29 +25,32 @@ export const NO_LEADER = -1
 export const RECOVERED = 0
 export const RECOVERING = 1
 
-/** `online`: whoever leads stays; `preferred`: the first replica, if it may; `unclean`: anybody active, if nobody else. */
+/**
+ * - `online`: keep the current leader if possible.
+ * - `preferred`: elect the first replica if possible.
+ * - `unclean`: like `online`, but fall back to any active replica.
+ */
 export type Election = 'online' | 'preferred' | 'unclean'
 
-/** What the plan must know beside the partition. */
 export interface ChangeFacts {
-  /** Whether a broker may lead and be in sync now. */
+  /** Whether a broker may be a leader or an ISR member. */
   readonly isActive: (broker: number) => boolean
-  /** Whether a broker stops in order: it may go on leading what it leads. */
+  /** Whether a broker is in controlled shutdown. It may keep its current leaderships. */
   readonly isStopping?: (broker: number) => boolean
   readonly election: Election
   /** `min.insync.replicas` of the topic. */
   readonly insyncReplicasMin: number
   /** Whether the cluster keeps eligible leader replicas (feature `eligible.leader.replicas.version`). */
   readonly keepsEligible: boolean
-  /** What a broker may lack of what was acknowledged; whoever may lack anything is not eligible any more. */
+  /** Which acknowledged records a broker may lack. Any loss removes the broker from the ELR. */
   readonly lossOf?: (broker: number) => Loss
-  /** A new leader epoch even where the leader stays. */
-  readonly renewsLeader?: boolean
-  /** The directory of a replica that is new on a broker. */
+  /** Bump the leader epoch even if the leader does not change. */
+  readonly bumpsLeaderEpoch?: boolean
+  /** The log directory for a new replica on a broker. */
   readonly directoryOf: (broker: number) => string
 }
 
-/** What is asked for; what is left out stays. */
+/** The requested change. Omitted fields keep their values. */
 export interface PartitionTarget {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
@@ -49,7 +59,7 @@ export interface PartitionTarget {
   readonly leaderRecoveryState?: number
 }
 
-/** A partition while it is being changed. */
+/** The partition's state while the change is being planned. */
 interface Draft {
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
@@ -61,7 +71,7 @@ interface Draft {
   readonly leaderRecoveryState: number
 }
 
-/** The record, or null where nothing changes. */
+/** Returns null if nothing changes. */
 export function changePartition(
   topicId: string,
   partitionId: number,
@@ -69,7 +79,7 @@ export function changePartition(
   target: PartitionTarget,
   facts: ChangeFacts,
 ): MetadataRecord | null {
-  const asked: Draft = {
+  const requested: Draft = {
     replicas: target.replicas ?? partition.replicas,
     isr: target.isr ?? partition.isr,
     addingReplicas: target.addingReplicas ?? partition.addingReplicas,
@@ -79,22 +89,25 @@ export function changePartition(
     leader: partition.leader,
     leaderRecoveryState: target.leaderRecoveryState ?? partition.leaderRecoveryState,
   }
-  const moved = completed(asked, facts.insyncReplicasMin)
-  const led = elected(withEligible(partition, moved, facts), facts)
-  // Who leads where nobody was in sync may be all that a move waited for: nothing else would come to end it.
-  const draft = withoutOvertaken(completed(led, facts.insyncReplicasMin), facts)
+  const reassigned = maybeCompleteReassignment(requested, facts.insyncReplicasMin)
+  const withLeader = electLeader(updateElr(partition, reassigned, facts), facts)
+  // The election may have added the ISR member that a reassignment was waiting for. No later event would
+  // complete it.
+  const draft = clearStaleElr(maybeCompleteReassignment(withLeader, facts.insyncReplicasMin), facts)
   const value = recordOf(topicId, partitionId, partition, draft, facts)
   return value === null ? null : { type: 'PartitionChangeRecord', value }
 }
 
 /**
- * The move of replicas is done when all that were added are in sync, and enough are without those that leave: these may hold the
- * last good copies, and delete them. One that takes away more than it brings waits for all that stay (KAFKA-19975).
+ * Completes the reassignment if all adding replicas are in the ISR, and the ISR is large enough without the
+ * removing replicas. The removing replicas delete their logs, which may be the last good copies.
+ *
+ * A reassignment that lowers the replication factor waits for all target replicas (KAFKA-19975).
  */
-function completed(draft: Draft, insyncReplicasMin: number): Draft {
+function maybeCompleteReassignment(draft: Draft, insyncReplicasMin: number): Draft {
   const { addingReplicas, removingReplicas } = draft
   if (addingReplicas.length === 0 && removingReplicas.length === 0) return draft
-  // What an overruled move had brought is named in both.
+  // A replica that a superseded reassignment added is in both lists.
   const added = addingReplicas.filter((id) => !removingReplicas.includes(id))
   const removed = removingReplicas.filter((id) => !addingReplicas.includes(id))
   const isr = draft.isr.filter((id) => !removingReplicas.includes(id))
@@ -114,15 +127,18 @@ function completed(draft: Draft, insyncReplicasMin: number): Draft {
   }
 }
 
-/** Whether the in-sync replicas are enough to go on without the others: these lack what is committed from then on. */
-function commits(draft: Draft, facts: ChangeFacts): boolean {
+/** Whether the ISR is large enough to commit records, which the replicas outside it will then lack. */
+function canCommit(draft: Draft, facts: ChangeFacts): boolean {
   return draft.isr.length >= insyncReplicasNeeded(draft, facts.insyncReplicasMin)
 }
 
-/** Who left an ISR that is too small has all that is committed, for nothing was committed since. */
-function withEligible(before: PartitionImage, draft: Draft, facts: ChangeFacts): Draft {
+/**
+ * Updates the ELR. While the ISR is below the minimum nothing commits, so a replica that leaves it has every
+ * committed record.
+ */
+function updateElr(before: PartitionImage, draft: Draft, facts: ChangeFacts): Draft {
   if (!facts.keepsEligible) return { ...draft, eligible: [], lastKnown: [] }
-  if (commits(draft, facts)) return { ...draft, eligible: [], lastKnown: [] }
+  if (canCommit(draft, facts)) return { ...draft, eligible: [], lastKnown: [] }
   const lossOf = facts.lossOf ?? (() => 'none')
   const candidates = [...new Set([...before.eligibleLeaderReplicas, ...before.isr])]
   return {
@@ -131,19 +147,20 @@ function withEligible(before: PartitionImage, draft: Draft, facts: ChangeFacts):
       (id) => draft.replicas.includes(id) && !draft.isr.includes(id) && lossOf(id) === 'none',
     ),
     lastKnown: lastKnown(before, draft).filter(
-      // An empty log must not overrule what out-of-sync replicas still have; where there are none it is all there is.
+      // An empty log must not win over out-of-sync replicas that still have data, unless it is the only
+      // replica.
       (id) => lossOf(id) !== 'everything' || draft.replicas.length === 1,
     ),
   }
 }
 
-/** Who led when the last member left the ISR. */
+/** The leader at the time the ISR became empty. */
 function lastKnown(before: PartitionImage, draft: Draft): readonly number[] {
   const left = draft.isr.length === 0 && before.isr.length > 0 && before.leader !== NO_LEADER
   return left ? [before.leader] : draft.lastKnown
 }
 
-function elected(draft: Draft, facts: ChangeFacts): Draft {
+function electLeader(draft: Draft, facts: ChangeFacts): Draft {
   const mayLead = (id: number): boolean => draft.isr.includes(id) && facts.isActive(id)
   const [preferred] = draft.replicas
   if (facts.election === 'preferred' && preferred !== undefined && mayLead(preferred)) {
@@ -152,7 +169,7 @@ function elected(draft: Draft, facts: ChangeFacts): Draft {
   if (draft.leader !== NO_LEADER && mayLead(draft.leader)) return draft
   const inSync = draft.replicas.find(mayLead)
   if (inSync !== undefined) return { ...draft, leader: inSync }
-  // Who stops in order goes on leading what nobody else can lead, until it is fenced.
+  // A broker in controlled shutdown keeps a leadership that no other replica can take, until it is fenced.
   if (draft.isr.includes(draft.leader) && facts.isStopping?.(draft.leader) === true) return draft
   const eligible = draft.eligible.find((id) => facts.isActive(id))
   if (eligible !== undefined) {
@@ -163,22 +180,25 @@ function elected(draft: Draft, facts: ChangeFacts): Draft {
       eligible: draft.eligible.filter((id) => id !== eligible),
     }
   }
-  const anybody =
+  const fallback =
     facts.election === 'unclean'
       ? draft.replicas.find((id) => facts.isActive(id))
       : onlyLastKnown(draft, facts)
-  if (anybody === undefined) return { ...draft, leader: NO_LEADER }
+  if (fallback === undefined) return { ...draft, leader: NO_LEADER }
   return {
     ...draft,
-    leader: anybody,
-    isr: [anybody],
-    // What they have is given up: who leads now may be eligible later, and lacks it.
+    leader: fallback,
+    isr: [fallback],
+    // An unclean election discards the ELR members' extra records. The new leader lacks them, and may join
+    // the ELR later.
     eligible: [],
     leaderRecoveryState: RECOVERING,
   }
 }
 
-/** Where neither an in-sync nor an eligible replica is left, the last that led is the best there will ever be (KIP-966). */
+/**
+ * When the ISR and the ELR are both empty, the last known leader is the best remaining candidate (KIP-966).
+ */
 function onlyLastKnown(draft: Draft, facts: ChangeFacts): number | undefined {
   if (!facts.keepsEligible || draft.isr.length > 0 || draft.eligible.length > 0) return undefined
   const [only, ...others] = draft.lastKnown
@@ -186,12 +206,12 @@ function onlyLastKnown(draft: Draft, facts: ChangeFacts): number | undefined {
 }
 
 /**
- * Who led last is of interest only while nobody leads; and where one that was just elected is enough to commit, nobody outside
- * the ISR has all that is committed from now on.
+ * Clears the last known leader once there is a leader. Also clears the ELR if the new ISR can commit records,
+ * because its members will lack them.
  */
-function withoutOvertaken(draft: Draft, facts: ChangeFacts): Draft {
+function clearStaleElr(draft: Draft, facts: ChangeFacts): Draft {
   if (draft.leader === NO_LEADER) return draft
-  return { ...draft, eligible: commits(draft, facts) ? [] : draft.eligible, lastKnown: [] }
+  return { ...draft, eligible: canCommit(draft, facts) ? [] : draft.eligible, lastKnown: [] }
 }
 
 function recordOf(
@@ -201,16 +221,16 @@ function recordOf(
   after: Draft,
   facts: ChangeFacts,
 ): PartitionChangeRecord | null {
-  // An ISR without members says nothing where nobody remembers who was eligible: the last members stay.
+  // Without ELR, an empty ISR would lose track of which replicas have the data. Keep the last members.
   const isr = after.isr.length === 0 && !facts.keepsEligible ? before.isr : after.isr
-  const leavesReplica = before.replicas.some((id) => !after.replicas.includes(id))
-  const renews = after.leader !== before.leader || facts.renewsLeader === true || leavesReplica
+  const removesReplica = before.replicas.some((id) => !after.replicas.includes(id))
+  const bumpsEpoch = after.leader !== before.leader || facts.bumpsLeaderEpoch === true || removesReplica
   const replicasChange = !sameList(before.replicas, after.replicas)
   const value: PartitionChangeRecord = {
     partitionId,
     topicId,
     isr: sameList(before.isr, isr) ? null : isr,
-    leader: renews ? after.leader : LEADER_UNCHANGED,
+    leader: bumpsEpoch ? after.leader : LEADER_UNCHANGED,
     replicas: replicasChange ? after.replicas : null,
     removingReplicas: sameList(before.removingReplicas, after.removingReplicas)
       ? null

@@ -1,31 +1,29 @@
 /**
- * Plan: which brokers hold the replicas of new partitions.
+ * Assigns the replicas of new partitions to brokers.
  *
- * Replicas of one partition lie on different racks as long as there are racks left, and leaders go to the brokers
- * that lead least, so that clusters of many small topics balance as well as those of few large ones. Fenced brokers
- * come last and never lead while an unfenced one is there. A pure function of its facts: the same facts, the same plan
- * on every node.
+ * A partition's replicas go to different racks while unused racks remain. The broker with the fewest
+ * leaderships becomes the leader, so many small topics balance as well as a few large ones. Fenced brokers
+ * are chosen last and never lead. The result is deterministic.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import type { BrokerImage, MetadataImage } from './image.ts'
 
-/** A broker as placement sees it. */
 export interface PlacementBroker {
   readonly id: number
   readonly rack: string | null
   readonly fenced: boolean
-  /** Partitions that it leads, and replicas that it holds, before this plan. */
+  /** The broker's leader and replica counts before this placement. */
   readonly leaders: number
   readonly replicas: number
 }
 
-/** Replica lists, the preferred leader first; or why there can be none. */
+/** On success, one replica list per partition, with the preferred leader first. */
 export type Placement =
   | { readonly ok: true; readonly assignments: readonly (readonly number[])[] }
   | { readonly ok: false; readonly problem: Problem }
 
-/** Brokers that may hold replicas: registered, not shutting down, not with every directory cordoned. */
+/** Returns the registered brokers that are not cordoned. A broker in controlled shutdown counts as fenced. */
 export function placementBrokers(image: MetadataImage): PlacementBroker[] {
   const brokers: PlacementBroker[] = []
   for (const broker of image.brokers.values()) {
@@ -42,7 +40,7 @@ export function placementBrokers(image: MetadataImage): PlacementBroker[] {
   return brokers
 }
 
-/** Whether a broker takes no new replicas: every directory of it is cordoned (KIP-1066). */
+/** Whether all the broker's log directories are cordoned, so that it accepts no new replicas (KIP-1066). */
 export function isCordoned(broker: BrokerImage): boolean {
   return (
     broker.directories.length > 0 &&
@@ -50,7 +48,6 @@ export function isCordoned(broker: BrokerImage): boolean {
   )
 }
 
-/** Places `partitions` new partitions of `replicationFactor` replicas each. */
 export function placePartitions(
   brokers: readonly PlacementBroker[],
   partitions: number,
@@ -99,7 +96,8 @@ function placeOne(tallies: readonly Tally[], replicationFactor: number): number[
       if (chosen.includes(candidate)) continue
       if (best === undefined || isBetter(candidate, best, isLeader, rackUses)) best = candidate
     }
-    if (best === undefined) throw new Error('fewer brokers than replicas, which was checked before')
+    if (best === undefined)
+      throw new Error('Placement ran out of brokers after the replication factor was validated')
     chosen.push(best)
     if (best.rack !== null) rackUses.set(best.rack, (rackUses.get(best.rack) ?? 0) + 1)
     best.replicas += 1
@@ -108,7 +106,7 @@ function placeOne(tallies: readonly Tally[], replicationFactor: number): number[
   return chosen.map((broker) => broker.id)
 }
 
-/** Whether `candidate` is a better place than `best`; of equals the lower id stays. */
+/** Ties go to the lower broker id. */
 function isBetter(
   candidate: Tally,
   best: Tally,

@@ -1,8 +1,4 @@
-/**
- * The records of the metadata log, as a closed union: each named as Kafka's schema is.
- *
- * What their bytes are is the protocol's; this room only makes and applies them.
- */
+/** The record types of the metadata log, named as in Kafka's schemas. The protocol module encodes them. */
 export type {
   AccessControlEntryRecord,
   BrokerRegistrationChangeRecord,

@@ -1,26 +1,24 @@
-/**
- * Plan: the replicas of a partition while it moves from where it lies to where it shall lie, and the way back (KIP-455).
- */
+/** Plans a partition's replica sets when a reassignment starts or is cancelled (KIP-455). */
 import type { PartitionImage } from './image.ts'
 
-/** The sets of a partition that is on its way. */
-export interface Move {
+/** The replica sets of a partition during a reassignment. */
+export interface Reassignment {
   readonly isr: readonly number[]
   readonly replicas: readonly number[]
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]
 }
 
-export function isMoving(partition: PartitionImage): boolean {
+export function isReassigning(partition: PartitionImage): boolean {
   return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
 }
 
-/** Where the partition lies without the move under way: what it had before. */
-function settledReplicas(partition: PartitionImage): readonly number[] {
+/** The assignment from before the current reassignment. */
+function originalReplicas(partition: PartitionImage): readonly number[] {
   return partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
 }
 
-/** Where the partition lies when the move under way is done. */
+/** The assignment after the current reassignment completes. */
 export function targetReplicas({
   replicas,
   removingReplicas,
@@ -29,32 +27,39 @@ export function targetReplicas({
 }
 
 /**
- * On the way to `target`, in its order; those that will leave come last. A move under way is overruled: what it had brought and
- * this one does not want is gone at once, unless too few would be left in sync. Then what has all that is committed leaves with
- * those that leave, and is named with those that are added as well, for the partition never was to lie there.
+ * Plans a reassignment to `target`. The replica list is `target` followed by the removing replicas.
+ *
+ * This supersedes a reassignment in progress. Replicas that it added and `target` omits are dropped
+ * immediately, unless the ISR would fall below the minimum. In that case those in the ISR or ELR stay until
+ * completion. They are listed as both removing and adding, because they were not in the original assignment.
  */
-export function moveTo(
+export function planReassignment(
   partition: PartitionImage,
   target: readonly number[],
   insyncReplicasMin: number,
-): Move {
-  const settled = settledReplicas(partition)
+): Reassignment {
+  const original = originalReplicas(partition)
   const ascending = (ids: readonly number[]): number[] => [...ids].sort((a, b) => a - b)
-  const isUnwanted = (id: number): boolean => !settled.includes(id) && !target.includes(id)
-  const whole = [...partition.isr, ...partition.eligibleLeaderReplicas]
-  // Who is only eligible may be dead, for good: it is kept, and is no reason to let others go.
+  const isUnwanted = (id: number): boolean => !original.includes(id) && !target.includes(id)
+  const upToDate = [...partition.isr, ...partition.eligibleLeaderReplicas]
+  // Count only ISR members. An ELR member may be permanently down, so it cannot justify dropping other
+  // replicas.
   const isEnough = partition.isr.filter((id) => !isUnwanted(id)).length >= insyncReplicasMin
-  const kept = isEnough ? [] : whole.filter(isUnwanted)
-  const addingReplicas = ascending([...target.filter((id) => !settled.includes(id)), ...kept])
-  const removingReplicas = ascending([...settled.filter((id) => !target.includes(id)), ...kept])
+  const kept = isEnough ? [] : upToDate.filter(isUnwanted)
+  const addingReplicas = ascending([...target.filter((id) => !original.includes(id)), ...kept])
+  const removingReplicas = ascending([...original.filter((id) => !target.includes(id)), ...kept])
   const replicas = [...target, ...removingReplicas]
   const isr = partition.isr.filter((id) => replicas.includes(id))
   return { isr, replicas, addingReplicas, removingReplicas }
 }
 
-/** Back to what it had. Where nobody of those is in sync, all of them are from now on, and what only others have is lost. */
-export function moveBack(partition: PartitionImage, insyncReplicasMin: number): Move {
-  const replicas = settledReplicas(partition)
-  if (replicas.some((id) => partition.isr.includes(id))) return moveTo(partition, replicas, insyncReplicasMin)
+/**
+ * Reverts to the original assignment. If no original replica is in the ISR, all of them become the ISR, and
+ * records that only the adding replicas have are lost.
+ */
+export function planCancellation(partition: PartitionImage, insyncReplicasMin: number): Reassignment {
+  const replicas = originalReplicas(partition)
+  if (replicas.some((id) => partition.isr.includes(id)))
+    return planReassignment(partition, replicas, insyncReplicasMin)
   return { isr: replicas, replicas, addingReplicas: [], removingReplicas: [] }
 }

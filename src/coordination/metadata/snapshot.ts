@@ -1,13 +1,13 @@
 /**
- * The records that rebuild an image: what a snapshot of the metadata log holds.
+ * Converts an image to the records of a metadata snapshot.
  *
- * Applied to the empty image they give an equal one. Features come first, since they say how the rest is to be read,
- * and a topic before its partitions. An open transaction is not in it: a snapshot ends where none is open.
+ * Applying them to the empty image rebuilds the image. Features come first, because they determine how other
+ * records are read, and each topic precedes its partitions. An open transaction is omitted: a snapshot never
+ * ends inside one.
  */
 import type { MetadataImage, PartitionImage } from './image.ts'
 import type { MetadataRecord } from './record.ts'
 
-/** The records of `image`, in an order in which they can be applied. */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   for (const [name, featureLevel] of image.features)
     yield { type: 'FeatureLevelRecord', value: { name, featureLevel } }
@@ -65,7 +65,6 @@ function* topicRecords(image: MetadataImage): Generator<MetadataRecord> {
   }
 }
 
-/** The record that makes a partition be as `partition` says. */
 export function partitionRecord(
   topicId: string,
   partitionId: number,
@@ -91,7 +90,7 @@ export function partitionRecord(
   }
 }
 
-/** Kafka writes these tagged fields only where there is something to say. */
+/** Kafka omits these tagged fields when they are empty. */
 function nullWhenEmpty(replicas: readonly number[]): readonly number[] | null {
   return replicas.length === 0 ? null : replicas
 }

@@ -1,8 +1,7 @@
 /**
- * Whether a text may be the name of a topic, and whether two names would meet in one metric or folder.
+ * Validates topic names, and detects names that would collide in metric names.
  *
- * Decides on names only; whether a topic exists is not asked here. The texts are the ones that Kafka's
- * tools print and their users compare.
+ * The error messages match Kafka's, because its tools print them.
  */
 const NAME_LENGTH_MAX = 249
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/
@@ -13,15 +12,15 @@ const internalTopics: ReadonlySet<string> = new Set([
   '__share_group_state',
 ])
 
-/** Whether the cluster itself writes the topic: clients may read it, but not produce to it. */
+/** Clients may read an internal topic, but not produce to it. */
 export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name)
 }
 
-/** The topic of the metadata log: never created, never shown. */
+/** The topic of the metadata log. Clients cannot create or list it. */
 export const metadataTopic = '__cluster_metadata'
 
-/** The error's text when `name` cannot be a topic's name, else undefined. */
+/** Returns an error message if the name is invalid. */
 export function topicNameProblem(name: string): string | undefined {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
@@ -34,12 +33,12 @@ export function topicNameProblem(name: string): string | undefined {
   return undefined
 }
 
-/** Whether a name can collide at all: only names with a dot or an underscore have a twin. */
-export function topicNameHasTwin(name: string): boolean {
+/** Only a name with a dot or an underscore can collide with another. */
+export function hasCollisionChars(name: string): boolean {
   return name.includes('.') || name.includes('_')
 }
 
-/** What a name is once dots and underscores count as one: two topics of equal results collide. */
-export function unifiedTopicName(name: string): string {
+/** Two topics collide if their normalized names are equal. */
+export function normalizeTopicName(name: string): string {
   return name.replaceAll('.', '_')
 }

@@ -1,11 +1,7 @@
-/**
- * The PartitionChangeRecord that leaves a partition as it is, but for its epoch; one that changes something says only that.
- */
+/** A PartitionChangeRecord that only bumps the partition epoch, and the schema's values for "unchanged". */
 import type { PartitionChangeRecord } from './record.ts'
 
-/** Its leader when it does not change. */
 export const LEADER_UNCHANGED = -2
-/** Its leader recovery state when it does not change. */
 export const RECOVERY_UNCHANGED = -1
 
 export function unchangedPartition(topicId: string, partitionId: number): PartitionChangeRecord {

@@ -1,8 +1,9 @@
 /**
- * What must hold after every decision of a random administration, and the small model that tells who has what was committed.
+ * The invariants that a random history checks after every decision, and a model of which replicas have all
+ * committed records.
  *
- * Nobody leads without all that was committed, unless the topic or an operator allows that, or nobody who had it is left whom
- * the controller could know of.
+ * A leader must have all committed records, unless the topic or an operator allows unclean election, or the
+ * controller cannot know of a replica that has them.
  */
 
 import { topicElection } from '../../../src/coordination/metadata/election-rules.ts'
@@ -13,21 +14,21 @@ import { insyncReplicasNeeded } from '../../../src/coordination/replication/insy
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { node } from './support.ts'
 
-/** A partition by its topic's id; the name is for requests. */
-export interface Place {
+/** Identifies a partition by topic id. Requests use the name. */
+export interface PartitionRef {
   readonly topicId: string
   readonly name: string
   readonly index: number
 }
 
-/** A broker as it is, whatever the controller knows. */
-export interface BrokerLife {
+/** A broker's actual state, which the controller may not know yet. */
+export interface BrokerState {
   readonly id: number
   epoch: bigint
   isUp: boolean
   isLeaving: boolean
   directory: number
-  /** It lacks what it had, and has not registered since. */
+  /** It lost data and has not registered since. */
   hasLost: boolean
   cleanEpoch: bigint
 }
@@ -42,8 +43,11 @@ interface Pending extends Epochs {
   readonly isr: readonly number[]
 }
 
-/** What the metadata tells its leader, whatever the answer was; after the last two it asks again. */
-const NOT_REFUSED: ReadonlySet<number> = new Set([
+/**
+ * These codes are not final rejections. The leader learns the outcome from the metadata, or retries after the
+ * last two.
+ */
+const NOT_REJECTED: ReadonlySet<number> = new Set([
   0,
   errorCode.NEW_LEADER_ELECTED,
   errorCode.FENCED_LEADER_EPOCH,
@@ -52,62 +56,62 @@ const NOT_REFUSED: ReadonlySet<number> = new Set([
   errorCode.NOT_CONTROLLER,
 ])
 
-export function keyOf({ topicId, index }: Pick<Place, 'topicId' | 'index'>): string {
+export function keyOf({ topicId, index }: Pick<PartitionRef, 'topicId' | 'index'>): string {
   return `${topicId}-${index}`
 }
 
 export class AdministrationChecks {
   problem: string | null = null
   commits = 0
-  readonly #brokers: ReadonlyMap<number, BrokerLife>
-  /** Replicas that have all that was committed. */
-  readonly #whole = new Map<string, Set<number>>()
-  /** Where each partition was last asked to lie. */
-  readonly #asked = new Map<string, readonly number[]>()
-  /** The set that a leader waits for before it commits, until it hears what became of it. */
+  readonly #brokers: ReadonlyMap<number, BrokerState>
+  /** The replicas that have all committed records. */
+  readonly #complete = new Map<string, Set<number>>()
+  /** The last requested assignment of each partition. */
+  readonly #requested = new Map<string, readonly number[]>()
+  /** The proposed ISR, which the leader also waits for until it learns the outcome. */
   readonly #pending = new Map<string, Pending>()
 
-  constructor(brokers: ReadonlyMap<number, BrokerLife>, image: MetadataImage) {
+  constructor(brokers: ReadonlyMap<number, BrokerState>, image: MetadataImage) {
     this.#brokers = brokers
     this.changed(image, image, false)
   }
 
-  asked(place: Place, replicas: readonly number[]): void {
-    this.#asked.set(keyOf(place), replicas)
+  requested(place: PartitionRef, replicas: readonly number[]): void {
+    this.#requested.set(keyOf(place), replicas)
   }
 
-  /** False while an earlier proposal waits. */
+  /** Returns false while an earlier proposal is pending. */
   proposes(
-    place: Place,
+    place: PartitionRef,
     { leader, leaderEpoch, partitionEpoch }: PartitionImage,
     isr: readonly number[],
   ): boolean {
     const key = keyOf(place)
     if (this.#pending.has(key)) return false
     this.#pending.set(key, { leader, leaderEpoch, partitionEpoch, isr })
-    // Who is let in has caught up.
-    for (const id of isr) this.#whole.get(key)?.add(id)
+    // A replica is added only once it has caught up.
+    for (const id of isr) this.#complete.get(key)?.add(id)
     return true
   }
 
-  forgets(place: Place): void {
+  forgets(place: PartitionRef): void {
     this.#pending.delete(keyOf(place))
   }
 
-  answered(place: Place, asked: Epochs, code: number): void {
+  answered(place: PartitionRef, requested: Epochs, code: number): void {
     const pending = this.#pending.get(keyOf(place))
-    if (pending?.partitionEpoch === asked.partitionEpoch && !NOT_REFUSED.has(code)) this.forgets(place)
+    if (pending?.partitionEpoch === requested.partitionEpoch && !NOT_REJECTED.has(code)) this.forgets(place)
   }
 
-  died({ id }: BrokerLife): void {
+  died({ id }: BrokerState): void {
     for (const [key, { leader }] of this.#pending) if (leader === id) this.#pending.delete(key)
   }
 
-  lost({ id }: BrokerLife): void {
-    for (const whole of this.#whole.values()) whole.delete(id)
+  lost({ id }: BrokerState): void {
+    for (const whole of this.#complete.values()) whole.delete(id)
   }
 
-  /** Producers write wherever they can. */
+  /** Commits records on every partition that can accept them. */
   commit(image: MetadataImage): void {
     for (const topic of image.topics.values()) {
       const { insyncReplicasMin } = topicElection(image, node, topic.name)
@@ -118,7 +122,7 @@ export class AdministrationChecks {
         const awaited = [...isr, ...(this.#pending.get(key)?.isr ?? [])]
         if (!awaited.every((id) => this.#hasCopy(image, id))) continue
         this.commits++
-        this.#whole.set(key, new Set(awaited))
+        this.#complete.set(key, new Set(awaited))
       }
     }
   }
@@ -128,7 +132,7 @@ export class AdministrationChecks {
     return broker?.isUp === true && !broker.hasLost && image.brokers.get(id)?.epoch === broker.epoch
   }
 
-  /** `isUnclean`: somebody has asked for it, whatever is lost. */
+  /** `isUnclean`: an operator requested an unclean election. */
   changed(before: MetadataImage, after: MetadataImage, isUnclean: boolean): void {
     for (const topic of after.topics.values()) {
       const was = before.topics.get(topic.id)
@@ -154,15 +158,15 @@ export class AdministrationChecks {
     after: PartitionImage,
     isUnclean: boolean,
   ): string | null {
-    const whole = this.#whole.get(key)
+    const whole = this.#complete.get(key)
     if (before === undefined || whole === undefined) {
-      this.#whole.set(key, new Set(after.replicas))
-      this.#asked.set(key, after.replicas)
+      this.#complete.set(key, new Set(after.replicas))
+      this.#requested.set(key, after.replicas)
       return null
     }
     if (after.partitionEpoch !== before.partitionEpoch) this.#pending.delete(key)
     const trusted = [...before.isr, ...before.eligibleLeaderReplicas]
-    const hope = trusted.filter((id) => whole.has(id))
+    const candidates = trusted.filter((id) => whole.has(id))
     for (const id of [...whole]) if (!after.replicas.includes(id)) whole.delete(id)
     const isKnown = (id: number): boolean => this.#brokers.get(id)?.hasLost !== true
     if (
@@ -172,28 +176,28 @@ export class AdministrationChecks {
       isKnown(after.leader)
     ) {
       const { allowsUnclean } = topicElection(image, node, topic.name)
-      if (hope.length > 0 && !isUnclean && !allowsUnclean)
-        return `${after.leader} leads without what ${hope.join(' ')} had`
-      this.#whole.set(key, new Set(after.isr))
+      if (candidates.length > 0 && !isUnclean && !allowsUnclean)
+        return `${after.leader} was elected but lacks records that ${candidates.join(' ')} had`
+      this.#complete.set(key, new Set(after.isr))
       return null
     }
-    if (hope.length === 0 || (isUnclean && before !== after)) {
-      // Whatever comes now is all that there is.
-      this.#whole.set(key, new Set([...after.isr, ...after.eligibleLeaderReplicas].filter(isKnown)))
+    if (candidates.length === 0 || (isUnclean && before !== after)) {
+      // From here on, the new leader's log defines what is committed.
+      this.#complete.set(key, new Set([...after.isr, ...after.eligibleLeaderReplicas].filter(isKnown)))
       return null
     }
     const stray = [...after.isr, ...after.eligibleLeaderReplicas].find((id) => !whole.has(id) && isKnown(id))
     if (stray !== undefined && keepsEligibleLeaders(image))
-      return `${stray} is trusted and lacks what was committed`
+      return `${stray} is in the ISR or ELR but lacks committed records`
     return null
   }
 
-  /** `gone`: brokers that never come back; what needs them waits. */
+  /** `gone` lists brokers that never restart. Partitions that need them may stay unhealthy. */
   unhealed(image: MetadataImage, gone: readonly number[]): string | null {
     for (const topic of image.topics.values()) {
       for (const [index, partition] of topic.partitions) {
-        const asked = this.#asked.get(keyOf({ topicId: topic.id, index })) ?? []
-        const why = unhealedPartition(partition, topic.name === '__consumer_offsets' ? null : asked, gone)
+        const requested = this.#requested.get(keyOf({ topicId: topic.id, index })) ?? []
+        const why = unhealedPartition(partition, topic.name === '__consumer_offsets' ? null : requested, gone)
         if (why !== null) return `${topic.name}-${index} ${why}`
       }
     }
@@ -201,10 +205,10 @@ export class AdministrationChecks {
   }
 }
 
-/** `asked` null: the controller itself may have given it more replicas. */
+/** `asked` is null if the controller may have added replicas itself. */
 function unhealedPartition(
   partition: PartitionImage,
-  asked: readonly number[] | null,
+  requested: readonly number[] | null,
   gone: readonly number[],
 ): string | null {
   const { leader, isr, replicas, addingReplicas, removingReplicas } = partition
@@ -214,9 +218,9 @@ function unhealedPartition(
   if (isr.length < alive.length) return 'is not in sync at the end'
   const target = replicas.filter((id) => !removingReplicas.includes(id))
   if (target.some((id) => gone.includes(id))) return null
-  if (addingReplicas.length + removingReplicas.length > 0) return 'moves for ever'
-  if (asked === null || replicas.join() === asked.join()) return null
-  return `lies on ${replicas.join(' ')} and shall lie on ${asked.join(' ')}`
+  if (addingReplicas.length + removingReplicas.length > 0) return 'never completes its reassignment'
+  if (requested === null || replicas.join() === requested.join()) return null
+  return `is assigned to ${replicas.join(' ')} instead of ${requested.join(' ')}`
 }
 
 function shapeProblem(partition: PartitionImage): string | null {
@@ -230,26 +234,27 @@ function shapeProblem(partition: PartitionImage): string | null {
   } = partition
   const isSubset = (ids: readonly number[]): boolean =>
     ids.every((id) => replicas.includes(id)) && new Set(ids).size === ids.length
-  if (replicas.length === 0 || !isSubset(replicas)) return `its replicas are ${replicas.join(' ')}`
-  if (!isSubset(isr)) return `its isr is ${isr.join(' ')} of ${replicas.join(' ')}`
+  if (replicas.length === 0 || !isSubset(replicas)) return `invalid replicas ${replicas.join(' ')}`
+  if (!isSubset(isr)) return `invalid ISR ${isr.join(' ')} for replicas ${replicas.join(' ')}`
   if (!isSubset(eligible) || eligible.some((id) => isr.includes(id)))
-    return `eligible are ${eligible.join(' ')}`
-  if (!isSubset(addingReplicas) || !isSubset(removingReplicas)) return 'it moves what it does not have'
+    return `invalid ELR ${eligible.join(' ')}`
+  if (!isSubset(addingReplicas) || !isSubset(removingReplicas))
+    return 'an adding or removing replica is not assigned'
   if (partition.directories.length !== replicas.length) return 'a replica has no directory'
-  return leader < 0 || isr.includes(leader) ? null : `${leader} leads and is not in sync`
+  return leader < 0 || isr.includes(leader) ? null : `leader ${leader} is not in the ISR`
 }
 
 function leaderProblem(image: MetadataImage, partition: PartitionImage): string | null {
   const { leader, isr, eligibleLeaderReplicas: eligible } = partition
   const broker = image.brokers.get(leader)
-  if (leader >= 0) return isActive(broker) || isStopping(broker) ? null : `${leader} leads and is not there`
+  if (leader >= 0) return isActive(broker) || isStopping(broker) ? null : `leader ${leader} is not active`
   const able = [...isr, ...eligible].find((id) => isActive(image.brokers.get(id)))
-  return able === undefined ? null : `nobody leads though ${able} could`
+  return able === undefined ? null : `no leader, although ${able} could lead`
 }
 
 function epochProblem(before: PartitionImage, after: PartitionImage): string | null {
   if (after.partitionEpoch < before.partitionEpoch || after.leaderEpoch < before.leaderEpoch)
-    return 'an epoch falls'
+    return 'an epoch decreased'
   if (after.leader !== before.leader && after.leaderEpoch === before.leaderEpoch)
     return 'two leaders in one epoch'
   return null

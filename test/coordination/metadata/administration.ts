@@ -1,9 +1,10 @@
 /**
- * One random history of a cluster's administration, all of it made of a seed: brokers that come, go, lose their disks and are
- * forgotten, operators that create, grow, move, delete and set, leaders that propose who is in sync, late and twice.
+ * Generates one random administration history from a seed.
  *
- * The real decisions make the image; a small model beside it knows which replica has all that was committed. At the end
- * everything heals, and every partition must lie where it was last asked to.
+ * Brokers start, stop, lose their disks and are unregistered. Operators create, grow, reassign, configure and
+ * delete topics. Leaders send delayed and duplicate AlterPartition requests. The real decisions build the
+ * image, and a model tracks which replicas have all committed records. At the end the cluster heals, and
+ * every partition must have its last requested assignment.
  */
 import { decideAlterPartition } from '../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideAlterPartitionReassignments } from '../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
@@ -22,7 +23,7 @@ import type { MetadataDecision } from '../../../src/coordination/metadata/decisi
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../src/coordination/metadata/image.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { Random } from '../random.ts'
-import { AdministrationChecks, type BrokerLife, keyOf, type Place } from './administration-checks.ts'
+import { AdministrationChecks, type BrokerState, keyOf, type PartitionRef } from './administration-checks.ts'
 import {
   applied,
   CLUSTER_ID,
@@ -39,12 +40,12 @@ const TOPICS = ['a', 'b.c', 'b_c', '__consumer_offsets']
 const FIRST_OFFSET = 100n
 const HEALING_ROUNDS = 40
 
-/** A leader's in-sync set on its way to the controller. */
+/** An AlterPartition request in flight. */
 interface Proposal {
-  readonly place: Place
+  readonly ref: PartitionRef
   readonly brokerId: number
   readonly brokerEpoch: bigint
-  readonly asked: Parameters<typeof decideAlterPartition>[1]['topics'][number]['partitions'][number]
+  readonly requested: Parameters<typeof decideAlterPartition>[1]['topics'][number]['partitions'][number]
 }
 
 export class Administration {
@@ -55,11 +56,11 @@ export class Administration {
   image: MetadataImage
   readonly #random: Random
   readonly #isTold: boolean
-  readonly #brokers = new Map<number, BrokerLife>()
+  readonly #brokers = new Map<number, BrokerState>()
   readonly #actions: readonly (readonly [weight: number, act: () => void])[]
   #underWay: Proposal[] = []
   #offset = FIRST_OFFSET
-  /** Brokers acknowledge what a power cut may take (`flush.messages`). */
+  /** Brokers acknowledge unsynced records (`flush.messages`). */
   readonly #relaxesFlushing: boolean
   #ids = 100_000
 
@@ -89,7 +90,7 @@ export class Administration {
     return [
       [10, () => this.#create()],
       [30, () => this.#propose()],
-      [40, () => this.#answer()],
+      [40, () => this.#deliverProposal()],
       [40, () => this.checks.commit(this.image)],
       [40, () => this.#beat(this.#broker())],
       [8, () => this.#start(this.#broker())],
@@ -117,7 +118,7 @@ export class Administration {
     ]
   }
 
-  /** The first problem, or null. */
+  /** Returns the first violation, or null. */
   run(steps: number): string | null {
     const sum = this.#actions.reduce((total, [weight]) => total + weight, 0)
     for (let step = 0; step < steps; step++) {
@@ -133,9 +134,9 @@ export class Administration {
     if (this.#isTold) this.lines.push(line)
   }
 
-  #broker(): BrokerLife {
+  #broker(): BrokerState {
     const broker = this.#brokers.get(1 + this.#random.below(BROKERS.length))
-    if (broker === undefined) throw new Error('there is such a broker')
+    if (broker === undefined) throw new Error('The broker must exist')
     return broker
   }
 
@@ -151,13 +152,13 @@ export class Administration {
     return reply
   }
 
-  #somePlace(): Place | undefined {
+  #somePlace(): PartitionRef | undefined {
     const topic = this.#random.pick([...this.image.topics.values()])
     if (topic === undefined) return undefined
     return { topicId: topic.id, name: topic.name, index: this.#random.below(topic.partitions.size) }
   }
 
-  #partition({ topicId, index }: Place): PartitionImage | undefined {
+  #partition({ topicId, index }: PartitionRef): PartitionImage | undefined {
     return this.image.topics.get(topicId)?.partitions.get(index)
   }
 
@@ -202,12 +203,12 @@ export class Administration {
     )
   }
 
-  #reassign(place: Place, replicas: number[] | null): number {
-    const partitions = [{ partitionIndex: place.index, replicas }]
-    const topics = [{ name: place.name, partitions }]
+  #reassign(ref: PartitionRef, replicas: number[] | null): number {
+    const partitions = [{ partitionIndex: ref.index, replicas }]
+    const topics = [{ name: ref.name, partitions }]
     const request = { timeoutMs: 0, allowReplicationFactorChange: true, topics }
     const reply = this.#commit(
-      `move ${place.name}-${place.index} to ${replicas?.join(' ') ?? 'where it was'}`,
+      `reassign ${ref.name}-${ref.index} to ${replicas?.join(' ') ?? 'its original replicas'}`,
       decideAlterPartitionReassignments(this.image, request, node),
       replicas === null,
     )
@@ -215,26 +216,26 @@ export class Administration {
   }
 
   #move(): void {
-    const place = this.#somePlace()
-    if (place === undefined) return
+    const ref = this.#somePlace()
+    if (ref === undefined) return
     const replicas = this.#someReplicas()
-    if (this.#reassign(place, replicas) === 0) this.checks.asked(place, replicas)
+    if (this.#reassign(ref, replicas) === 0) this.checks.requested(ref, replicas)
   }
 
   #cancel(): void {
-    const place = this.#somePlace()
-    if (place === undefined) return
-    const before = this.#partition(place)
-    if (this.#reassign(place, null) !== 0 || before === undefined) return
-    this.checks.asked(
-      place,
+    const ref = this.#somePlace()
+    if (ref === undefined) return
+    const before = this.#partition(ref)
+    if (this.#reassign(ref, null) !== 0 || before === undefined) return
+    this.checks.requested(
+      ref,
       before.replicas.filter((id) => !before.addingReplicas.includes(id)),
     )
   }
 
   #elect(electionType: number): void {
-    const place = this.#random.chance(0.3) ? undefined : this.#somePlace()
-    const topicPartitions = place === undefined ? null : [{ topic: place.name, partitions: [place.index] }]
+    const ref = this.#random.chance(0.3) ? undefined : this.#somePlace()
+    const topicPartitions = ref === undefined ? null : [{ topic: ref.name, partitions: [ref.index] }]
     const request = { electionType, topicPartitions, timeoutMs: 0 }
     this.#commit(`elect ${electionType}`, decideElectLeaders(this.image, request, node), electionType === 1)
   }
@@ -265,11 +266,11 @@ export class Administration {
     this.#commit(`eligible leaders ${maxVersionLevel}`, decideUpdateFeatures(this.image, request, context))
   }
 
-  #isRegistered({ id, epoch }: BrokerLife): boolean {
+  #isRegistered({ id, epoch }: BrokerState): boolean {
     return this.image.brokers.get(id)?.epoch === epoch
   }
 
-  #start(broker: BrokerLife): void {
+  #start(broker: BrokerState): void {
     if (broker.isUp) return
     broker.isUp = true
     broker.isLeaving = false
@@ -277,7 +278,7 @@ export class Administration {
     this.#register(broker)
   }
 
-  #register(broker: BrokerLife): void {
+  #register(broker: BrokerState): void {
     const { id } = broker
     const request = { ...registration(id, this.#ids++), logDirs: [uuid(broker.directory)] }
     const context = {
@@ -297,7 +298,7 @@ export class Administration {
     this.#commit(`register ${id}`, decision)
   }
 
-  #beat(broker: BrokerLife): void {
+  #beat(broker: BrokerState): void {
     const { id, epoch, isUp, isLeaving } = broker
     if (!isUp) return
     if (!this.#isRegistered(broker)) {
@@ -306,7 +307,7 @@ export class Administration {
     }
     const request = heartbeat(id, epoch, { shutDown: isLeaving })
     const reply = this.#commit(
-      `heartbeat ${id}${isLeaving ? ', leaving' : ''}`,
+      `heartbeat ${id}${isLeaving ? ', shutting down' : ''}`,
       decideBrokerHeartbeat(this.image, request, node),
     )
     if (reply.shouldShutDown !== true) return
@@ -314,29 +315,29 @@ export class Administration {
     broker.cleanEpoch = epoch
   }
 
-  #leave(broker: BrokerLife): void {
+  #leave(broker: BrokerState): void {
     broker.isLeaving = broker.isUp
   }
 
-  #kill(broker: BrokerLife): void {
+  #kill(broker: BrokerState): void {
     if (!broker.isUp) return
     const losesTail = this.#relaxesFlushing && this.#random.chance(0.5)
-    this.#say(`kill ${broker.id}${losesTail ? ', and it loses what was not synced' : ''}`)
+    this.#say(`kill ${broker.id}${losesTail ? ', losing unsynced records' : ''}`)
     broker.isUp = false
     this.checks.died(broker)
     if (losesTail) this.#lose(broker)
   }
 
-  #fence(broker: BrokerLife): void {
+  #fence(broker: BrokerState): void {
     if (!broker.isUp || this.#random.chance(0.3)) this.#silence(broker)
   }
 
-  #silence({ id, epoch }: BrokerLife): void {
+  #silence({ id, epoch }: BrokerState): void {
     const brokerEpoch = this.image.brokers.get(id)?.epoch ?? epoch
     this.#commit(`fence ${id}`, decideFenceBroker(this.image, { brokerId: id, brokerEpoch }, node))
   }
 
-  #loseDisk(broker: BrokerLife): void {
+  #loseDisk(broker: BrokerState): void {
     this.#kill(broker)
     this.#say(`${broker.id} loses its disk`)
     broker.directory = this.#ids++
@@ -344,35 +345,35 @@ export class Administration {
     this.#lose(broker)
   }
 
-  #lose(broker: BrokerLife): void {
+  #lose(broker: BrokerState): void {
     broker.hasLost = true
     this.checks.lost(broker)
   }
 
-  #forget({ id, isUp }: BrokerLife): void {
+  #forget({ id, isUp }: BrokerState): void {
     if (isUp) return
     this.#commit(`unregister ${id}`, decideUnregisterBroker(this.image, { brokerId: id }, node))
   }
 
-  #cordon(broker: BrokerLife): void {
+  #cordon(broker: BrokerState): void {
     if (!broker.isUp || !this.#isRegistered(broker)) return
     const cordonedLogDirs = this.#random.chance(0.5) ? [] : [uuid(broker.directory)]
     const request = { ...heartbeat(broker.id, broker.epoch), cordonedLogDirs }
     this.#commit(`cordon ${broker.id}`, decideBrokerHeartbeat(this.image, request, node))
   }
 
-  /** A leader lets somebody in, or goes on without somebody. */
+  /** A leader proposes to expand or shrink its ISR. */
   #propose(): void {
-    const place = this.#somePlace()
-    const partition = place === undefined ? undefined : this.#partition(place)
+    const ref = this.#somePlace()
+    const partition = ref === undefined ? undefined : this.#partition(ref)
     const leader = this.#brokers.get(partition?.leader ?? -1)
-    if (place === undefined || partition === undefined || leader === undefined) return
+    if (ref === undefined || partition === undefined || leader === undefined) return
     const others = partition.replicas.filter((id) => id !== leader.id)
     const outside = others.filter((id) => !partition.isr.includes(id) && this.#isThere(id))
     const joins = this.#random.chance(0.7) ? outside.slice(0, 1 + this.#random.below(2)) : []
     const leaves = joins.length > 0 ? [] : others.filter((id) => partition.isr.includes(id)).slice(0, 1)
     if (joins.length + leaves.length > 0)
-      this.#offer(place, partition, leader, [...partition.isr.filter((id) => !leaves.includes(id)), ...joins])
+      this.#offer(ref, partition, leader, [...partition.isr.filter((id) => !leaves.includes(id)), ...joins])
   }
 
   #isThere(id: number): boolean {
@@ -383,19 +384,19 @@ export class Administration {
     )
   }
 
-  #offer(place: Place, partition: PartitionImage, leader: BrokerLife, isr: readonly number[]): void {
-    if (!leader.isUp || !this.#isRegistered(leader) || !this.checks.proposes(place, partition, isr)) return
+  #offer(ref: PartitionRef, partition: PartitionImage, leader: BrokerState, isr: readonly number[]): void {
+    if (!leader.isUp || !this.#isRegistered(leader) || !this.checks.proposes(ref, partition, isr)) return
     const newIsrWithEpochs = isr.map((brokerId) => ({
       brokerId,
       brokerEpoch: this.image.brokers.get(brokerId)?.epoch ?? -1n,
     }))
     const { leaderEpoch, partitionEpoch } = partition
     this.#underWay.push({
-      place,
+      ref,
       brokerId: leader.id,
       brokerEpoch: leader.epoch,
-      asked: {
-        partitionIndex: place.index,
+      requested: {
+        partitionIndex: ref.index,
         leaderEpoch,
         partitionEpoch,
         newIsr: [],
@@ -405,28 +406,28 @@ export class Administration {
     })
   }
 
-  /** One of the proposals arrives, perhaps not for the last time. */
-  #answer(): void {
+  /** Delivers one proposal, which may be delivered again later. */
+  #deliverProposal(): void {
     const index = this.#random.below(this.#underWay.length)
     const proposal = this.#underWay[index]
     if (proposal === undefined) return
     if (this.#random.chance(0.8)) this.#underWay.splice(index, 1)
-    const { place, brokerId, brokerEpoch, asked } = proposal
-    const request = { brokerId, brokerEpoch, topics: [{ topicId: place.topicId, partitions: [asked] }] }
-    const members = asked.newIsrWithEpochs.map((member) => member.brokerId).join(' ')
+    const { ref, brokerId, brokerEpoch, requested } = proposal
+    const request = { brokerId, brokerEpoch, topics: [{ topicId: ref.topicId, partitions: [requested] }] }
+    const members = requested.newIsrWithEpochs.map((member) => member.brokerId).join(' ')
     const reply = this.#commit(
-      `${brokerId} proposes isr ${members} of ${place.name}-${place.index} at ${asked.partitionEpoch}`,
+      `${brokerId} proposes isr ${members} of ${ref.name}-${ref.index} at ${requested.partitionEpoch}`,
       decideAlterPartition(this.image, request, node),
     )
     const code = reply.errorCode || (reply.topics[0]?.partitions[0]?.errorCode ?? 0)
-    this.checks.answered(place, asked, code)
+    this.checks.answered(ref, requested, code)
   }
 
-  /** All brokers are there and all followers catch up: every partition comes to lie where it was last asked to. */
+  /** Restarts the brokers and lets all followers catch up. Every reassignment must then complete. */
   #heal(): string | null {
-    this.#say('everything heals')
+    this.#say('heal the cluster')
     this.#underWay = []
-    // Some may be dead for good.
+    // Some brokers stay down permanently.
     const gone = [...this.#brokers.values()].filter(() => this.#random.chance(0.2))
     for (const broker of this.#brokers.values()) {
       if (broker.isLeaving || gone.includes(broker)) this.#kill(broker)
@@ -446,26 +447,26 @@ export class Administration {
 
   #healTopic(topic: TopicImage): void {
     for (const [index] of topic.partitions) {
-      const place = { topicId: topic.id, name: topic.name, index }
-      this.checks.forgets(place)
-      const partition = this.#partition(place)
+      const ref = { topicId: topic.id, name: topic.name, index }
+      this.checks.forgets(ref)
+      const partition = this.#partition(ref)
       const leader = this.#brokers.get(partition?.leader ?? -1)
       if (partition === undefined || leader === undefined) {
-        // Nobody with the data is left: an operator gives it up.
+        // No replica with the data is left, so an operator accepts the loss.
         const topicPartitions = [{ topic: topic.name, partitions: [index] }]
         const request = { electionType: 1, topicPartitions, timeoutMs: 0 }
-        this.#commit('elect anybody', decideElectLeaders(this.image, request, node), true)
+        this.#commit('unclean election', decideElectLeaders(this.image, request, node), true)
         continue
       }
       const alive = partition.replicas.filter((id) => partition.isr.includes(id) || this.#isThere(id))
       if (alive.length === partition.isr.length) continue
-      this.#offer(place, partition, leader, alive)
-      while (this.#underWay.length > 0) this.#answer()
+      this.#offer(ref, partition, leader, alive)
+      while (this.#underWay.length > 0) this.#deliverProposal()
     }
   }
 }
 
-/** What has changed, in words. */
+/** Describes the changes between two images. */
 function describe(before: MetadataImage, after: MetadataImage): string {
   if (before === after) return 'nothing'
   const changes: string[] = []

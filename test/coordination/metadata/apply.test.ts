@@ -1,4 +1,4 @@
-/** The image's only writer: what each record does, what does not fit, transactions, deltas, and rebuilding from a snapshot. */
+/** The effect of each record type, invalid records, transactions, deltas and snapshots. */
 import { describe, expect, it } from 'vitest'
 import { apply } from '../../../src/coordination/metadata/apply.ts'
 import { isEmptyDelta } from '../../../src/coordination/metadata/delta.ts'
@@ -60,7 +60,7 @@ function reasonOf(image: MetadataImage, ...records: MetadataRecord[]): string | 
 }
 
 describe('apply, topics and partitions', () => {
-  it('makes, changes and removes a topic with its settings', () => {
+  it('creates, changes and deletes a topic with its configs', () => {
     const made = fitting(emptyImage, [topicRecord, partition(0), partition(1)])
     expect(made.delta.topicsCreated.map(({ name }) => name)).toEqual(['t'])
     expect(made.delta.partitionsChanged.map((change) => [change.partition, change.before])).toEqual([
@@ -83,7 +83,7 @@ describe('apply, topics and partitions', () => {
     expect(plain(gone.image)).toEqual(plain(emptyImage))
   })
 
-  it('bumps the leader epoch only with the leader, the partition epoch always', () => {
+  it('bumps the leader epoch only on a leader change, and the partition epoch always', () => {
     const image = applied(emptyImage, [topicRecord, partition(0)])
     const shrunk = applied(image, [changed({ isr: [1] })])
     expect(shrunk.topics.get(uuid(7))?.partitions.get(0)).toMatchObject({
@@ -103,7 +103,7 @@ describe('apply, topics and partitions', () => {
     expect(again.topics.get(uuid(7))?.partitions.get(0)?.leaderEpoch).toBe(5)
   })
 
-  it('forgets eligible leaders of one topic or of all', () => {
+  it('clears the ELR of one topic or of all topics', () => {
     const image = applied(emptyImage, [topicRecord, partition(0)])
     for (const topicName of ['t', '']) {
       const cleared = applied(image, [{ type: 'ClearElrRecord', value: { topicName } }])
@@ -113,27 +113,27 @@ describe('apply, topics and partitions', () => {
       })
     }
     expect(reasonOf(image, { type: 'ClearElrRecord', value: { topicName: 'x' } })).toBe(
-      'topic x is not there',
+      'topic x does not exist',
     )
   })
 
-  it('refuses records that do not fit, and then nothing has happened', () => {
+  it('rejects inconsistent records without applying any', () => {
     const image = applied(emptyImage, [topicRecord, partition(0)])
-    expect(reasonOf(image, topicRecord)).toContain('is taken')
+    expect(reasonOf(image, topicRecord)).toContain('already exists')
     expect(reasonOf(image, { type: 'TopicRecord', value: { name: 't', topicId: uuid(8) } })).toBe(
-      'topic t exists',
+      'topic t already exists',
     )
-    expect(reasonOf(emptyImage, partition(0))).toContain('is not there')
-    expect(reasonOf(emptyImage, changed({}))).toContain('is not there')
+    expect(reasonOf(emptyImage, partition(0))).toContain('does not exist')
+    expect(reasonOf(emptyImage, changed({}))).toContain('does not exist')
     expect(reasonOf(emptyImage, { type: 'RemoveTopicRecord', value: { topicId: uuid(7) } })).toContain(
-      'is not there',
+      'does not exist',
     )
     const outcome = apply(emptyImage, [topicRecord, partition(0), topicRecord])
     expect(outcome).toMatchObject({ ok: false, problem: { index: 2, type: 'TopicRecord' } })
     expect(topicByName(emptyImage, 't')).toBeUndefined()
   })
 
-  it('shares what did not change', () => {
+  it('shares unchanged parts with the previous image', () => {
     const image = withTopic(withTopic(cluster(null), 'a'), 'b')
     const next = withTopic(image, 'c')
     expect(topicByName(next, 'a')).toBe(topicByName(image, 'a'))
@@ -142,7 +142,7 @@ describe('apply, topics and partitions', () => {
 })
 
 describe('apply, brokers', () => {
-  it('refuses what was said about another life of a broker', () => {
+  it('rejects a record with a different broker epoch', () => {
     const image = cluster(null)
     expect(reasonOf(image, { type: 'FenceBrokerRecord', value: { id: 1, epoch: 99n } })).toContain(
       'has epoch 1',
@@ -184,7 +184,7 @@ describe('apply, brokers', () => {
     })
   })
 
-  it('trap 16: never takes producer ids back', () => {
+  it('never lowers the next producer id', () => {
     const record = (nextProducerId: bigint): MetadataRecord => ({
       type: 'ProducerIdsRecord',
       value: { brokerId: 1, brokerEpoch: 1n, nextProducerId },
@@ -195,8 +195,8 @@ describe('apply, brokers', () => {
   })
 })
 
-describe('apply, settings and security', () => {
-  it('keeps each and removes each', () => {
+describe('apply, configs and security', () => {
+  it('adds and removes each kind of entry', () => {
     const scram = {
       name: 'u',
       mechanism: 1,
@@ -260,7 +260,7 @@ describe('apply, settings and security', () => {
     expect(plain(gone)).toEqual(plain(emptyImage))
   })
 
-  it('says nothing of what changed and changed back', () => {
+  it('omits a reverted change from the delta', () => {
     const config = (value: string | null): MetadataRecord => ({
       type: 'ConfigRecord',
       value: { resourceType: 2, resourceName: 't', name: 'a', value },
@@ -275,7 +275,7 @@ describe('apply, transactions (KIP-868)', () => {
   const end: MetadataRecord = { type: 'EndTransactionRecord', value: {} }
   const abort: MetadataRecord = { type: 'AbortTransactionRecord', value: { reason: null } }
 
-  it('shows nothing before the end, over several calls', () => {
+  it('applies nothing before the transaction ends, across calls', () => {
     const open = fitting(emptyImage, [begin, topicRecord])
     expect(isEmptyDelta(open.delta)).toBe(true)
     const more = fitting(open.image, [partition(0)])
@@ -286,20 +286,20 @@ describe('apply, transactions (KIP-868)', () => {
     expect(done.image.openTransaction).toBeNull()
   })
 
-  it('drops what was aborted', () => {
+  it('discards an aborted transaction', () => {
     expect(plain(applied(emptyImage, [begin, topicRecord, abort]))).toEqual(plain(emptyImage))
   })
 
-  it('refuses transactions that do not pair', () => {
+  it('rejects unmatched transaction markers', () => {
     expect(reasonOf(emptyImage, end)).toBe('no transaction is open')
     expect(reasonOf(emptyImage, abort)).toBe('no transaction is open')
-    expect(reasonOf(emptyImage, begin, begin)).toBe('a transaction is open already')
-    expect(reasonOf(emptyImage, begin, partition(0), end)).toContain('PartitionRecord in it')
+    expect(reasonOf(emptyImage, begin, begin)).toBe('a transaction is already open')
+    expect(reasonOf(emptyImage, begin, partition(0), end)).toContain('PartitionRecord in the transaction')
   })
 })
 
 describe('snapshotRecords', () => {
-  it('rebuilds an image of everything', () => {
+  it('rebuilds an image with every kind of entry', () => {
     let image = withTopic(withTopic(cluster('a', null), 'x.y', { configs: { 'retention.ms': '5' } }), 'z', {
       partitions: 40,
     })

@@ -1,4 +1,4 @@
-/** Whom the controller believes to be alive: heartbeats, silence, hints and what probes find. */
+/** Broker sessions: heartbeats, timeouts, disconnects and probes. */
 import { describe, expect, it } from 'vitest'
 import { BrokerSessions } from '../../../src/coordination/metadata/broker-sessions.ts'
 
@@ -11,7 +11,7 @@ function sessions(): BrokerSessions {
 }
 
 describe('a broker session', () => {
-  it('lasts its whole time-out, and ends once', () => {
+  it('expires once, after the full timeout', () => {
     const machine = sessions()
     expect(machine.nextEndMs).toBe(1_000)
     expect(machine.receive({ type: 'tick', nowMs: 1_000 })).toEqual([])
@@ -21,7 +21,7 @@ describe('a broker session', () => {
     expect(machine.nextEndMs).toBeNull()
   })
 
-  it('is renewed by heartbeats of this life, not by older ones', () => {
+  it('is renewed only by heartbeats of the current incarnation', () => {
     const machine = sessions()
     machine.receive({ type: 'heard', life: { brokerId: 1, brokerEpoch: 20n }, nowMs: 500 })
     machine.receive({ type: 'heard', life: one, nowMs: 1_400 })
@@ -30,14 +30,14 @@ describe('a broker session', () => {
     ])
   })
 
-  it('is not ended by a hint: the broker is looked for', () => {
+  it('triggers a probe on a disconnect, and stays alive', () => {
     const machine = sessions()
     expect(machine.receive({ type: 'hinted', brokerId: 1 })).toEqual([{ type: 'probe', life: one }])
     expect(machine.receive({ type: 'hinted', brokerId: 7 })).toEqual([])
     expect(machine.isLive(1)).toBe(true)
   })
 
-  it('ends when nobody is there, unless another life has come meanwhile', () => {
+  it('ends when the probe is refused, unless the broker has registered again', () => {
     const machine = sessions()
     machine.receive({ type: 'heard', life: { brokerId: 1, brokerEpoch: 20n }, nowMs: 10 })
     expect(machine.receive({ type: 'nobody-there', life: one })).toEqual([])
@@ -45,7 +45,7 @@ describe('a broker session', () => {
     expect(machine.receive({ type: 'nobody-there', life: gone })).toEqual([{ type: 'fence', life: gone }])
   })
 
-  it('may be assumed at first, which bars no other process of that broker', () => {
+  it('does not block a new incarnation while it is only assumed', () => {
     const machine = new BrokerSessions(1_000)
     machine.receive({ type: 'assumed', life: one, nowMs: 0 })
     expect(machine.isLive(1)).toBe(false)
@@ -55,7 +55,7 @@ describe('a broker session', () => {
     expect(machine.isLive(1)).toBe(true)
   })
 
-  it('is over for a broker that left', () => {
+  it('is dropped when the broker leaves', () => {
     const machine = sessions()
     machine.receive({ type: 'left', brokerId: 1 })
     expect(machine.receive({ type: 'tick', nowMs: 5_000 })).toEqual([])

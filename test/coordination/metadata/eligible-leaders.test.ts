@@ -1,4 +1,4 @@
-/** Eligible leader replicas (KIP-966) told as histories of a cluster: who dies, who comes back, who leads then. */
+/** Eligible leader replicas (KIP-966): which broker leads after each sequence of failures and restarts. */
 import { describe, expect, it } from 'vitest'
 import { decideAlterPartition } from '../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide/broker-heartbeat.ts'
@@ -26,7 +26,7 @@ interface ReturnOptions {
   readonly newDisk?: boolean
 }
 
-/** Three brokers with one partition of three replicas, and what happens to them. */
+/** Three brokers that host one partition with three replicas. */
 class History {
   image: MetadataImage
   #next = 100
@@ -35,7 +35,7 @@ class History {
     this.image = withTopic(image, 't', { assignments: [[1, 2, 3]], configs })
   }
 
-  /** Leader, ISR, eligible and last-known replicas; `!` where the data was recovered uncleanly. */
+  /** The leader, ISR, ELR and last known ELR. `!` marks an unclean recovery. */
   get state(): string {
     const partition = topicByName(this.image, 't')?.partitions.get(0)
     if (partition === undefined) throw new Error('no partition')
@@ -56,7 +56,7 @@ class History {
     return this.state
   }
 
-  /** Another process of the broker registers. */
+  /** Registers a new incarnation of the broker. */
   register(broker: number, { clean = false, relaxed = false, newDisk = false }: ReturnOptions = {}): string {
     const nextOffset = BigInt(this.#next++)
     const request = {
@@ -83,14 +83,14 @@ class History {
     return this.state
   }
 
-  /** The broker wants to stop, and is told whether it may. */
+  /** Sends a heartbeat that requests a controlled shutdown. */
   leave(broker: number): string {
     const beat = heartbeat(broker, this.#epoch(broker), { shutDown: true })
     this.image = applied(this.image, decideBrokerHeartbeat(this.image, beat, node).records)
     return this.state
   }
 
-  /** The leader tells who is in sync. */
+  /** The leader proposes an ISR. */
   inSync(isr: readonly number[], lost: readonly number[] = []): string {
     const topic = topicByName(this.image, 't')
     const partition = topic?.partitions.get(0)
@@ -137,7 +137,7 @@ class History {
 
 const MIN_2 = { 'min.insync.replicas': '2' }
 
-describe('all three killed at once', () => {
+describe('all three brokers killed at once', () => {
   const orders = [
     [1, 2, 3],
     [1, 3, 2],
@@ -148,7 +148,7 @@ describe('all three killed at once', () => {
   ]
 
   it.each(orders)(
-    'back as %i, %i, %i: somebody with the data leads, and nobody is a recovery',
+    'restarting %i, %i, %i elects a replica with the data, without unclean recovery',
     (...order) => {
       for (const min of ['1', '2', '3']) {
         const cut = new History({ 'min.insync.replicas': min })
@@ -161,19 +161,19 @@ describe('all three killed at once', () => {
     },
   )
 
-  it.each(orders)('fenced one after the other, then back as %i, %i, %i', (...order) => {
+  it.each(orders)('fenced one by one, then restarted as %i, %i, %i', (...order) => {
     const cut = new History(MIN_2)
     expect(cut.fence(1, 2, 3)).toBe('-1 [] elr [2,3] last [3]')
     const leaders = order.map((broker) => {
       cut.register(broker)
       return cut.unfence(broker)[0]
     })
-    // Broker 1 left while the ISR was large enough, so that others may have more: it alone leads nothing.
+    // Broker 1 left while the ISR could still commit, so it may lack records and cannot lead alone.
     expect(leaders[0]).toBe(order[0] === 1 ? '-' : String(order[0]))
     expect(leaders[1]).not.toBe('-')
   })
 
-  it('leads again as soon as one of two that were enough is back, where Kafka waits for the last', () => {
+  it('elects a leader when one of the last two ISR members returns, whereas Kafka waits for the last', () => {
     const cut = new History(MIN_2)
     expect(cut.register(2)).toBe('1 [1,3] elr [] last []')
     expect(cut.fence(1)).toBe('3 [3] elr [1] last []')
@@ -185,8 +185,8 @@ describe('all three killed at once', () => {
   })
 })
 
-describe('who was eligible when another one was elected', () => {
-  it('lacks what that one alone commits after an unclean election', () => {
+describe('an ELR member after another replica is elected', () => {
+  it('loses eligibility after an unclean election', () => {
     const history = new History({ 'unclean.leader.election.enable': 'true' })
     expect(history.fence(1, 2, 3)).toBe('-1 [] elr [3] last [3]')
     expect(history.unfence(2)).toBe('2! [2] elr [] last []')
@@ -195,7 +195,7 @@ describe('who was eligible when another one was elected', () => {
     expect(history.unfence(3)).toBe('-1! [] elr [2] last [2]')
   })
 
-  it('lacks it too where fewer must be in sync since all of them died', () => {
+  it('loses eligibility if the min ISR was lowered during the outage', () => {
     const history = new History(MIN_2)
     expect(history.fence(1, 2, 3)).toBe('-1 [] elr [2,3] last [3]')
     expect(history.set(2, 't', 'min.insync.replicas', '1')).toBe('-1 [] elr [2,3] last [3]')
@@ -205,8 +205,8 @@ describe('who was eligible when another one was elected', () => {
   })
 })
 
-describe('an unclean stop', () => {
-  it('costs nothing where records were synced before they were acknowledged', () => {
+describe('an unclean shutdown', () => {
+  it('keeps eligibility if records are synced before they are acknowledged', () => {
     const history = new History(MIN_2)
     history.fence(1, 2)
     expect(history.register(2)).toBe('3 [3] elr [2] last []')
@@ -216,7 +216,7 @@ describe('an unclean stop', () => {
     ['the topic', (history: History) => history.set(2, 't', 'flush.messages', '1000')],
     ['the broker', (history: History) => history.set(4, '2', 'log.flush.interval.ms', '1000')],
     ['the cluster', (history: History) => history.set(4, '', 'log.flush.interval.messages', '1000')],
-  ])('makes nobody eligible where %s relaxes flushing, as with Kafka', (_, relax) => {
+  ])('removes eligibility if %s relaxes flushing, as in Kafka', (_, relax) => {
     const history = new History(MIN_2)
     relax(history)
     history.fence(1, 2)
@@ -224,14 +224,14 @@ describe('an unclean stop', () => {
     expect(history.register(2)).toBe('3 [3] elr [] last []')
   })
 
-  it("makes nobody eligible where the broker's file relaxes flushing; a clean one does", () => {
+  it('removes eligibility if a static config relaxes flushing, unlike a clean shutdown', () => {
     const history = new History(MIN_2)
     history.fence(1, 2)
     expect(history.register(2, { clean: true, relaxed: true })).toBe('3 [3] elr [2] last []')
     expect(history.register(2, { relaxed: true })).toBe('3 [3] elr [] last []')
   })
 
-  it('of all, with relaxed flushing, is recovered by who led last, and recorded so', () => {
+  it('of all brokers with relaxed flushing elects the last known leader as an unclean recovery', () => {
     const history = new History({ ...MIN_2, 'flush.ms': '1000' })
     history.fence(1, 2, 3)
     for (const broker of [1, 2, 3]) history.register(broker)
@@ -241,8 +241,8 @@ describe('an unclean stop', () => {
   })
 })
 
-describe('settings that decide who may lead', () => {
-  it('cost the same for one topic, however many there are', () => {
+describe('election configs', () => {
+  it('take constant time per topic, regardless of the topic count', () => {
     let image = cluster(null, null, null)
     for (let n = 0; n < 5_000; n++) image = withTopic(image, `topic-${n}`, { factor: 3 })
     const configs = [{ name: 'min.insync.replicas', configOperation: 0, value: '2' }]
@@ -251,7 +251,7 @@ describe('settings that decide who may lead', () => {
       const resources = [{ resourceType: 2, resourceName: `topic-${n}`, configs }]
       decideIncrementalAlterConfigs(image, { resources, validateOnly: false }, node)
     }
-    // Measured 0.02 s; where each looks at all topics it takes some seconds.
+    // Measured 0.02 s. Scanning all topics for each change takes several seconds.
     expect(performance.now() - started).toBeLessThan(1_000)
   })
 })
@@ -260,7 +260,7 @@ describe('unclean elections', () => {
   it.each([
     ['the topic', 2, 't'],
     ['the cluster', 4, ''],
-  ])('come about as soon as %s allows them, where nobody leads and somebody is there', (_, type, name) => {
+  ])('run as soon as %s enables them, if a leaderless partition has an active replica', (_, type, name) => {
     const history = new History({})
     history.fence(1, 2, 3)
     expect(history.unfence(2)).toBe('-1 [] elr [3] last [3]')
@@ -268,8 +268,8 @@ describe('unclean elections', () => {
   })
 })
 
-describe('a new disk', () => {
-  it('is never eligible, and never overrules those that were out of sync', () => {
+describe('a replaced disk', () => {
+  it('is never eligible, and never wins over out-of-sync replicas', () => {
     const history = new History(MIN_2)
     history.fence(1, 2, 3)
     expect(history.register(3, { newDisk: true })).toBe('-1 [] elr [2] last []')
@@ -278,7 +278,7 @@ describe('a new disk', () => {
     expect(history.unfence(2)).toBe('2 [2] elr [] last []')
   })
 
-  it('is not eligible either when it comes while the last leader is about to stop', () => {
+  it("is not eligible if it registers during the last leader's controlled shutdown", () => {
     const history = new History(MIN_2, cluster(null, null, null, null))
     expect(history.fence(3, 2)).toBe('1 [1] elr [2] last []')
     expect(history.leave(1)).toBe('1 [1] elr [2] last []')
@@ -289,7 +289,7 @@ describe('a new disk', () => {
 })
 
 describe('a follower that lost its log', () => {
-  it('is not eligible, whether it was in sync or not any more', () => {
+  it('is not eligible, whether or not it was in the ISR', () => {
     const history = new History(MIN_2)
     history.fence(3)
     expect(history.inSync([1], [2])).toBe('1 [1] elr [] last []')
@@ -300,16 +300,16 @@ describe('a follower that lost its log', () => {
   })
 })
 
-describe('a leader that gives up', () => {
-  it('is not eligible: its log is damaged', () => {
+describe('a leader that resigns', () => {
+  it('is not eligible, because its log is corrupt', () => {
     const history = new History(MIN_2)
     history.fence(3)
     expect(history.inSync([2])).toBe('2 [2] elr [] last []')
   })
 })
 
-describe('the feature', () => {
-  it('gives the cluster a min.insync.replicas of its own, and takes those of brokers away', () => {
+describe('the ELR feature', () => {
+  it('sets a cluster-level min.insync.replicas and deletes the broker-level ones', () => {
     const history = new History({}, withoutEligible(cluster(null, null, null)))
     const cleared = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: null }
     history.image = applied(history.image, [{ type: 'ConfigRecord', value: cleared }])
@@ -322,7 +322,7 @@ describe('the feature', () => {
     expect([...configsOf(history.image, { type: 4, name: '2' })]).toEqual([])
   })
 
-  it('forgets who was eligible when it is taken back', () => {
+  it('clears the ELR when it is disabled', () => {
     const history = new History(MIN_2)
     expect(history.fence(1, 2)).toBe('3 [3] elr [2] last []')
     expect(history.level(0).at(-1)).toEqual({ name: 'eligible.leader.replicas.version', featureLevel: 0 })
@@ -330,7 +330,7 @@ describe('the feature', () => {
     expect(history.fence(3)).toBe('-1 [3] elr [] last []')
   })
 
-  it('tells leaders so, who would else wait for ever for news of a replica that they want to be forgotten', () => {
+  it('writes a record per cleared partition, so that leaders stop waiting for the ELR to change', () => {
     const history = new History(MIN_2)
     history.fence(1, 2)
     const partition = () => topicByName(history.image, 't')?.partitions.get(0)
@@ -351,7 +351,7 @@ describe('the feature', () => {
     expect(leader.leads).toBe(true)
   })
 
-  it('leaves those in sync who were eligible where nobody leads, or nobody ever would', () => {
+  it('turns the ELR of a leaderless partition into its ISR when it is disabled', () => {
     const history = new History(MIN_2)
     expect(history.fence(1, 2, 3)).toBe('-1 [] elr [2,3] last [3]')
     history.level(0)
@@ -366,7 +366,7 @@ describe('the feature', () => {
     expect(relaxed.unfence(3)).toBe('3 [3] elr [] last []')
   })
 
-  it('is taken back without making a leader of an empty disk, where another one still has everything', () => {
+  it('does not elect an empty disk over a complete replica when it is disabled', () => {
     const history = new History(MIN_2)
     history.fence(1, 2, 3)
     history.level(0)
@@ -375,7 +375,7 @@ describe('the feature', () => {
     expect(history.unfence(3)).toBe('3 [3] elr [] last []')
   })
 
-  it('forgets who lacks what is committed where several settings together let fewer be in sync', () => {
+  it('clears stale ELR members if several config changes together lower the min ISR', () => {
     const history = new History(MIN_2)
     history.set(4, '', 'min.insync.replicas', '2')
     expect(history.fence(3, 2)).toBe('1 [1] elr [2] last []')
@@ -390,7 +390,7 @@ describe('the feature', () => {
     expect(history.state).toBe('1 [1] elr [] last []')
   })
 
-  it('forgets only who lacks what is committed once fewer must be in sync', () => {
+  it('clears the ELR only where the lower min ISR lets the ISR commit', () => {
     const history = new History({ 'min.insync.replicas': '3' })
     expect(history.fence(3)).toBe('1 [1,2] elr [3] last []')
     expect(history.set(2, 't', 'min.insync.replicas', '2')).toBe('1 [1,2] elr [] last []')

@@ -1,4 +1,4 @@
-/** Random commands: replaying their records, at once or from a snapshot, gives the image that live deciding had. */
+/** For random commands, replaying the log or a snapshot rebuilds the controller's image. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decideAllocateProducerIds } from '../../../src/coordination/metadata/decide/allocate-producer-ids.ts'
@@ -71,7 +71,7 @@ function recordsOf(image: MetadataImage, command: Command, offset: bigint): read
   }
 }
 
-describe('histories of commands', () => {
+describe('random command sequences', () => {
   it('rebuild the same image from the log, and from a snapshot', () => {
     const command = fc.tuple(
       fc.nat(8),
@@ -104,13 +104,13 @@ describe('histories of commands', () => {
     )
   })
 
-  it('stays cheap when ten thousand topics are created one by one', () => {
+  it('creates 10,000 topics one by one quickly', () => {
     let image = cluster(null, null, null)
     const started = performance.now()
     for (let n = 0; n < 10_000; n++) image = withTopic(image, `topic-${n}`, { factor: 3 })
     const elapsedMs = performance.now() - started
     expect(image.topics.size).toBe(10_000)
-    // Measured 0.4 s; an image copied whole for each topic takes minutes.
+    // Measured 0.4 s. Copying the whole image for each topic takes minutes.
     expect(elapsedMs).toBeLessThan(10_000)
   })
 })

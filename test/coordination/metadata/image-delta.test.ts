@@ -32,7 +32,7 @@ const partition = (topicId: string, partitionId: number, leader = 1): MetadataRe
   },
 })
 
-/** Its second replica leads, with another ISR where one is given. */
+/** Makes the second replica the leader, and optionally changes the ISR. */
 const change = (topicId: string, partitionId: number, isr: readonly number[] | null): MetadataRecord => ({
   type: 'PartitionChangeRecord',
   value: {
@@ -91,11 +91,11 @@ function appliedTo(
   return result
 }
 
-/** The same image from its own records: equal, and no object of it the same. */
+/** An equal image that shares no objects with the original. */
 const rebuilt = (image: MetadataImage): MetadataImage =>
   appliedTo(emptyImage, [...snapshotRecords(image)]).image
 
-/** In an order that does not tell how it was made. */
+/** Sorts the delta, so that the comparison ignores order. */
 function sorted(delta: MetadataDelta): unknown {
   const byText = (a: unknown, b: unknown): number => (text(a) < text(b) ? -1 : 1)
   const text = (value: unknown): string =>
@@ -123,35 +123,35 @@ const base = appliedTo(emptyImage, [
 ]).image
 
 describe('the delta between two images', () => {
-  it('is empty between equal ones, however each was made', () => {
+  it('is empty for structurally equal images', () => {
     expect(isEmptyDelta(deltaBetween(base, base))).toBe(true)
     expect(isEmptyDelta(deltaBetween(base, rebuilt(base)))).toBe(true)
     expect(isEmptyDelta(deltaBetween(emptyImage, emptyImage))).toBe(true)
   })
 
-  it('tells everything to who has nothing', () => {
+  it('lists everything when the first image is empty', () => {
     expect(sorted(deltaBetween(emptyImage, base))).toEqual(
       sorted(appliedTo(emptyImage, [...snapshotRecords(base)]).delta),
     )
   })
 
   const changes: readonly (readonly [string, readonly MetadataRecord[]])[] = [
-    ['a topic that came', [topic('c', ID('c')), partition(ID('c'), 0)]],
-    ['a topic that went', [{ type: 'RemoveTopicRecord', value: { topicId: ID('a') } }]],
+    ['a created topic', [topic('c', ID('c')), partition(ID('c'), 0)]],
+    ['a deleted topic', [{ type: 'RemoveTopicRecord', value: { topicId: ID('a') } }]],
     [
-      'a topic that was made anew under its name',
+      'a recreated topic',
       [
         { type: 'RemoveTopicRecord', value: { topicId: ID('a') } },
         topic('a', ID('z')),
         partition(ID('z'), 0),
       ],
     ],
-    ['a partition that came', [partition(ID('b'), 1)]],
-    ['a leader that changed', [change(ID('a'), 1, null)]],
-    ['an ISR that shrank', [change(ID('b'), 0, [2])]],
+    ['an added partition', [partition(ID('b'), 1)]],
+    ['a leader change', [change(ID('a'), 1, null)]],
+    ['an ISR shrink', [change(ID('b'), 0, [2])]],
     ['configs', [config('a', null), config('b', '3'), config('c', '4')]],
-    ['a broker that was fenced', [{ type: 'FenceBrokerRecord', value: { id: 1, epoch: 5n } }]],
-    ['a broker that came', [broker(3, 9n)]],
+    ['a fenced broker', [{ type: 'FenceBrokerRecord', value: { id: 1, epoch: 5n } }]],
+    ['a new broker', [broker(3, 9n)]],
     ['a feature', [feature('group.version', 1)]],
     ['producer ids', [producerIds(2_000n)]],
     [
@@ -170,11 +170,11 @@ describe('the delta between two images', () => {
     ],
   ]
 
-  it.each(changes)('tells of %s what the records told', (_what, records) => {
+  it.each(changes)('matches the incremental delta for %s', (_what, records) => {
     const { image, delta } = appliedTo(base, records)
     expect(isEmptyDelta(delta)).toBe(false)
     expect(sorted(deltaBetween(base, image))).toEqual(sorted(delta))
-    // A snapshot shares no object with what it replaces.
+    // A loaded snapshot shares no objects with the image that it replaces.
     expect(sorted(deltaBetween(base, rebuilt(image)))).toEqual(sorted(delta))
   })
 })

@@ -1,4 +1,4 @@
-/** What becomes of one partition: elections of every kind, eligible leaders, moves of replicas. */
+/** Planning the change to one partition: elections, the ELR and reassignments. */
 import { describe, expect, it } from 'vitest'
 import type { PartitionImage } from '../../../src/coordination/metadata/image.ts'
 import {
@@ -42,7 +42,7 @@ function facts(
   }
 }
 
-/** The fields that the record changes; null without a record. */
+/** Returns the fields that the record changes, or null if there is no record. */
 function changes(before: PartitionImage, target: PartitionTarget, with_: ChangeFacts) {
   const record = changePartition(uuid(7), 4, before, target, with_)
   if (record === null) return null
@@ -60,12 +60,12 @@ function changes(before: PartitionImage, target: PartitionTarget, with_: ChangeF
 }
 
 describe('elections', () => {
-  it('leave a leader that may lead where it is', () => {
+  it('keep a valid leader', () => {
     expect(changes(partition({ leader: 2 }), {}, facts([1, 2, 3]))).toBeNull()
     expect(changes(partition(), { isr: [1, 2] }, facts([1, 2]))).toEqual({ isr: [1, 2] })
   })
 
-  it('go to the first in-sync replica in the order of preference', () => {
+  it('choose the first ISR member in assignment order', () => {
     expect(changes(partition({ isr: [3, 2, 1] }), { isr: [3, 2] }, facts([2, 3]))).toEqual({
       isr: [3, 2],
       leader: 2,
@@ -73,32 +73,32 @@ describe('elections', () => {
     expect(changes(partition(), { isr: [3] }, facts([2, 3]))).toEqual({ isr: [3], leader: 3 })
   })
 
-  it('never make a leader of a replica that is not in sync', () => {
+  it('never choose an out-of-sync replica by default', () => {
     expect(changes(partition({ isr: [1] }), { isr: [1] }, facts([2, 3]))).toEqual({ leader: -1 })
     expect(changes(partition({ isr: [1], leader: -1 }), {}, facts([2, 3]))).toBeNull()
     expect(changes(partition({ isr: [1], leader: -1 }), {}, facts([1, 2, 3]))).toEqual({ leader: 1 })
   })
 
-  it('take anybody active where the topic allows it, and say so', () => {
+  it('choose any active replica if unclean election is allowed, and set RECOVERING', () => {
     const unclean = changes(partition({ isr: [1], leader: -1 }), {}, facts([2, 3], 'unclean'))
     expect(unclean).toEqual({ leader: 2, isr: [2], leaderRecoveryState: 1 })
     expect(changes(partition({ isr: [1], leader: -1 }), {}, facts([1, 2], 'unclean'))).toEqual({ leader: 1 })
   })
 
-  it('trust nobody any more whose records an unclean one gives up', () => {
+  it('clear the ELR after an unclean election', () => {
     const lost = partition({ isr: [], eligibleLeaderReplicas: [1], leader: -1 })
     const change = changes(lost, {}, facts([2, 3], 'unclean', { keepsEligible: true }))
     expect(change).toEqual({ leader: 2, isr: [2], leaderRecoveryState: 1, eligibleLeaderReplicas: [] })
   })
 
-  it('bring the preferred leader back only when it is in sync', () => {
+  it('choose the preferred leader only if it is in the ISR', () => {
     expect(changes(partition({ leader: 2 }), {}, facts([1, 2, 3], 'preferred'))).toEqual({ leader: 1 })
     expect(changes(partition({ leader: 2, isr: [2, 3] }), {}, facts([1, 2, 3], 'preferred'))).toBeNull()
     expect(changes(partition({ leader: 2 }), {}, facts([2, 3], 'preferred'))).toBeNull()
   })
 
-  it('give a leader of another life another epoch', () => {
-    expect(changes(partition(), {}, facts([1, 2, 3], 'online', { renewsLeader: true }))).toEqual({
+  it('bump the leader epoch for a restarted leader', () => {
+    expect(changes(partition(), {}, facts([1, 2, 3], 'online', { bumpsLeaderEpoch: true }))).toEqual({
       leader: 1,
     })
   })
@@ -108,7 +108,7 @@ describe('eligible leader replicas (KIP-966)', () => {
   const kept = (active: readonly number[], change: Partial<ChangeFacts> = {}): ChangeFacts =>
     facts(active, 'online', { keepsEligible: true, ...change })
 
-  it('are those that leave an ISR that is too small', () => {
+  it('gain the replicas that leave an ISR below the minimum', () => {
     expect(changes(partition(), { isr: [1, 2] }, kept([1, 2]))).toEqual({ isr: [1, 2] })
     expect(changes(partition({ isr: [1, 2] }), { isr: [1] }, kept([1]))).toEqual({
       isr: [1],
@@ -116,7 +116,7 @@ describe('eligible leader replicas (KIP-966)', () => {
     })
   })
 
-  it('are forgotten when the ISR is large enough again', () => {
+  it('are cleared when the ISR reaches the minimum', () => {
     const small = partition({ isr: [1], eligibleLeaderReplicas: [2], lastKnownEligibleLeaderReplicas: [3] })
     expect(changes(small, { isr: [1, 3] }, kept([1, 3]))).toEqual({
       isr: [1, 3],
@@ -125,13 +125,13 @@ describe('eligible leader replicas (KIP-966)', () => {
     })
   })
 
-  it('are none as long as those that were there before a move are enough', () => {
+  it('stay empty during a reassignment while the original replicas suffice', () => {
     const growing = { replicas: [1, 2, 3], addingReplicas: [2, 3], isr: [1, 2] }
     const only = changes(partition(growing), { isr: [1] }, facts([1, 2], 'online', { keepsEligible: true }))
     expect(only).toEqual({ isr: [1] })
   })
 
-  it('hold the last member of the ISR, which may be empty; who led last is remembered', () => {
+  it('gain the last ISR member, which is also recorded as the last known leader', () => {
     const small = partition({ isr: [1], eligibleLeaderReplicas: [2] })
     expect(changes(small, { isr: [] }, kept([]))).toEqual({
       isr: [],
@@ -141,7 +141,7 @@ describe('eligible leader replicas (KIP-966)', () => {
     })
   })
 
-  it('lead, alone in sync, as soon as one is active', () => {
+  it('elect the first active member as the only ISR member', () => {
     const empty = partition({
       isr: [],
       leader: -1,
@@ -156,19 +156,19 @@ describe('eligible leader replicas (KIP-966)', () => {
     })
   })
 
-  it('do not count brokers that may have lost data', () => {
+  it('exclude brokers that may have lost data', () => {
     const small = partition({ isr: [1], eligibleLeaderReplicas: [2] })
     const lost = kept([1], { lossOf: (id) => (id === 2 ? 'tail' : 'none') })
     expect(changes(small, {}, lost)).toEqual({ eligibleLeaderReplicas: [] })
   })
 
-  it('fall back on the last that led, recorded as a recovery', () => {
+  it('fall back to the last known leader, and set RECOVERING', () => {
     const nobody = partition({ isr: [], leader: -1, lastKnownEligibleLeaderReplicas: [1] })
     expect(changes(nobody, {}, kept([1, 2]))).toMatchObject({ leader: 1, isr: [1], leaderRecoveryState: 1 })
     expect(changes(nobody, {}, kept([2]))).toBeNull()
   })
 
-  it('do not fall back on a broker that came back with another disk, unless nobody else has a log', () => {
+  it('do not fall back to a broker with a replaced disk, unless it is the only replica', () => {
     const disk = kept([1, 2], { lossOf: () => 'everything' })
     expect(changes(partition({ isr: [1] }), { isr: [] }, disk)).toEqual({ isr: [], leader: -1 })
     const alone = partition({ replicas: [1], isr: [1] })
@@ -180,7 +180,7 @@ describe('eligible leader replicas (KIP-966)', () => {
   })
 })
 
-describe('moves of replicas', () => {
+describe('reassignments', () => {
   const moving = partition({
     replicas: [4, 5, 1, 2],
     isr: [1, 2],
@@ -189,11 +189,11 @@ describe('moves of replicas', () => {
     leader: 1,
   })
 
-  it('wait until all new replicas are in sync', () => {
+  it('wait until all adding replicas are in the ISR', () => {
     expect(changes(moving, { isr: [1, 2, 4] }, facts([1, 2, 4, 5]))).toEqual({ isr: [1, 2, 4] })
   })
 
-  it('end with the last of them: the old ones go, and with them the leader', () => {
+  it('complete with the last adding replica, and remove the old replicas and leader', () => {
     expect(changes(moving, { isr: [1, 2, 4, 5] }, facts([1, 2, 4, 5]))).toEqual({
       isr: [4, 5],
       leader: 4,
@@ -204,7 +204,7 @@ describe('moves of replicas', () => {
     })
   })
 
-  it('that leave fewer replicas wait until all of those are in sync, and so take no copy too many', () => {
+  it('wait for all target replicas if the replication factor decreases', () => {
     const shrinking = partition({ replicas: [2, 3, 1], isr: [1, 2], leader: 1, removingReplicas: [1] })
     const asked = { replicas: [2, 3, 1], removingReplicas: [1] }
     expect(changes(partition({ isr: [1, 2] }), asked, facts([1, 2]))).toMatchObject({ removingReplicas: [1] })
@@ -219,7 +219,7 @@ describe('moves of replicas', () => {
     expect(changes(one, { isr: [1, 2, 4] }, facts([1, 2, 4]))).toEqual({ isr: [1, 2, 4] })
   })
 
-  it('that leave as many replicas wait for the new ones alone', () => {
+  it('wait only for the adding replicas if the replication factor is unchanged', () => {
     const replacing = partition({
       replicas: [2, 3, 4, 1],
       isr: [1, 2],
@@ -234,7 +234,7 @@ describe('moves of replicas', () => {
     })
   })
 
-  it('wait while too few would be left in sync: who leaves holds what was acknowledged', () => {
+  it('wait while the remaining ISR would be below the minimum', () => {
     const replacing = partition({
       replicas: [4, 2, 3, 1],
       isr: [1],
@@ -245,12 +245,12 @@ describe('moves of replicas', () => {
     expect(changes(replacing, { isr: [1, 4] }, facts([1, 4]))).toEqual({ isr: [1, 4] })
     const ended = { replicas: [4, 2, 3], removingReplicas: [] }
     expect(changes(replacing, { isr: [1, 4, 2] }, facts([1, 2, 4]))).toMatchObject({ ...ended, isr: [4, 2] })
-    // No more is acknowledged than one replica has.
+    // With a min ISR of 1, a single replica is enough.
     const one = facts([1, 4], 'online', { insyncReplicasMin: 1 })
     expect(changes(replacing, { isr: [1, 4] }, one)).toMatchObject({ ...ended, isr: [4] })
   })
 
-  it('end with the election of the only one that they waited for: who leaves may be dead for good', () => {
+  it('complete when the awaited replica is elected, because the removing replicas may never return', () => {
     const leaderless = { isr: [], eligibleLeaderReplicas: [3], leader: -1 }
     const leaving = partition({ replicas: [3, 4], removingReplicas: [4], ...leaderless })
     const kept = facts([3], 'online', { keepsEligible: true, insyncReplicasMin: 1 })
@@ -264,7 +264,7 @@ describe('moves of replicas', () => {
     })
   })
 
-  it('renew the epoch of a leader that stays, for replicas have gone', () => {
+  it('bump the leader epoch when replicas are removed', () => {
     const shrinking = partition({ removingReplicas: [3] })
     expect(changes(shrinking, {}, facts([1, 2, 3]))).toMatchObject({
       leader: 1,
@@ -273,7 +273,7 @@ describe('moves of replicas', () => {
     })
   })
 
-  it('give new replicas the directory that their broker has', () => {
+  it("assign new replicas to their broker's log directory", () => {
     const target = { replicas: [1, 4], addingReplicas: [4] }
     expect(changes(partition({ replicas: [1] }), target, facts([1, 4]))).toMatchObject({
       directories: [uuid(1), uuid(104)],

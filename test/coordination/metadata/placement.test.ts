@@ -1,4 +1,4 @@
-/** Placement: racks apart, leaders even, fenced brokers last. */
+/** Replica placement: rack spread, leader balance and fenced brokers. */
 import { describe, expect, it } from 'vitest'
 import { type PlacementBroker, placePartitions } from '../../../src/coordination/metadata/placement.ts'
 import { cluster, withTopic } from './support.ts'
@@ -29,7 +29,7 @@ describe('placePartitions', () => {
     expect(assignments.every((replicas) => new Set(replicas).size === 3)).toBe(true)
   })
 
-  it('puts replicas on different racks while there are racks left', () => {
+  it('puts replicas on different racks while unused racks remain', () => {
     const brokers = [1, 2, 3, 4, 5, 6].map((id) => broker(id, { rack: `rack-${id % 3}` }))
     for (const replicas of placed(brokers, 30, 3)) {
       expect(new Set(replicas.map((id) => id % 3)).size).toBe(3)
@@ -39,7 +39,7 @@ describe('placePartitions', () => {
     }
   })
 
-  it('gives new leaders to brokers that lead little', () => {
+  it('prefers brokers with few leaderships as leaders', () => {
     const brokers = [
       broker(1, { leaders: 5, replicas: 5 }),
       broker(2),
@@ -48,7 +48,7 @@ describe('placePartitions', () => {
     expect(placed(brokers, 4, 1).flat()).toEqual([2, 2, 2, 2])
   })
 
-  it('keeps many topics of one partition as balanced as one topic of many', () => {
+  it('balances many single-partition topics as well as one large topic', () => {
     let image = cluster(null, null, null)
     for (let n = 0; n < 30; n++) image = withTopic(image, `t-${n}`, { factor: 2 })
     expect([...image.loads]).toEqual([
@@ -58,7 +58,7 @@ describe('placePartitions', () => {
     ])
   })
 
-  it('uses fenced brokers last, and never leads with one while another is there', () => {
+  it('uses fenced brokers last, and never as leaders', () => {
     const brokers = [broker(1, { fenced: true }), broker(2), broker(3)]
     expect(placed(brokers, 6, 2).flat()).not.toContain(1)
     expect(placed(brokers, 6, 3).every((replicas) => replicas[2] === 1)).toBe(true)
@@ -72,7 +72,7 @@ describe('placePartitions', () => {
       'The target replication factor of 2 cannot be reached because only 1 broker(s) are registered',
     ],
     [[broker(1, { fenced: true })], 1, 'All brokers are currently fenced.'],
-  ])('says why it cannot place (%#)', (brokers, factor, reason) => {
+  ])('explains why placement is impossible (%#)', (brokers, factor, reason) => {
     const placement = placePartitions(brokers, 1, factor)
     expect(placement.ok).toBe(false)
     if (placement.ok) return

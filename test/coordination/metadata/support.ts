@@ -1,4 +1,4 @@
-/** Images to decide on: brokers that stand, topics that exist. */
+/** Builders for metadata images with brokers and topics. */
 import { type Applied, apply } from '../../../src/coordination/metadata/apply.ts'
 import { bootstrapRecords } from '../../../src/coordination/metadata/decide/bootstrap.ts'
 import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide/broker-heartbeat.ts'
@@ -12,17 +12,17 @@ import { OrderedMap } from '../../../src/coordination/ordered-map.ts'
 export const CLUSTER_ID = 'Kq_BP5tmQY-nJyA90Dr32w'
 export const node = { nodeId: 1, statics: new Map<string, string>() }
 
-/** An id of 22 characters that tells its number. */
+/** A 22-character UUID that contains `n`. */
 export function uuid(n: number): string {
   return Buffer.from(n.toString(16).padStart(32, '0'), 'hex').toString('base64url')
 }
 
-/** The image after `records`, which must fit. */
+/** Returns the image after `records`. Throws if they cannot be applied. */
 export function applied(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
   return fitting(image, records).image
 }
 
-/** The whole outcome of applying `records`, which must fit. */
+/** Returns the image and the delta after `records`. Throws if they cannot be applied. */
 export function fitting(
   image: MetadataImage,
   records: readonly MetadataRecord[],
@@ -32,7 +32,6 @@ export function fitting(
   return outcome
 }
 
-/** A registration as a broker's process sends it. */
 export function registration(brokerId: number, incarnation: number, rack: string | null = null) {
   return {
     brokerId,
@@ -67,7 +66,7 @@ export function heartbeat(
   }
 }
 
-/** A cluster of active brokers 1 to `racks.length`, each on its rack, with epochs 1 to that number. */
+/** A cluster with one active broker per rack. Broker ids and epochs count from 1. */
 export function cluster(...racks: readonly (string | null)[]): MetadataImage {
   let image = applied(emptyImage, bootstrapRecords(node))
   for (const [index, rack] of racks.entries()) {
@@ -85,7 +84,7 @@ export function cluster(...racks: readonly (string | null)[]): MetadataImage {
   return image
 }
 
-/** The same cluster with the feature of eligible leader replicas off. */
+/** Disables the ELR feature. */
 export function withoutEligible(image: MetadataImage): MetadataImage {
   const value = { name: 'eligible.leader.replicas.version', featureLevel: 0 }
   return applied(image, [{ type: 'FeatureLevelRecord', value }])
@@ -98,7 +97,7 @@ interface TopicOptions {
   assignments?: readonly (readonly number[])[]
 }
 
-/** A topic as CreateTopics asks for it. */
+/** A topic entry of a CreateTopics request. */
 export function requestedTopic(name: string, options: TopicOptions = {}) {
   const { assignments = [] } = options
   const placed = assignments.length > 0
@@ -113,7 +112,6 @@ export function requestedTopic(name: string, options: TopicOptions = {}) {
 
 let ids = 5000
 
-/** The decision to create these topics. */
 export function creation(
   image: MetadataImage,
   topics: readonly ReturnType<typeof requestedTopic>[],
@@ -123,7 +121,6 @@ export function creation(
   return decideCreateTopics(image, { topics, timeoutMs: 1000, validateOnly }, { ...node, topicIds })
 }
 
-/** The image with one more topic. */
 export function withTopic(image: MetadataImage, name: string, options: TopicOptions = {}): MetadataImage {
   const decision = creation(image, [requestedTopic(name, options)])
   const [topic] = decision.reply.topics
@@ -131,7 +128,7 @@ export function withTopic(image: MetadataImage, name: string, options: TopicOpti
   return applied(image, decision.records)
 }
 
-/** An image as plain data, to compare two. */
+/** Converts an image to plain data for comparison. */
 export function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}n`
   if (Array.isArray(value)) return value.map(plain)

@@ -1,7 +1,8 @@
 /**
- * AllocateProducerIds: a broker gets the next block of producer ids.
+ * AllocateProducerIds: allocates the next block of producer ids to a broker.
  *
- * The record stands before the answer, so a block is never handed out twice (trap 16).
+ * The response waits for the record to commit, so a block is never allocated twice, even across a controller
+ * failover.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -12,7 +13,7 @@ import { coordinationLimits } from '../../limits.ts'
 import type { MetadataDecision } from '../decision.ts'
 import type { MetadataImage } from '../image.ts'
 
-/** The largest id; they are int64 on the wire. */
+/** Producer ids are int64. */
 const PRODUCER_ID_MAX = 9_223_372_036_854_775_807n
 
 export function decideAllocateProducerIds(
@@ -20,12 +21,12 @@ export function decideAllocateProducerIds(
   request: AllocateProducerIdsRequest,
 ): MetadataDecision<AllocateProducerIdsResponseInput> {
   const broker = image.brokers.get(request.brokerId)
-  if (broker === undefined) return refused(errorCode.BROKER_ID_NOT_REGISTERED)
-  if (broker.epoch !== request.brokerEpoch) return refused(errorCode.STALE_BROKER_EPOCH)
+  if (broker === undefined) return rejected(errorCode.BROKER_ID_NOT_REGISTERED)
+  if (broker.epoch !== request.brokerEpoch) return rejected(errorCode.STALE_BROKER_EPOCH)
   const size = coordinationLimits.producerIdBlockSize
   const first = image.producerIds.nextProducerId
   const nextProducerId = first + BigInt(size)
-  if (nextProducerId > PRODUCER_ID_MAX) return refused(errorCode.UNKNOWN_SERVER_ERROR)
+  if (nextProducerId > PRODUCER_ID_MAX) return rejected(errorCode.UNKNOWN_SERVER_ERROR)
   const { brokerId, brokerEpoch } = request
   return {
     records: [{ type: 'ProducerIdsRecord', value: { brokerId, brokerEpoch, nextProducerId } }],
@@ -33,7 +34,7 @@ export function decideAllocateProducerIds(
   }
 }
 
-function refused(code: number): MetadataDecision<AllocateProducerIdsResponseInput> {
+function rejected(code: number): MetadataDecision<AllocateProducerIdsResponseInput> {
   const reply = { throttleTimeMs: 0, errorCode: code, producerIdStart: 0n, producerIdLen: 0 }
   return { records: [], reply }
 }

@@ -1,6 +1,4 @@
-/**
- * AlterConfigs, the old way: the settings named are all that the resource has afterwards.
- */
+/** AlterConfigs: replaces all configs of a resource. Configs that the request omits are deleted. */
 import type {
   AlterConfigsRequest,
   AlterConfigsResponseInput,
@@ -35,8 +33,8 @@ function replacedConfigs(
   requested: RequestedResource,
   context: NodeFacts,
 ): readonly MetadataRecord[] | Problem {
-  const unfit = requestedConfigsProblem(image, requested, () => true, context)
-  if (unfit !== undefined) return unfit
+  const problem = requestedConfigsProblem(image, requested, () => true, context)
+  if (problem !== undefined) return problem
   const resource = resourceOf(requested)
   const changes = new Map<string, string | null>()
   for (const name of configsOf(image, resource).keys()) changes.set(name, null)

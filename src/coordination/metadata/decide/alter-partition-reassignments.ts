@@ -1,9 +1,11 @@
 /**
- * AlterPartitionReassignments (45): replicas shall lie elsewhere, or a move under way shall be taken back (KIP-455).
+ * AlterPartitionReassignments (45): starts or cancels partition reassignments (KIP-455).
  *
- * A move keeps all replicas, old and new, until the new ones are in sync; then `partition-change.ts` lets the old ones go.
- * Cancelling gives the new ones up, once enough of the others are in sync; where none of those is, it is refused, unless the
- * topic allows unclean elections.
+ * A reassignment keeps both the old and the new replicas until the new ones are in the ISR.
+ * `partition-change.ts` then removes the old ones.
+ *
+ * A cancellation removes the new replicas once enough original replicas are in the ISR. If no original
+ * replica is in the ISR, it is rejected unless the topic allows unclean leader election.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -19,7 +21,7 @@ import { type MetadataImage, type PartitionImage, type TopicImage, topicByName }
 import { assignmentProblem } from '../new-partition.ts'
 import { changePartition } from '../partition-change.ts'
 import type { MetadataRecord } from '../record.ts'
-import { isMoving, type Move, moveBack, moveTo } from '../replica-move.ts'
+import { isReassigning, planCancellation, planReassignment, type Reassignment } from '../replica-move.ts'
 
 type Response = AlterPartitionReassignmentsResponseInput
 
@@ -29,7 +31,8 @@ export function decideAlterPartitionReassignments(
   node: NodeFacts,
 ): MetadataDecision<Response> {
   const records: MetadataRecord[] = []
-  // Each would be decided as if there were no other, and their records would make a move that nobody asked for.
+  // Each entry is decided against the same image. The records of two entries for one partition would combine
+  // into an assignment that the client did not request.
   const isRepeated = repeatedPartitions(request.topics)
   const responses = request.topics.map(({ name, partitions }) => {
     const topic = topicByName(image, name)
@@ -38,10 +41,10 @@ export function decideAlterPartitionReassignments(
       partitions: partitions.map(({ partitionIndex, replicas }) => ({
         partitionIndex,
         ...(isRepeated(name, partitionIndex)
-          ? namedTwice
+          ? duplicatePartition
           : topic === undefined
             ? unknown(`Unable to find a topic named ${name}.`)
-            : (verdictOf(image, node, topic, partitionIndex, replicas, request, records) ?? done)),
+            : (alterReassignment(image, node, topic, partitionIndex, replicas, request, records) ?? success)),
       })),
     }
   })
@@ -52,18 +55,18 @@ export function decideAlterPartitionReassignments(
   }
 }
 
-const done = { errorCode: 0, errorMessage: null }
-const namedTwice = {
+const success = { errorCode: 0, errorMessage: null }
+const duplicatePartition = {
   errorCode: errorCode.INVALID_REQUEST,
   errorMessage: 'The partition is named more than once.',
 }
 
-/** In Kafka's words: its tools show them. */
+/** The messages match Kafka's, because its tools print them. */
 function unknown(errorMessage: string): Problem {
   return { errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage }
 }
 
-function verdictOf(
+function alterReassignment(
   image: MetadataImage,
   node: NodeFacts,
   topic: TopicImage,
@@ -76,17 +79,17 @@ function verdictOf(
   if (partition === undefined) return unknown(`Unable to find partition ${topic.name}:${index}.`)
   const rules = topicElection(image, node, topic.name)
   const { insyncReplicasMin } = rules
-  const move =
+  const reassignment =
     replicas === null
-      ? moveBack(partition, insyncReplicasMin)
-      : moveTo(partition, replicas, insyncReplicasMin)
+      ? planCancellation(partition, insyncReplicasMin)
+      : planReassignment(partition, replicas, insyncReplicasMin)
   const problem =
     replicas === null
       ? (cancelProblem(partition) ??
-        (rules.allowsUnclean ? null : lossProblem(topic, index, partition, move)))
-      : moveProblem(image, partition, replicas, allowReplicationFactorChange)
+        (rules.allowsUnclean ? null : uncleanCancelProblem(topic, index, partition, reassignment)))
+      : targetProblem(image, partition, replicas, allowReplicationFactorChange)
   if (problem !== null) return problem
-  const record = changePartition(topic.id, index, partition, move, {
+  const record = changePartition(topic.id, index, partition, reassignment, {
     ...rules,
     election: automaticElection(rules),
   })
@@ -95,26 +98,29 @@ function verdictOf(
 }
 
 function cancelProblem(partition: PartitionImage): Problem | null {
-  if (isMoving(partition)) return null
+  if (isReassigning(partition)) return null
   const errorMessage = 'No partition reassignment is in progress.'
   return { errorCode: errorCode.NO_REASSIGNMENT_IN_PROGRESS, errorMessage }
 }
 
-/** Nobody who is in sync would be left: what only the new replicas have would be lost. */
-function lossProblem(
+/**
+ * Rejects a cancellation that leaves no in-sync replica. It would lose the records that only the new replicas
+ * have.
+ */
+function uncleanCancelProblem(
   topic: TopicImage,
   index: number,
   partition: PartitionImage,
-  move: Move,
+  reassignment: Reassignment,
 ): Problem | null {
-  if (move.isr.some((id) => partition.isr.includes(id))) return null
+  if (reassignment.isr.some((id) => partition.isr.includes(id))) return null
   return {
     errorCode: errorCode.INVALID_REPLICA_ASSIGNMENT,
     errorMessage: `Unable to revert partition assignment for ${topic.name}-${index} because it would require an unclean leader election.`,
   }
 }
 
-function moveProblem(
+function targetProblem(
   image: MetadataImage,
   partition: PartitionImage,
   replicas: readonly number[],

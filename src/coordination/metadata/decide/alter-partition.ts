@@ -1,10 +1,13 @@
 /**
- * AlterPartition (56): a leader tells who is in sync with it; the controller commits it or says why not (KIP-497, KIP-903).
+ * AlterPartition (56): validates and commits an ISR change that a partition leader proposes (KIP-497,
+ * KIP-903).
  *
- * The controller believes a leader only in its own epoch and only about brokers that are active in the very life that
- * the leader saw; what it has refused it never takes later. A change may complete a move of replicas and with it end the
- * leader's own epoch. Who leaves itself out cannot serve what it should have: a leader asks for another one by that, a
- * follower spares its leader the wait for it (Kafka has no such requests).
+ * The request must have the current leader epoch and partition epoch. Every proposed member must be active,
+ * with the broker epoch that the leader saw. A rejected request can never succeed later. An ISR change may
+ * complete a reassignment, which ends the leader's epoch.
+ *
+ * Unlike in Kafka, a replica that cannot serve its log may remove itself from the ISR. A leader resigns that
+ * way, and a follower saves its leader from waiting for it.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -22,12 +25,12 @@ import type { MetadataRecord } from '../record.ts'
 import { unchangedPartition } from '../unchanged-partition.ts'
 
 type PartitionRequest = AlterPartitionRequest['topics'][number]['partitions'][number]
-type TopicReply = AlterPartitionResponseInput['topics'][number]
-type PartitionReply = TopicReply['partitions'][number]
+type TopicResponse = AlterPartitionResponseInput['topics'][number]
+type PartitionResponse = TopicResponse['partitions'][number]
 
 export interface AlterPartitionContext extends NodeFacts {
-  /** Followers that lack what is committed, as their leader has found out: nobody may elect them. */
-  readonly lostBy?: (asked: PartitionRequest) => readonly number[]
+  /** Returns the followers that the leader found to lack committed records. They must not be elected. */
+  readonly lostBy?: (requested: PartitionRequest) => readonly number[]
 }
 
 export function decideAlterPartition(
@@ -41,58 +44,62 @@ export function decideAlterPartition(
   }
   const records: MetadataRecord[] = []
   const topics = request.topics.map(
-    ({ topicId, partitions }): TopicReply => ({
+    ({ topicId, partitions }): TopicResponse => ({
       topicId,
-      partitions: partitions.map((asked) =>
-        alterOne(image, request.brokerId, topicId, asked, context, records),
+      partitions: partitions.map((requested) =>
+        alterPartition(image, request.brokerId, topicId, requested, context, records),
       ),
     }),
   )
   return { records, reply: { throttleTimeMs: 0, errorCode: 0, topics } }
 }
 
-function alterOne(
+function alterPartition(
   image: MetadataImage,
-  asking: number,
+  requesterId: number,
   topicId: string,
-  asked: PartitionRequest,
+  requested: PartitionRequest,
   context: AlterPartitionContext,
   records: MetadataRecord[],
-): PartitionReply {
+): PartitionResponse {
   const topic = image.topics.get(topicId)
-  if (topic === undefined) return refused(asked, errorCode.UNKNOWN_TOPIC_ID)
-  const partition = topic.partitions.get(asked.partitionIndex)
-  if (partition === undefined) return refused(asked, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
-  const code = refusalCode(image, asking, partition, asked)
-  // A leader goes on without those whom it was refused. The same request may be under way a second time, and must not let them in
-  // when they are back: it is of an older partition epoch then.
-  if (code === errorCode.INELIGIBLE_REPLICA && mayBecomeEligible(image, asked))
+  if (topic === undefined) return errorResponse(requested, errorCode.UNKNOWN_TOPIC_ID)
+  const partition = topic.partitions.get(requested.partitionIndex)
+  if (partition === undefined) return errorResponse(requested, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  const code = validationError(image, requesterId, partition, requested)
+  // After this error the leader stops waiting for the rejected replicas. A duplicate of the request may still
+  // be in flight, and must not add them to the ISR once they are unfenced. Bumping the partition epoch makes
+  // the duplicate stale.
+  if (code === errorCode.INELIGIBLE_REPLICA && mayBecomeEligible(image, requested))
     records.push({
       type: 'PartitionChangeRecord',
-      value: unchangedPartition(topicId, asked.partitionIndex),
+      value: unchangedPartition(topicId, requested.partitionIndex),
     })
-  if (code !== 0) return refused(asked, code)
+  if (code !== 0) return errorResponse(requested, code)
   const rules = topicElection(image, context, topic.name)
-  const lost = context.lostBy?.(asked) ?? []
+  const lost = context.lostBy?.(requested) ?? []
   const record = changePartition(
     topicId,
-    asked.partitionIndex,
+    requested.partitionIndex,
     partition,
-    { isr: isrOf(asked), leaderRecoveryState: asked.leaderRecoveryState },
+    { isr: isrOf(requested), leaderRecoveryState: requested.leaderRecoveryState },
     {
       ...rules,
       election: automaticElection(rules),
-      // Who gives up has a damaged log, or none.
-      lossOf: (id) => (id === asking || lost.includes(id) ? 'everything' : 'none'),
+      // A replica removes itself only if its log is corrupt or missing.
+      lossOf: (id) => (id === requesterId || lost.includes(id) ? 'everything' : 'none'),
     },
   )
-  const changed = record === null ? partition : after(image, record, topicId, asked.partitionIndex)
+  const changed =
+    record === null ? partition : partitionAfter(image, record, topicId, requested.partitionIndex)
   if (record !== null) records.push(record)
-  // The change stands, but the leader that asked for it has lost its epoch by it: it hears so from the metadata.
-  if (changed.leader !== partition.leader) return refused(asked, errorCode.NEW_LEADER_ELECTED)
-  if (changed.leaderEpoch !== partition.leaderEpoch) return refused(asked, errorCode.FENCED_LEADER_EPOCH)
+  // The change is committed, but it ended the requester's leader epoch. The broker learns the new state from
+  // the metadata log.
+  if (changed.leader !== partition.leader) return errorResponse(requested, errorCode.NEW_LEADER_ELECTED)
+  if (changed.leaderEpoch !== partition.leaderEpoch)
+    return errorResponse(requested, errorCode.FENCED_LEADER_EPOCH)
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: requested.partitionIndex,
     errorCode: 0,
     leaderId: changed.leader,
     leaderEpoch: changed.leaderEpoch,
@@ -102,70 +109,84 @@ function alterOne(
   }
 }
 
-function after(image: MetadataImage, record: MetadataRecord, topicId: string, index: number): PartitionImage {
+function partitionAfter(
+  image: MetadataImage,
+  record: MetadataRecord,
+  topicId: string,
+  index: number,
+): PartitionImage {
   const applied = apply(image, [record])
   const changed = applied.ok ? applied.image.topics.get(topicId)?.partitions.get(index) : undefined
-  if (changed === undefined) throw new Error(`a change of partition ${index} of ${topicId} cannot be applied`)
+  if (changed === undefined)
+    throw new Error(`Cannot apply the change to partition ${index} of topic id ${topicId}`)
   return changed
 }
 
-function isrOf(asked: PartitionRequest): readonly number[] {
-  return asked.newIsrWithEpochs.length > 0
-    ? asked.newIsrWithEpochs.map(({ brokerId }) => brokerId)
-    : asked.newIsr
+function isrOf(requested: PartitionRequest): readonly number[] {
+  return requested.newIsrWithEpochs.length > 0
+    ? requested.newIsrWithEpochs.map(({ brokerId }) => brokerId)
+    : requested.newIsr
 }
 
-function refusalCode(
+function validationError(
   image: MetadataImage,
-  asking: number,
+  requesterId: number,
   partition: PartitionImage,
-  asked: PartitionRequest,
+  requested: PartitionRequest,
 ): number {
-  if (asked.leaderEpoch < partition.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
-  // A leader that knows more than this controller: it is this controller that is behind.
-  if (asked.leaderEpoch > partition.leaderEpoch) return errorCode.NOT_CONTROLLER
-  if (partition.leader !== asking && !leavesAlone(asking, partition, asked)) return errorCode.INVALID_REQUEST
-  if (asked.partitionEpoch < partition.partitionEpoch) return errorCode.INVALID_UPDATE_VERSION
-  if (asked.partitionEpoch > partition.partitionEpoch) return errorCode.NOT_CONTROLLER
-  const isr = isrOf(asked)
-  const isSet = new Set(isr).size === isr.length
-  if (!isSet || isr.length === 0 || !isr.every((id) => partition.replicas.includes(id))) {
+  if (requested.leaderEpoch < partition.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
+  // The leader has newer metadata, so this controller is stale.
+  if (requested.leaderEpoch > partition.leaderEpoch) return errorCode.NOT_CONTROLLER
+  if (partition.leader !== requesterId && !removesOnlyItself(requesterId, partition, requested))
+    return errorCode.INVALID_REQUEST
+  if (requested.partitionEpoch < partition.partitionEpoch) return errorCode.INVALID_UPDATE_VERSION
+  if (requested.partitionEpoch > partition.partitionEpoch) return errorCode.NOT_CONTROLLER
+  const isr = isrOf(requested)
+  const isDistinct = new Set(isr).size === isr.length
+  if (!isDistinct || isr.length === 0 || !isr.every((id) => partition.replicas.includes(id))) {
     return errorCode.INVALID_REQUEST
   }
-  const recovers = asked.leaderRecoveryState === RECOVERING
+  const recovers = requested.leaderRecoveryState === RECOVERING
   if (recovers && (isr.length > 1 || partition.leaderRecoveryState === RECOVERED))
     return errorCode.INVALID_REQUEST
-  return isr.every((id) => isEligible(image.brokers.get(id), asked)) ? 0 : errorCode.INELIGIBLE_REPLICA
+  return isr.every((id) => isEligible(image.brokers.get(id), requested)) ? 0 : errorCode.INELIGIBLE_REPLICA
 }
 
-/** The in-sync set stays as it is, but for the one that asks. */
-function leavesAlone(asking: number, { isr }: PartitionImage, asked: PartitionRequest): boolean {
-  const kept = isrOf(asked)
+/** Whether the only change to the ISR is that the requester leaves it. */
+function removesOnlyItself(
+  requesterId: number,
+  { isr }: PartitionImage,
+  requested: PartitionRequest,
+): boolean {
+  const kept = isrOf(requested)
   return (
-    isr.includes(asking) &&
+    isr.includes(requesterId) &&
     kept.length === isr.length - 1 &&
-    isr.every((id) => id === asking || kept.includes(id))
+    isr.every((id) => id === requesterId || kept.includes(id))
   )
 }
 
-/** Active, and in the life in which the leader saw it; an epoch of -1 is not known to the leader. */
-function isEligible(known: BrokerImage | undefined, asked: PartitionRequest): boolean {
-  if (known === undefined || !isActive(known)) return false
-  const seen = asked.newIsrWithEpochs.find(({ brokerId }) => brokerId === known.id)?.brokerEpoch ?? -1n
-  return seen === -1n || seen === known.epoch
+/**
+ * Whether the broker is active and has the broker epoch that the leader saw. The leader sends -1 for an
+ * unknown epoch.
+ */
+function isEligible(broker: BrokerImage | undefined, requested: PartitionRequest): boolean {
+  if (broker === undefined || !isActive(broker)) return false
+  const seen = requested.newIsrWithEpochs.find(({ brokerId }) => brokerId === broker.id)?.brokerEpoch ?? -1n
+  return seen === -1n || seen === broker.epoch
 }
 
-/** Whether only fenced brokers stand in the way, which may be back in the same life. */
-function mayBecomeEligible(image: MetadataImage, asked: PartitionRequest): boolean {
-  return isrOf(asked).every((id) => {
+/** Whether unfencing brokers, without a new broker epoch, would make the request valid. */
+function mayBecomeEligible(image: MetadataImage, requested: PartitionRequest): boolean {
+  return isrOf(requested).every((id) => {
     const broker = image.brokers.get(id)
-    return broker !== undefined && isEligible({ ...broker, fenced: false }, asked)
+    return broker !== undefined && isEligible({ ...broker, fenced: false }, requested)
   })
 }
 
-function refused(asked: PartitionRequest, code: number): PartitionReply {
+function errorResponse(requested: PartitionRequest, code: number): PartitionResponse {
   return {
-    partitionIndex: asked.partitionIndex,
+    partitionIndex: requested.partitionIndex,
     errorCode: code,
     leaderId: 0,
     leaderEpoch: 0,

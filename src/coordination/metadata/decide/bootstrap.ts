@@ -1,8 +1,8 @@
 /**
- * The records with which a new cluster's metadata log begins: the features that it starts with.
+ * The first records of a new cluster's metadata log, which set its initial feature levels.
  *
- * A feature is finalized only where its behaviour is served (observed 20); one that is not listed is at level 0. The
- * levels come together or not at all, as one transaction of the log.
+ * A feature is finalized only if Sluice implements it, because clients choose their protocol by the finalized
+ * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
 import type { NodeFacts } from '../config-layers.ts'
 import { eligibleLeaderSettings } from '../eligible-leaders.ts'
@@ -10,20 +10,22 @@ import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../f
 import { emptyImage } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
 
-/** A feature and the level at which a cluster starts. */
 export interface FeatureLevel {
   readonly name: string
   readonly level: number
 }
 
-/** Every feature at the highest level that is served; kraft.version is the quorum's own, not the metadata log's. */
+/**
+ * Every feature at its highest supported level, except kraft.version, which the quorum stores in control
+ * records.
+ */
 export const newestFeatures: readonly FeatureLevel[] = supportedFeatures
   .filter(({ name }) => name !== KRAFT_VERSION)
   .map(({ name, max }) => ({ name, level: max }))
 
 /**
- * The records of a cluster with these features, and the settings that they need as `node`'s file has them;
- * metadata.version comes first, as the others depend on it.
+ * Returns the feature records and the configs that the features require, with values from `node`'s static
+ * configs. metadata.version comes first, because the other features depend on it.
  */
 export function bootstrapRecords(
   node: NodeFacts,

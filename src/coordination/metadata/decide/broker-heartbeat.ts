@@ -1,9 +1,9 @@
 /**
- * BrokerHeartbeat: a registered broker becomes active, asks to be fenced, or asks to stop.
+ * BrokerHeartbeat: unfences a broker, fences it on request, or runs its controlled shutdown.
  *
- * It is unfenced once it has read the metadata up to its own registration. A broker that wants to stop gives away
- * what it leads first and is told to go when nobody else depends on it. Whether a silent broker is fenced is for
- * `fence-broker.ts` to say. A broker also tells which of its directories are cordoned.
+ * A broker is unfenced once it has applied the metadata log up to its own registration. In a controlled
+ * shutdown, its leaderships move first and a later heartbeat permits it to stop. The heartbeat also reports
+ * cordoned log directories. `fence-broker.ts` handles expired sessions.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -32,31 +32,31 @@ export function decideBrokerHeartbeat(
   node: NodeFacts,
 ): Decision {
   const broker = image.brokers.get(request.brokerId)
-  if (broker === undefined) return refused(errorCode.BROKER_ID_NOT_REGISTERED)
-  if (broker.epoch !== request.brokerEpoch) return refused(errorCode.STALE_BROKER_EPOCH)
-  const decision = decideLife(image, request, node, broker)
+  if (broker === undefined) return rejected(errorCode.BROKER_ID_NOT_REGISTERED)
+  if (broker.epoch !== request.brokerEpoch) return rejected(errorCode.STALE_BROKER_EPOCH)
+  const decision = decideBrokerState(image, request, node, broker)
   const cordon = cordonRecords(image, request, broker)
   return { ...decision, records: [...decision.records, ...cordon] }
 }
 
-/** The directories that shall take no new replicas, where they are others than before (KIP-1066). */
+/** Returns a record if the set of cordoned log directories changed (KIP-1066). */
 function cordonRecords(
   image: MetadataImage,
   { cordonedLogDirs }: BrokerHeartbeatRequest,
   broker: BrokerImage,
 ): MetadataRecord[] {
-  if (cordonedLogDirs === null || !knowsCordons(image)) return []
+  if (cordonedLogDirs === null || !supportsCordoning(image)) return []
   const before = new Set(broker.cordonedDirectories)
   if (cordonedLogDirs.length === before.size && cordonedLogDirs.every((id) => before.has(id))) return []
   return [registrationChange(broker, { cordonedLogDirs })]
 }
 
-function knowsCordons(image: MetadataImage): boolean {
+function supportsCordoning(image: MetadataImage): boolean {
   return (image.features.get('metadata.version') ?? 0) >= FIRST_METADATA_VERSION_WITH_CORDONS
 }
 
-/** What becomes of the broker itself: active, fenced, on its way out. */
-function decideLife(
+/** Decides the broker's next state: active, fenced or in controlled shutdown. */
+function decideBrokerState(
   image: MetadataImage,
   request: BrokerHeartbeatRequest,
   node: NodeFacts,
@@ -66,25 +66,25 @@ function decideLife(
   if (request.wantShutDown) return shutDown(image, node, broker, isCaughtUp)
   if (request.wantFence) {
     const records = broker.fenced ? [] : changeRecords(image, node, broker, { fenced: FENCE })
-    return answered(records, { isCaughtUp, isFenced: true, shouldShutDown: false })
+    return accepted(records, { isCaughtUp, isFenced: true, shouldShutDown: false })
   }
-  if (!broker.fenced) return answered([], { isCaughtUp, isFenced: false, shouldShutDown: false })
-  if (!isCaughtUp) return answered([], { isCaughtUp, isFenced: true, shouldShutDown: false })
+  if (!broker.fenced) return accepted([], { isCaughtUp, isFenced: false, shouldShutDown: false })
+  if (!isCaughtUp) return accepted([], { isCaughtUp, isFenced: true, shouldShutDown: false })
   const records = changeRecords(image, node, broker, { fenced: UNFENCE })
-  return answered(records, { isCaughtUp, isFenced: false, shouldShutDown: false })
+  return accepted(records, { isCaughtUp, isFenced: false, shouldShutDown: false })
 }
 
 function shutDown(image: MetadataImage, node: NodeFacts, broker: BrokerImage, isCaughtUp: boolean): Decision {
-  if (broker.fenced) return answered([], { isCaughtUp, isFenced: true, shouldShutDown: true })
+  if (broker.fenced) return accepted([], { isCaughtUp, isFenced: true, shouldShutDown: true })
   const leads = (image.loads.get(broker.id)?.leaders ?? 0) > 0
-  const others = [...image.brokers.values()].some((other) => other.id !== broker.id && isActive(other))
-  if (!broker.inControlledShutdown && leads && others) {
+  const hasActivePeer = [...image.brokers.values()].some((other) => other.id !== broker.id && isActive(other))
+  if (!broker.inControlledShutdown && leads && hasActivePeer) {
     const records = changeRecords(image, node, broker, { inControlledShutdown: ENTERS_SHUTDOWN })
-    return answered(records, { isCaughtUp, isFenced: false, shouldShutDown: false })
+    return accepted(records, { isCaughtUp, isFenced: false, shouldShutDown: false })
   }
-  // Nothing is left that somebody else could lead: it goes, and is fenced from now on.
+  // No remaining leadership can move to another broker, so fence the broker and let it stop.
   const records = changeRecords(image, node, broker, { fenced: FENCE })
-  return answered(records, { isCaughtUp, isFenced: true, shouldShutDown: true })
+  return accepted(records, { isCaughtUp, isFenced: true, shouldShutDown: true })
 }
 
 interface Change {
@@ -92,7 +92,7 @@ interface Change {
   readonly inControlledShutdown?: number
 }
 
-/** The change of the broker and what it means for partitions. */
+/** Returns the registration change and the partition changes that follow from it. */
 export function changeRecords(
   image: MetadataImage,
   node: NodeFacts,
@@ -109,7 +109,7 @@ export function changeRecords(
   const changed = { ...image, brokers: image.brokers.with(broker.id, after) }
   return [
     registrationChange(broker, { fenced, inControlledShutdown }),
-    ...electionRecords(changed, node, { broker: broker.id, isNewLife: false, lossOf: nothingLost }),
+    ...electionRecords(changed, node, { broker: broker.id, isNewIncarnation: false, lossOf: nothingLost }),
   ]
 }
 
@@ -124,7 +124,7 @@ function registrationChange(
   }
 }
 
-function refused(code: number): Decision {
+function rejected(code: number): Decision {
   const reply = {
     throttleTimeMs: 0,
     errorCode: code,
@@ -135,7 +135,7 @@ function refused(code: number): Decision {
   return { records: [], reply }
 }
 
-function answered(
+function accepted(
   records: readonly MetadataRecord[],
   state: { isCaughtUp: boolean; isFenced: boolean; shouldShutDown: boolean },
 ): Decision {

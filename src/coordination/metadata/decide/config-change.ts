@@ -7,17 +7,17 @@ import { groupConfigProblem } from '../../configs/group-rules.ts'
 import { topicConfigProblem } from '../../configs/topic-rules.ts'
 import { unsupportedDynamicProblem } from '../../configs/unsupported-configs.ts'
 import { valueSizeProblem } from '../../configs/value-size.ts'
-import type { Problem } from '../../problem.ts'
+import { invalidRequest, type Problem } from '../../problem.ts'
 import { brokerLayers, type NodeFacts } from '../config-layers.ts'
 import { keepsEligibleLeaders } from '../eligible-leaders.ts'
 import { type ConfigResource, configsOf, type MetadataImage, topicByName } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
 import { topicNameProblem } from '../topic-name.ts'
 
-/** New value by name; null removes. */
+/** The new value of each config. Null deletes the config. */
 export type ConfigChanges = ReadonlyMap<string, string | null>
 
-/** Why the resource cannot have configs at all; undefined when it can. */
+/** Validates the resource type and name. */
 export function configResourceProblem(
   image: MetadataImage,
   { type, name }: ConfigResource,
@@ -55,11 +55,6 @@ function nodeResourceProblem(name: string, context: NodeFacts, unexpected: strin
   return invalidRequest(`${unexpected} ${context.nodeId}, but received ${name}`)
 }
 
-/** INVALID_REQUEST with this message. */
-export function invalidRequest(errorMessage: string): Problem {
-  return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
-}
-
 /** The records that change the resource's configs, or why the change is refused. */
 export function configChangeRecords(
   image: MetadataImage,
@@ -68,13 +63,14 @@ export function configChangeRecords(
   context: NodeFacts,
 ): readonly MetadataRecord[] | Problem {
   const before = configsOf(image, resource)
-  const problem = valueSizeProblem(changes.values()) ?? outcomeProblem(image, resource, changes, context)
+  const problem =
+    valueSizeProblem(changes.values()) ?? resultingConfigsProblem(image, resource, changes, context)
   if (problem !== undefined) return problem
   const records: MetadataRecord[] = []
   for (const [name, value] of changes) {
     // As in Kafka, setting a broker config writes a record even if the value is unchanged.
-    const repeats = resource.type !== configResourceType.broker || value === null
-    if (repeats && (before.get(name) ?? null) === value) continue
+    const skipsUnchanged = resource.type !== configResourceType.broker || value === null
+    if (skipsUnchanged && (before.get(name) ?? null) === value) continue
     records.push({
       type: 'ConfigRecord',
       value: { resourceType: resource.type, resourceName: resource.name, name, value },
@@ -83,7 +79,7 @@ export function configChangeRecords(
   return records
 }
 
-function outcomeProblem(
+function resultingConfigsProblem(
   image: MetadataImage,
   resource: ConfigResource,
   changes: ConfigChanges,
@@ -110,7 +106,7 @@ function outcomeProblem(
   }
 }
 
-/** With eligible leader replicas the cluster's own `min.insync.replicas` must stay, and brokers have none (KIP-966). */
+/** With ELR, the cluster-level `min.insync.replicas` must exist and brokers cannot override it (KIP-966). */
 function minInsyncProblem(
   image: MetadataImage,
   resource: ConfigResource,

@@ -1,8 +1,9 @@
 /**
- * CreatePartitions: a topic grows to `count` partitions; it never shrinks.
+ * CreatePartitions: increases a topic's partition count (KIP-195).
  *
- * New partitions have as many replicas as the topic's first; the client may place them itself. KIP-195. Of one that
- * moves only those count that it keeps; Kafka counts also those that it gives up, and so makes more than anybody wanted.
+ * New partitions get the replication factor of partition 0, and the client may assign their replicas. If
+ * partition 0 is being reassigned, only its target replicas count. Kafka also counts the removing replicas,
+ * which inflates the replication factor.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -13,7 +14,7 @@ import { coordinationLimits } from '../../limits.ts'
 import { isProblem, type Problem } from '../../problem.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
-import { assignmentProblem, newPartition, nobodyActive } from '../new-partition.ts'
+import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../new-partition.ts'
 import { placementBrokers, placePartitions } from '../placement.ts'
 import type { MetadataRecord } from '../record.ts'
 import { targetReplicas } from '../replica-move.ts'
@@ -21,26 +22,26 @@ import { partitionRecord } from '../snapshot.ts'
 import { isInternalTopic } from '../topic-name.ts'
 
 type RequestedTopic = CreatePartitionsRequest['topics'][number]
-type TopicReply = CreatePartitionsResponseInput['results'][number]
+type TopicResponse = CreatePartitionsResponseInput['results'][number]
 
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitionsRequest,
 ): MetadataDecision<CreatePartitionsResponseInput> {
   const records: MetadataRecord[] = []
-  const results: TopicReply[] = []
+  const results: TopicResponse[] = []
   const counts = new Map<string, number>()
   for (const { name } of request.topics) counts.set(name, (counts.get(name) ?? 0) + 1)
   for (const topic of request.topics) {
     const times = counts.get(topic.name)
     if (times === undefined) continue
     counts.delete(topic.name)
-    const made = times > 1 ? duplicateName : newPartitions(image, topic, records.length)
-    if (isProblem(made)) {
-      results.push({ name: topic.name, ...made })
+    const outcome = times > 1 ? duplicateName : newPartitions(image, topic, records.length)
+    if (isProblem(outcome)) {
+      results.push({ name: topic.name, ...outcome })
       continue
     }
-    if (!request.validateOnly) records.push(...made)
+    if (!request.validateOnly) records.push(...outcome)
     results.push({ name: topic.name, errorCode: 0, errorMessage: null })
   }
   return { records, reply: { throttleTimeMs: 0, results } }
@@ -60,15 +61,16 @@ function newPartitions(
   if (topic === undefined) {
     return { errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
   }
-  // A group is found by the hash of its name and their number: it would look for its offsets elsewhere.
+  // A group's partition is the hash of its id modulo the partition count. With another count, it would lose
+  // its offsets.
   if (isInternalTopic(topic.name))
     return invalidPartitions(`The number of partitions of ${topic.name} cannot be changed.`)
-  const present = topic.partitions.size
-  const added = request.count - present
-  if (added === 0) return invalidPartitions(`Topic already has ${present} partition(s).`)
+  const currentCount = topic.partitions.size
+  const added = request.count - currentCount
+  if (added === 0) return invalidPartitions(`Topic already has ${currentCount} partition(s).`)
   if (added < 0) {
     return invalidPartitions(
-      `The topic ${topic.name} currently has ${present} partition(s); ${request.count} would not be an increase.`,
+      `The topic ${topic.name} currently has ${currentCount} partition(s); ${request.count} would not be an increase.`,
     )
   }
   if (partitionsBefore + added > coordinationLimits.partitionsPerRequestMax) {
@@ -122,7 +124,7 @@ function partitionRecords(
   for (const [index, list] of replicas.entries()) {
     const partitionId = topic.partitions.size + index
     const partition = newPartition(image, list)
-    if (partition === undefined) return nobodyActive(partitionId)
+    if (partition === undefined) return noActiveReplicaProblem(partitionId)
     records.push(partitionRecord(topic.id, partitionId, partition))
   }
   return records

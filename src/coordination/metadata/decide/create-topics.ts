@@ -1,9 +1,8 @@
 /**
- * CreateTopics: which topics come to be, with which partitions, replicas and settings.
+ * CreateTopics: validates new topics and assigns their replicas (KIP-4, KIP-464, KIP-525).
  *
- * Each topic stands or falls alone, with Kafka's code and text. `-1` means the broker's default; a client may place
- * the replicas itself. Topic ids come in from outside, so that deciding stays pure. Who may create what has been
- * checked before. KIP-4, KIP-464, KIP-525 (settings in the answer).
+ * Each topic succeeds or fails independently, with Kafka's error code and message. `-1` selects the broker's
+ * default. The caller authorizes the request and supplies the topic ids, which keeps the decision pure.
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
@@ -23,14 +22,13 @@ import { isProblem, type Problem } from '../../problem.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image.ts'
-import { assignmentProblem, newPartition, nobodyActive } from '../new-partition.ts'
+import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../new-partition.ts'
 import { type PlacementBroker, placementBrokers, placePartitions } from '../placement.ts'
 import type { MetadataRecord } from '../record.ts'
 import { defaultMinIsrRecords } from '../replication-defaults.ts'
 import { partitionRecord } from '../snapshot.ts'
-import { metadataTopic, topicNameHasTwin, topicNameProblem, unifiedTopicName } from '../topic-name.ts'
+import { hasCollisionChars, metadataTopic, normalizeTopicName, topicNameProblem } from '../topic-name.ts'
 
-/** What deciding needs beside the image. */
 export interface CreateTopicsContext extends NodeFacts {
   /** Fresh random ids, at least one for each topic of the request. */
   readonly topicIds: readonly string[]
@@ -39,11 +37,11 @@ export interface CreateTopicsContext extends NodeFacts {
 }
 
 type RequestedTopic = CreateTopicsRequest['topics'][number]
-type TopicReply = NonNullable<CreateTopicsResponseInput['topics']>[number]
+type TopicResponse = NonNullable<CreateTopicsResponseInput['topics']>[number]
 
-/** What the topics before this one in the request have taken. */
+/** The names, partition count and broker load that earlier topics of the same request have used. */
 interface Progress {
-  readonly unifiedNames: Map<string, string>
+  readonly normalizedNames: Map<string, string>
   partitions: number
   brokers: readonly PlacementBroker[]
 }
@@ -54,8 +52,8 @@ export function decideCreateTopics(
   context: CreateTopicsContext,
 ): MetadataDecision<CreateTopicsResponseInput> {
   const records: MetadataRecord[] = []
-  const topics: TopicReply[] = []
-  const progress: Progress = { unifiedNames: new Map(), partitions: 0, brokers: placementBrokers(image) }
+  const topics: TopicResponse[] = []
+  const progress: Progress = { normalizedNames: new Map(), partitions: 0, brokers: placementBrokers(image) }
   const counts = new Map<string, number>()
   for (const { name } of request.topics) counts.set(name, (counts.get(name) ?? 0) + 1)
   const unusedIds = [...context.topicIds]
@@ -64,16 +62,16 @@ export function decideCreateTopics(
     if (times === undefined) continue
     counts.delete(topic.name)
     if (times > 1) {
-      topics.push(refusedTopic(topic.name, problem(errorCode.INVALID_REQUEST, 'Duplicate topic name.')))
+      topics.push(rejectedTopic(topic.name, problem(errorCode.INVALID_REQUEST, 'Duplicate topic name.')))
       continue
     }
     const partitions = plannedPartitions(image, topic, context, progress)
     if (isProblem(partitions)) {
-      topics.push(refusedTopic(topic.name, partitions))
+      topics.push(rejectedTopic(topic.name, partitions))
       continue
     }
     const topicId = unusedIds.shift()
-    if (topicId === undefined) throw new Error('fewer topic ids than topics')
+    if (topicId === undefined) throw new Error('The context has fewer topic ids than the request has topics')
     if (!request.validateOnly) records.push(...topicRecords(topic, topicId, partitions))
     topics.push(createdTopic(image, topic, topicId, partitions, context))
   }
@@ -82,7 +80,10 @@ export function decideCreateTopics(
   return { records, reply: { throttleTimeMs: 0, topics } }
 }
 
-/** They are placed like fenced brokers: last, and outside the ISR until they have started and caught up. */
+/**
+ * Absent brokers are placed like fenced brokers: last, and outside the ISR until they have started and caught
+ * up.
+ */
 function absentBrokers(image: MetadataImage, context: CreateTopicsContext): PlacementBroker[] {
   return (context.absentBrokers ?? [])
     .filter((id) => !image.brokers.has(id))
@@ -99,7 +100,6 @@ function problem(code: number, errorMessage: string): Problem {
   return { errorCode: code, errorMessage }
 }
 
-/** The topic's partitions, or why it cannot be created. */
 function plannedPartitions(
   image: MetadataImage,
   topic: RequestedTopic,
@@ -120,11 +120,11 @@ function plannedPartitions(
   const partitions: PartitionImage[] = []
   for (const [index, list] of replicas.entries()) {
     const partition = newPartition(image, list)
-    if (partition === undefined) return nobodyActive(index)
+    if (partition === undefined) return noActiveReplicaProblem(index)
     partitions.push(partition)
   }
   progress.partitions += partitions.length
-  if (topicNameHasTwin(topic.name)) progress.unifiedNames.set(unifiedTopicName(topic.name), topic.name)
+  if (hasCollisionChars(topic.name)) progress.normalizedNames.set(normalizeTopicName(topic.name), topic.name)
   progress.brokers = withPlanned(progress.brokers, partitions)
   return partitions
 }
@@ -138,23 +138,26 @@ function nameProblem(image: MetadataImage, name: string, progress: Progress): Pr
   if (topicByName(image, name) !== undefined) {
     return problem(errorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
   }
-  if (!topicNameHasTwin(name)) return undefined
-  const unified = unifiedTopicName(name)
-  const twin = image.twinNames.get(unified)?.[0] ?? progress.unifiedNames.get(unified)
-  if (twin === undefined) return undefined
-  return problem(errorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${twin}`)
+  if (!hasCollisionChars(name)) return undefined
+  const normalized = normalizeTopicName(name)
+  const colliding = image.collidingNames.get(normalized)?.[0] ?? progress.normalizedNames.get(normalized)
+  if (colliding === undefined) return undefined
+  return problem(
+    errorCode.INVALID_TOPIC_EXCEPTION,
+    `Topic '${name}' collides with existing topic: ${colliding}`,
+  )
 }
 
 function assignedReplicas(
   image: MetadataImage,
   topic: RequestedTopic,
 ): readonly (readonly number[])[] | Problem {
-  const notBoth = 'A manual partition assignment was specified, but'
+  const prefix = 'A manual partition assignment was specified, but'
   if (topic.replicationFactor !== -1) {
-    return problem(errorCode.INVALID_REQUEST, `${notBoth} replication factor was not set to -1.`)
+    return problem(errorCode.INVALID_REQUEST, `${prefix} replication factor was not set to -1.`)
   }
   if (topic.numPartitions !== -1) {
-    return problem(errorCode.INVALID_REQUEST, `${notBoth} numPartitions was not set to -1.`)
+    return problem(errorCode.INVALID_REQUEST, `${prefix} numPartitions was not set to -1.`)
   }
   const lists = new Map<number, readonly number[]>()
   let factor: number | undefined
@@ -207,7 +210,10 @@ function placedReplicas(
   return placement.ok ? placement.assignments : placement.problem
 }
 
-/** Brokers with the planned partitions counted, so that the next topic of the request is placed beside them. */
+/**
+ * Adds the planned partitions to the broker loads, so that placement of the request's next topic accounts for
+ * them.
+ */
 function withPlanned(
   brokers: readonly PlacementBroker[],
   partitions: readonly PartitionImage[],
@@ -235,7 +241,7 @@ function topicRecords(
   ]
 }
 
-function refusedTopic(name: string, { errorCode: code, errorMessage }: Problem): TopicReply {
+function rejectedTopic(name: string, { errorCode: code, errorMessage }: Problem): TopicResponse {
   return {
     name,
     topicId: ZERO_UUID,
@@ -253,7 +259,7 @@ function createdTopic(
   topicId: string,
   partitions: readonly PartitionImage[],
   context: CreateTopicsContext,
-): TopicReply {
+): TopicResponse {
   return {
     name: topic.name,
     topicId,
@@ -265,10 +271,10 @@ function createdTopic(
   }
 }
 
-function configsOfNewTopic(topic: RequestedTopic, layers: BrokerConfigLayers): TopicReply['configs'] {
+function configsOfNewTopic(topic: RequestedTopic, layers: BrokerConfigLayers): TopicResponse['configs'] {
   const own = new Map<string, string>()
   for (const { name, value } of topic.configs) if (value !== null) own.set(name, value)
-  const rows: NonNullable<TopicReply['configs']>[number][] = []
+  const rows: NonNullable<TopicResponse['configs']>[number][] = []
   for (const definition of topicDefinitions.values()) {
     const resolved = resolveTopicConfig(definition, own, layers)
     if (!isShown(definition, resolved)) continue

@@ -1,8 +1,7 @@
 /**
- * DeleteTopics: which topics go, by name or by id.
+ * DeleteTopics: deletes topics by name or, from version 6, by id (KIP-516).
  *
- * Up to version 5 topics come as names, from 6 on as names or ids (KIP-516). Each stands or falls alone. Who may
- * delete or even see a topic has been checked before.
+ * Each topic succeeds or fails independently. The caller authorizes the request.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -11,16 +10,16 @@ import type {
 } from '../../../protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { booleanValue } from '../../configs/typed-value.ts'
-import type { Problem } from '../../problem.ts'
+import { invalidRequest, type Problem } from '../../problem.ts'
 import { brokerConfig, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
 
-type TopicReply = NonNullable<DeleteTopicsResponseInput['responses']>[number]
+type TopicResponse = NonNullable<DeleteTopicsResponseInput['responses']>[number]
 
-/** One topic as it was asked for: exactly one of the two says which. */
-interface Asked {
+/** A valid entry has either a name or a topic id, but not both. */
+interface RequestedTopic {
   readonly name: string | null
   readonly topicId: string
 }
@@ -30,17 +29,17 @@ export function decideDeleteTopics(
   request: DeleteTopicsRequest,
   context: NodeFacts,
 ): MetadataDecision<DeleteTopicsResponseInput> {
-  const asked: Asked[] = [
+  const requested: RequestedTopic[] = [
     ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID })),
     ...request.topics.map(({ name, topicId }) => ({ name, topicId })),
   ]
   const counts = new Map<string, number>()
-  for (const topic of asked) counts.set(keyOf(topic), (counts.get(keyOf(topic)) ?? 0) + 1)
+  for (const topic of requested) counts.set(keyOf(topic), (counts.get(keyOf(topic)) ?? 0) + 1)
   const enabled = booleanValue(brokerConfig(image, context, 'delete.topic.enable'))
   const records: MetadataRecord[] = []
-  const responses: TopicReply[] = []
+  const responses: TopicResponse[] = []
   const deleted = new Set<string>()
-  for (const topic of asked) {
+  for (const topic of requested) {
     const times = counts.get(keyOf(topic))
     if (times === undefined) continue
     counts.delete(keyOf(topic))
@@ -61,7 +60,7 @@ export function decideDeleteTopics(
   return { records, reply: { throttleTimeMs: 0, responses } }
 }
 
-function keyOf(topic: Asked): string {
+function keyOf(topic: RequestedTopic): string {
   return `${topic.topicId}/${topic.name ?? ''}`
 }
 
@@ -70,11 +69,11 @@ const deletionDisabled: Problem = {
   errorMessage: 'Topic deletion is disabled.',
 }
 
-function invalidRequest(errorMessage: string): Problem {
-  return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
-}
-
-function findTopic(image: MetadataImage, { name, topicId }: Asked, times: number): TopicImage | Problem {
+function findTopic(
+  image: MetadataImage,
+  { name, topicId }: RequestedTopic,
+  times: number,
+): TopicImage | Problem {
   const byId = topicId !== ZERO_UUID
   if (name === null && !byId) return invalidRequest('Neither topic name nor id were specified.')
   if (name !== null && byId) return invalidRequest('You may not specify both topic name and topic id.')

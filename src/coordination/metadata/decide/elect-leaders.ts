@@ -1,8 +1,8 @@
 /**
- * ElectLeaders (43): an operator wants preferred leaders back, or any leader where nobody with the data is left (KIP-460).
+ * ElectLeaders (43): runs a preferred or an unclean leader election (KIP-460).
  *
- * Partitions that need no election are told so (84); asked for all partitions, only those that were elected, or could not
- * be, are named. An unclean election is recorded as a recovery: it is never hidden.
+ * A listed partition that needs no election gets ELECTION_NOT_NEEDED. The response to a request for all
+ * partitions omits such partitions. An unclean election sets the leader recovery state to RECOVERING.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -19,12 +19,12 @@ import type { MetadataRecord } from '../record.ts'
 const PREFERRED = 0
 const UNCLEAN = 1
 
-interface Verdict {
+interface ElectionResult {
   readonly errorCode: number
   readonly errorMessage: string | null
 }
 
-const ELECTED: Verdict = { errorCode: 0, errorMessage: null }
+const ELECTED: ElectionResult = { errorCode: 0, errorMessage: null }
 
 export function decideElectLeaders(
   image: MetadataImage,
@@ -37,23 +37,23 @@ export function decideElectLeaders(
     return { records: [], reply }
   }
   const records: MetadataRecord[] = []
-  const elect = (topic: TopicImage, index: number): Verdict =>
+  const elect = (topic: TopicImage, index: number): ElectionResult =>
     electOne(image, node, topic, index, electionType === UNCLEAN, records)
   const replicaElectionResults =
     request.topicPartitions === null
       ? electAll(image, elect)
-      : electAsked(image, request.topicPartitions, elect)
+      : electRequested(image, request.topicPartitions, elect)
   return { records, reply: { throttleTimeMs: 0, errorCode: 0, replicaElectionResults } }
 }
 
-type Elect = (topic: TopicImage, index: number) => Verdict
+type Elect = (topic: TopicImage, index: number) => ElectionResult
 
-function electAsked(
+function electRequested(
   image: MetadataImage,
-  asked: NonNullable<ElectLeadersRequest['topicPartitions']>,
+  requested: NonNullable<ElectLeadersRequest['topicPartitions']>,
   elect: Elect,
 ): ElectLeadersResponseInput['replicaElectionResults'] {
-  return asked.map(({ topic: name, partitions }) => {
+  return requested.map(({ topic: name, partitions }) => {
     const topic = topicByName(image, name)
     return {
       topic: name,
@@ -70,9 +70,8 @@ function electAll(image: MetadataImage, elect: Elect): ElectLeadersResponseInput
   for (const topic of image.topics.values()) {
     const partitionResult = []
     for (const partitionId of topic.partitions.keys()) {
-      const verdict = elect(topic, partitionId)
-      if (verdict.errorCode !== errorCode.ELECTION_NOT_NEEDED)
-        partitionResult.push({ partitionId, ...verdict })
+      const result = elect(topic, partitionId)
+      if (result.errorCode !== errorCode.ELECTION_NOT_NEEDED) partitionResult.push({ partitionId, ...result })
     }
     if (partitionResult.length > 0) results.push({ topic: topic.name, partitionResult })
   }
@@ -86,7 +85,7 @@ function electOne(
   index: number,
   unclean: boolean,
   records: MetadataRecord[],
-): Verdict {
+): ElectionResult {
   const partition = topic.partitions.get(index)
   if (partition === undefined) return unknown(`No such partition as ${topic.name}-${index}`)
   if (isNotNeeded(partition, unclean)) {
@@ -109,16 +108,16 @@ function isNotNeeded(partition: PartitionImage, unclean: boolean): boolean {
   return unclean ? partition.leader !== NO_LEADER : partition.leader === partition.replicas[0]
 }
 
-const noPreferred: Verdict = {
+const noPreferred: ElectionResult = {
   errorCode: errorCode.PREFERRED_LEADER_NOT_AVAILABLE,
   errorMessage: 'The preferred leader was not available.',
 }
 
-const noEligible: Verdict = {
+const noEligible: ElectionResult = {
   errorCode: errorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
   errorMessage: 'Eligible topic partition leaders are not available.',
 }
 
-function unknown(errorMessage: string): Verdict {
+function unknown(errorMessage: string): ElectionResult {
   return { errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage }
 }

@@ -1,18 +1,19 @@
-/**
- * A broker that has been silent for its session time-out is fenced: it leads nothing and is not in sync.
- */
+/** Fences a broker whose session expired, which removes it from its leaderships and ISRs. */
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import type { MetadataImage } from '../image.ts'
 import { changeRecords } from './broker-heartbeat.ts'
 
-/** What a host of the controller's timers asks: the broker, and the life of it that was silent. */
+/** The broker incarnation whose session expired. */
 export interface FenceBroker {
   readonly brokerId: number
   readonly brokerEpoch: bigint
 }
 
-/** Replies whether the broker is fenced now; of another life than the silent one nothing is said. */
+/**
+ * Does nothing and returns `isFenced: false` if the broker has since unregistered or registered with another
+ * epoch.
+ */
 export function decideFenceBroker(
   image: MetadataImage,
   command: FenceBroker,

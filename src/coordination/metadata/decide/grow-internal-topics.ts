@@ -1,8 +1,9 @@
 /**
- * Internal topics get the replicas that the cluster can give them, also when it grew after they were made.
+ * Raises the replication factor of internal topics to the configured value as brokers join.
  *
- * A topic that a single node made for itself has one replica of each partition; with two more nodes it shall have three.
- * Replicas are only ever added, where few lie and on other racks first, and never while a partition moves.
+ * A single node creates these topics with one replica per partition. This adds replicas, preferring unused
+ * racks and lightly loaded brokers. It never removes a replica, and skips partitions that are being
+ * reassigned.
  */
 
 import { numberValue } from '../../configs/typed-value.ts'
@@ -15,26 +16,26 @@ import { isActive } from '../new-partition.ts'
 import { changePartition } from '../partition-change.ts'
 import { isCordoned } from '../placement.ts'
 import type { MetadataRecord } from '../record.ts'
-import { isMoving, moveTo } from '../replica-move.ts'
+import { isReassigning, planReassignment } from '../replica-move.ts'
 
-/** Internal topics and the setting that says how many replicas each shall have. */
+/** Each internal topic and the config for its replication factor. */
 const INTERNAL_TOPICS: readonly (readonly [string, string])[] = [
   ['__consumer_offsets', 'offsets.topic.replication.factor'],
   ['__transaction_state', 'transaction.state.log.replication.factor'],
   ['__share_group_state', 'share.coordinator.state.topic.replication.factor'],
 ]
 
-/** Replies how many partitions get more replicas. */
+/** The response counts the partitions that get more replicas. */
 export function decideGrowInternalTopics(
   image: MetadataImage,
   node: NodeFacts,
 ): MetadataDecision<{ readonly partitions: number }> {
   const records: MetadataRecord[] = []
   const added = new Map<number, number>()
-  for (const [name, setting] of INTERNAL_TOPICS) {
+  for (const [name, configName] of INTERNAL_TOPICS) {
     const topic = topicByName(image, name)
     if (topic !== undefined)
-      grow(image, node, topic, numberValue(brokerConfig(image, node, setting)), added, records)
+      grow(image, node, topic, numberValue(brokerConfig(image, node, configName)), added, records)
   }
   return { records, reply: { partitions: records.length } }
 }
@@ -43,42 +44,46 @@ function grow(
   image: MetadataImage,
   node: NodeFacts,
   topic: TopicImage,
-  wanted: number,
+  replicationFactor: number,
   added: Map<number, number>,
   records: MetadataRecord[],
 ): void {
   const rules = topicElection(image, node, topic.name)
   const facts = { ...rules, election: automaticElection(rules) }
   for (const [index, partition] of topic.partitions) {
-    if (isMoving(partition) || partition.replicas.length >= wanted) continue
+    if (isReassigning(partition) || partition.replicas.length >= replicationFactor) continue
     const replicas = [...partition.replicas]
-    while (replicas.length < wanted) {
+    while (replicas.length < replicationFactor) {
       const next = bestBroker(image, replicas, added)
       if (next === undefined) break
       replicas.push(next)
       added.set(next, (added.get(next) ?? 0) + 1)
     }
     if (replicas.length === partition.replicas.length) continue
-    const move = moveTo(partition, replicas, rules.insyncReplicasMin)
-    const record = changePartition(topic.id, index, partition, move, facts)
+    const reassignment = planReassignment(partition, replicas, rules.insyncReplicasMin)
+    const record = changePartition(topic.id, index, partition, reassignment, facts)
     if (record !== null) records.push(record)
   }
 }
 
-/** The active broker without this partition that is on a rack of its own, else the one that holds fewest replicas. */
+/**
+ * Picks an active broker without a replica of the partition. Prefers an unused rack, then the fewest
+ * replicas.
+ */
 function bestBroker(
   image: MetadataImage,
   replicas: readonly number[],
   added: ReadonlyMap<number, number>,
 ): number | undefined {
   const racks = new Set(replicas.map((id) => image.brokers.get(id)?.rack ?? null))
-  let best: { readonly id: number; readonly newRack: boolean; readonly held: number } | undefined
+  let best: { readonly id: number; readonly newRack: boolean; readonly replicaCount: number } | undefined
   for (const broker of image.brokers.values()) {
     if (!isActive(broker) || isCordoned(broker) || replicas.includes(broker.id)) continue
     const newRack = broker.rack !== null && !racks.has(broker.rack)
-    const held = (image.loads.get(broker.id)?.replicas ?? 0) + (added.get(broker.id) ?? 0)
-    const isBetter = best === undefined || (newRack !== best.newRack ? newRack : held < best.held)
-    if (isBetter) best = { id: broker.id, newRack, held }
+    const replicaCount = (image.loads.get(broker.id)?.replicas ?? 0) + (added.get(broker.id) ?? 0)
+    const isBetter =
+      best === undefined || (newRack !== best.newRack ? newRack : replicaCount < best.replicaCount)
+    if (isBetter) best = { id: broker.id, newRack, replicaCount }
   }
   return best?.id
 }

@@ -1,8 +1,8 @@
 /**
- * IncrementalAlterConfigs (KIP-339): settings change one by one; what is not named stays.
+ * IncrementalAlterConfigs (KIP-339): changes the listed configs and keeps the others.
  *
- * Each resource stands or falls alone. Settings of groups and client metrics are stored before such a group or
- * subscription exists (observed 27).
+ * Each resource succeeds or fails independently. As in Kafka, a group or client metrics subscription need not
+ * exist to have configs.
  */
 import type {
   IncrementalAlterConfigsRequest,
@@ -47,8 +47,8 @@ function alteredResource(
   requested: RequestedResource,
   context: NodeFacts,
 ): readonly MetadataRecord[] | Problem {
-  const unfit = requestedConfigsProblem(image, requested, needsValue, context)
-  if (unfit !== undefined) return unfit
+  const problem = requestedConfigsProblem(image, requested, needsValue, context)
+  if (problem !== undefined) return problem
   const resource = resourceOf(requested)
   const changes = new Map<string, string | null>()
   for (const operation of requested.configs) {
@@ -70,7 +70,7 @@ function definitionOf(resource: ConfigResource, name: string): ConfigDefinition 
   return definitionsOfType(resource.type)?.get(name)
 }
 
-/** What counts now, and what APPEND and SUBTRACT start from. */
+/** The effective value, which APPEND and SUBTRACT modify. */
 function currentValue(
   image: MetadataImage,
   resource: ConfigResource,

@@ -1,8 +1,9 @@
 /**
- * BrokerRegistration: a broker's process joins the cluster, fenced until its first heartbeat.
+ * BrokerRegistration: registers a broker incarnation, which stays fenced until a heartbeat shows that it has
+ * caught up.
  *
- * The broker's epoch is the offset at which its registration will stand in the metadata log. Coming back as another
- * process moves what it led to others; where there is nobody, nobody leads until it is unfenced.
+ * The broker epoch is the offset of the registration record. A new incarnation loses the leaderships of the
+ * previous one. A partition without another candidate has no leader until the broker is unfenced.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -13,17 +14,16 @@ import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { electionRecords } from '../elections.ts'
 import type { BrokerImage, MetadataImage } from '../image.ts'
-import { lossOnReturn } from '../lost-data.ts'
+import { lossAfterRestart } from '../lost-data.ts'
 import type { MetadataRecord } from '../record.ts'
 
-/** What the controller that decides knows beside the image. */
 export interface RegisterBrokerContext extends NodeFacts {
   readonly clusterId: string
   /** Offset at which the first record of this decision will be appended. */
   readonly nextOffset: bigint
-  /** Whether another process of this broker has been heard of within the session time-out. */
+  /** Whether an incarnation of this broker has sent a heartbeat within the session timeout. */
   readonly hasLiveSession: boolean
-  /** Whether the broker's properties file relaxes flushing (`lost-data.ts`). */
+  /** Whether the broker's static configs relax flushing (see `data-loss.ts`). */
   readonly relaxesFlushing: boolean
 }
 
@@ -33,19 +33,22 @@ export function decideRegisterBroker(
   context: RegisterBrokerContext,
 ): MetadataDecision<BrokerRegistrationResponseInput> {
   const before = image.brokers.get(request.brokerId)
-  const refusal = refusalCode(image, request, before, context)
-  if (refusal !== 0) {
-    return { records: [], reply: { throttleTimeMs: 0, errorCode: refusal, brokerEpoch: -1n } }
+  const code = validationError(image, request, before, context)
+  if (code !== 0) {
+    return { records: [], reply: { throttleTimeMs: 0, errorCode: code, brokerEpoch: -1n } }
   }
-  const samePerson = before?.incarnationId === request.incarnationId
-  // The same process asking again keeps its epoch: its first answer was lost.
-  const brokerEpoch = samePerson && before !== undefined ? before.epoch : context.nextOffset
-  const registration = registrationRecord(request, brokerEpoch, samePerson ? before : undefined)
-  const records = [registration, ...(samePerson ? [] : electionsOnReturn(image, request, before, context))]
+  const isSameIncarnation = before?.incarnationId === request.incarnationId
+  // A retry from the same incarnation keeps its epoch, because the first response may have been lost.
+  const brokerEpoch = isSameIncarnation && before !== undefined ? before.epoch : context.nextOffset
+  const registration = registrationRecord(request, brokerEpoch, isSameIncarnation ? before : undefined)
+  const records = [
+    registration,
+    ...(isSameIncarnation ? [] : electionsAfterRestart(image, request, before, context)),
+  ]
   return { records, reply: { throttleTimeMs: 0, errorCode: 0, brokerEpoch } }
 }
 
-function refusalCode(
+function validationError(
   image: MetadataImage,
   request: BrokerRegistrationRequest,
   before: BrokerImage | undefined,
@@ -53,8 +56,8 @@ function refusalCode(
 ): number {
   if (request.clusterId !== context.clusterId) return errorCode.INCONSISTENT_CLUSTER_ID
   if (request.listeners.length === 0 || request.logDirs.length === 0) return errorCode.INVALID_REGISTRATION
-  const isAnother = before !== undefined && before.incarnationId !== request.incarnationId
-  if (isAnother && context.hasLiveSession) return errorCode.DUPLICATE_BROKER_REGISTRATION
+  const isNewIncarnation = before !== undefined && before.incarnationId !== request.incarnationId
+  if (isNewIncarnation && context.hasLiveSession) return errorCode.DUPLICATE_BROKER_REGISTRATION
   const supported = new Map(request.features.map((feature) => [feature.name, feature]))
   for (const [name, level] of image.features) {
     const range = supported.get(name)
@@ -97,15 +100,15 @@ function registrationRecord(
   }
 }
 
-function electionsOnReturn(
+function electionsAfterRestart(
   image: MetadataImage,
   request: BrokerRegistrationRequest,
   before: BrokerImage | undefined,
   context: RegisterBrokerContext,
 ): MetadataRecord[] {
   const { brokerId } = request
-  const lossOf = lossOnReturn(image, before, { ...request, relaxesFlushing: context.relaxesFlushing })
+  const lossOf = lossAfterRestart(image, before, { ...request, relaxesFlushing: context.relaxesFlushing })
   const brokers =
     before === undefined ? image.brokers : image.brokers.with(brokerId, { ...before, fenced: true })
-  return electionRecords({ ...image, brokers }, context, { broker: brokerId, isNewLife: true, lossOf })
+  return electionRecords({ ...image, brokers }, context, { broker: brokerId, isNewIncarnation: true, lossOf })
 }

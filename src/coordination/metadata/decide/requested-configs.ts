@@ -1,22 +1,25 @@
 /**
- * What AlterConfigs and IncrementalAlterConfigs do alike with the resources that a request names.
+ * The per-resource handling that AlterConfigs and IncrementalAlterConfigs share.
  *
- * Each resource stands or falls alone, one named twice falls each time, and names and nulls are checked before the
- * resource itself, in Kafka's order. How the new values come about is the caller's; what they lead to,
- * `config-change.ts` decides. Time grows with the request's size and never with its square.
+ * Each resource succeeds or fails independently, and every entry for a duplicate resource fails. As in Kafka,
+ * duplicate keys and null values are checked before the resource itself. The caller computes the new values,
+ * and `config-change.ts` validates them. The running time is linear in the request size.
  */
 import { errorCode } from '../../../protocol/errors.ts'
-import { isProblem, type Problem } from '../../problem.ts'
+import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { electionSettingChanges } from '../elections.ts'
+import { electionsAfterConfigChange } from '../elections.ts'
 import { type ConfigResource, configResourceKey, type MetadataImage } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
-import { configResourceProblem, invalidRequest } from './config-change.ts'
+import { configResourceProblem } from './config-change.ts'
 
-/** The broker that took the request: only through it are its own settings changed. */
+/**
+ * Describes the broker that received the request. A broker's own configs can be changed only through that
+ * broker.
+ */
 export interface ConfigsContext extends NodeFacts {
-  /** The controller that decides, by whose settings leaders are elected; left out where it took the request itself. */
+  /** The active controller, whose configs govern elections. Omitted if it received the request itself. */
   readonly controllerId?: number
 }
 
@@ -30,7 +33,7 @@ interface ConfigsRequest<Requested> {
   readonly validateOnly: boolean
 }
 
-interface ConfigsReply {
+interface ConfigsResponse {
   readonly throttleTimeMs: number
   readonly responses: (RequestedResource & {
     readonly errorCode: number
@@ -38,33 +41,36 @@ interface ConfigsReply {
   })[]
 }
 
-const resourceNamedTwice = invalidRequest('Each resource must appear at most once.')
-const configNamedTwice = invalidRequest('Error due to duplicate config keys')
+const duplicateResource = invalidRequest('Each resource must appear at most once.')
+const duplicateConfig = invalidRequest('Error due to duplicate config keys')
 
-/** One answer for each resource; the records of those that pass, unless the request only validates. */
+/** Returns one response per resource, and the records of the valid resources unless `validateOnly` is set. */
 export function decideEachResource<Requested extends RequestedResource>(
   image: MetadataImage,
   request: ConfigsRequest<Requested>,
   context: ConfigsContext,
   recordsOf: (requested: Requested) => readonly MetadataRecord[] | Problem,
-): MetadataDecision<ConfigsReply> {
+): MetadataDecision<ConfigsResponse> {
   const keys = request.resources.map((requested) => configResourceKey(resourceOf(requested)))
   const repeated = repeatedNames(keys)
   const records: MetadataRecord[] = []
   const responses = request.resources.map((requested, index) => {
     const { resourceType, resourceName } = requested
-    const outcome = repeated.has(keys[index] ?? '') ? resourceNamedTwice : recordsOf(requested)
+    const outcome = repeated.has(keys[index] ?? '') ? duplicateResource : recordsOf(requested)
     if (isProblem(outcome)) return { ...outcome, resourceType, resourceName }
     if (!request.validateOnly) for (const record of outcome) records.push(record)
     return { errorCode: errorCode.NONE, errorMessage: null, resourceType, resourceName }
   })
-  // What counts for a topic is what all of them come to.
+  // Elections depend on the combined effect of all the changes, so compute them last.
   const controller = { ...context, nodeId: context.controllerId ?? context.nodeId }
-  records.push(...electionSettingChanges(image, records, controller))
+  records.push(...electionsAfterConfigChange(image, records, controller))
   return { records, reply: { throttleTimeMs: 0, responses } }
 }
 
-/** Why these settings of the resource must not be changed at all; `needsValue` says which of them may not be null. */
+/**
+ * Validates the entry's keys, null values and resource. `needsValue` selects the configs that must not be
+ * null.
+ */
 export function requestedConfigsProblem<
   Config extends { readonly name: string; readonly value: string | null },
 >(
@@ -73,7 +79,7 @@ export function requestedConfigsProblem<
   needsValue: (config: Config) => boolean,
   context: NodeFacts,
 ): Problem | undefined {
-  if (repeatedNames(requested.configs.map(({ name }) => name)).size > 0) return configNamedTwice
+  if (repeatedNames(requested.configs.map(({ name }) => name)).size > 0) return duplicateConfig
   const nulls = requested.configs.filter((config) => config.value === null && needsValue(config))
   if (nulls.length > 0) {
     return invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(',')}`)
@@ -81,7 +87,6 @@ export function requestedConfigsProblem<
   return configResourceProblem(image, resourceOf(requested), context)
 }
 
-/** The resource that a part of a request is about. */
 export function resourceOf({ resourceType, resourceName }: RequestedResource): ConfigResource {
   return { type: resourceType, name: resourceName }
 }

@@ -1,8 +1,8 @@
 /**
- * UnregisterBroker: the cluster forgets a broker that will not come back (KIP-500).
+ * UnregisterBroker: removes the registration of a decommissioned broker (KIP-500).
  *
- * Its replicas stay listed in their partitions, where a reassignment can move them. Its cordon goes with it: a broker that
- * gets its id later shall be of use.
+ * Its replicas stay assigned until they are reassigned. Its `cordoned.log.dirs` config is deleted, so that a
+ * later broker with the same id can receive replicas.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -36,14 +36,14 @@ export function decideUnregisterBroker(
         type: 'UnregisterBrokerRecord',
         value: { brokerId: broker.id, brokerEpoch: broker.epoch },
       },
-      ...cordonLifted(image, broker.id),
-      ...electionRecords(without, node, { broker: broker.id, isNewLife: false, lossOf: nothingLost }),
+      ...uncordonRecords(image, broker.id),
+      ...electionRecords(without, node, { broker: broker.id, isNewIncarnation: false, lossOf: nothingLost }),
     ],
     reply: { throttleTimeMs: 0, errorCode: 0, errorMessage: null },
   }
 }
 
-function cordonLifted(image: MetadataImage, brokerId: number): MetadataRecord[] {
+function uncordonRecords(image: MetadataImage, brokerId: number): MetadataRecord[] {
   const resource = { type: configResourceType.broker, name: String(brokerId) }
   if (configsOf(image, resource).get(CORDON) === undefined) return []
   const value = { resourceType: resource.type, resourceName: resource.name, name: CORDON, value: null }

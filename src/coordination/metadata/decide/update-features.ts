@@ -1,8 +1,8 @@
 /**
- * UpdateFeatures (57): finalizes other levels of features, all of them or none (KIP-584, KIP-1022).
+ * UpdateFeatures (57): changes finalized feature levels atomically (KIP-584, KIP-1022).
  *
- * A level that is not served here is refused, so is a downgrade that the request did not ask for as one. Raising
- * `eligible.leader.replicas.version` or others is how a cluster begins to use what all of its nodes can.
+ * The controller and every registered broker must support the new level. A downgrade must be requested
+ * explicitly.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -11,7 +11,7 @@ import type {
 } from '../../../protocol/messages/update-features.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { eligibleLeadersForgotten } from '../elections.ts'
+import { disableElrRecords } from '../elections.ts'
 import { eligibleLeaderSettings } from '../eligible-leaders.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
 import type { MetadataImage } from '../image.ts'
@@ -22,18 +22,18 @@ type Update = UpdateFeaturesRequest['featureUpdates'][number]
 const UPGRADE = 1
 const SAFE_DOWNGRADE = 2
 const UNSAFE_DOWNGRADE = 3
-/** The first version whose answer has no list of results. */
+/** The first version whose response has no per-feature results. */
 const VERSION_WITHOUT_RESULTS = 2
 
-interface Refusal {
+interface Rejection {
   readonly code: number
   readonly message: string
 }
 
-/** What the decision knows beside the image: the node that decides gives its name, and the settings that a level needs. */
+/** The node id appears in error messages. The static configs supply the values that a feature requires. */
 export interface UpdateFeaturesContext extends NodeFacts {
   readonly apiVersion: number
-  /** The level of `kraft.version`, which no image has. */
+  /** The level of `kraft.version`, which is not in the image. */
   readonly kraftVersion: number
 }
 
@@ -42,9 +42,9 @@ export function decideUpdateFeatures(
   request: UpdateFeaturesRequest,
   context: UpdateFeaturesContext,
 ): MetadataDecision<UpdateFeaturesResponseInput> {
-  const refusal = refusalOf(image, request, context)
-  if (refusal !== null) {
-    const reply = { throttleTimeMs: 0, errorCode: refusal.code, errorMessage: refusal.message }
+  const rejection = validateRequest(image, request, context)
+  if (rejection !== null) {
+    const reply = { throttleTimeMs: 0, errorCode: rejection.code, errorMessage: rejection.message }
     return { records: [], reply }
   }
   const changed = request.featureUpdates.filter(
@@ -54,9 +54,7 @@ export function decideUpdateFeatures(
   for (const { feature, maxVersionLevel } of changed) {
     if (feature === ELIGIBLE_LEADERS_FEATURE)
       records.push(
-        ...(maxVersionLevel > 0
-          ? eligibleLeaderSettings(image, context)
-          : eligibleLeadersForgotten(image, context)),
+        ...(maxVersionLevel > 0 ? eligibleLeaderSettings(image, context) : disableElrRecords(image, context)),
       )
     records.push({ type: 'FeatureLevelRecord', value: { name: feature, featureLevel: maxVersionLevel } })
   }
@@ -74,25 +72,25 @@ function levelOf(image: MetadataImage, feature: string, { kraftVersion }: Update
   return feature === KRAFT_VERSION ? kraftVersion : (image.features.get(feature) ?? 0)
 }
 
-function refusalOf(
+function validateRequest(
   image: MetadataImage,
   { featureUpdates }: UpdateFeaturesRequest,
   context: UpdateFeaturesContext,
-): Refusal | null {
+): Rejection | null {
   const names = new Set(featureUpdates.map(({ feature }) => feature))
   if (names.size !== featureUpdates.length)
     return { code: errorCode.INVALID_REQUEST, message: 'The request names a feature more than once.' }
   for (const update of featureUpdates) {
-    const why = whyImpossible(image, update, context)
-    if (why === null) continue
-    const message = `The update failed for all features since the following feature had an error: ${why}`
+    const reason = updateProblem(image, update, context)
+    if (reason === null) continue
+    const message = `The update failed for all features since the following feature had an error: ${reason}`
     return { code: errorCode.INVALID_UPDATE_VERSION, message }
   }
   return null
 }
 
-/** Null where the level can be; else what Kafka says, so that its tools tell a person the same. */
-function whyImpossible(
+/** Returns null for a valid update. Otherwise returns Kafka's error message, which its tools print. */
+function updateProblem(
   image: MetadataImage,
   { feature, maxVersionLevel, upgradeType, allowDowngrade }: Update,
   context: UpdateFeaturesContext,
@@ -115,17 +113,17 @@ function whyImpossible(
   if (feature === KRAFT_VERSION) {
     return isDowngrade
       ? `${invalid} Can't downgrade the version of this feature.`
-      : `${invalid} The quorum raises it by itself, as soon as it knows the disks of all its voters.`
+      : `${invalid} The quorum upgrades this feature automatically once it knows the directory ids of all voters.`
   }
   if (!isDowngrade) {
     return upgradeType === UPGRADE
       ? null
       : `${invalid} Can't downgrade to a version higher than the current one, ${level}.`
   }
-  const isAsked = allowDowngrade || upgradeType === SAFE_DOWNGRADE || upgradeType === UNSAFE_DOWNGRADE
-  if (!isAsked)
+  const allowsDowngrade = allowDowngrade || upgradeType === SAFE_DOWNGRADE || upgradeType === UNSAFE_DOWNGRADE
+  if (!allowsDowngrade)
     return `${invalid} Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.`
-  // Lower levels of the metadata's own version would need records that this version does not write.
+  // A lower metadata.version would need record versions that Sluice does not write.
   if (feature === 'metadata.version')
     return `Unsupported metadata.version downgrade from ${level} to ${maxVersionLevel}. Refusing to perform the requested downgrade because it might delete metadata information.`
   return null

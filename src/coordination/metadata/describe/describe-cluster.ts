@@ -1,6 +1,4 @@
-/**
- * DescribeCluster (KIP-700): the brokers and who takes administrative requests.
- */
+/** DescribeCluster (KIP-700): lists the brokers and the node that accepts admin requests. */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   DescribeClusterRequest,
@@ -23,10 +21,13 @@ export function describeCluster(
   if (request.endpointType === CONTROLLERS) {
     const errorMessage =
       'The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER'
-    return refused(errorCode.MISMATCHED_ENDPOINT_TYPE, errorMessage)
+    return errorResponse(errorCode.MISMATCHED_ENDPOINT_TYPE, errorMessage)
   }
   if (request.endpointType !== BROKERS) {
-    return refused(errorCode.UNSUPPORTED_ENDPOINT_TYPE, `Unsupported endpoint type ${request.endpointType}`)
+    return errorResponse(
+      errorCode.UNSUPPORTED_ENDPOINT_TYPE,
+      `Unsupported endpoint type ${request.endpointType}`,
+    )
   }
   const brokers: DescribeClusterResponseInput['brokers'][number][] = []
   for (const broker of image.brokers.values()) {
@@ -48,7 +49,7 @@ export function describeCluster(
   }
 }
 
-function refused(code: number, errorMessage: string): DescribeClusterResponseInput {
+function errorResponse(code: number, errorMessage: string): DescribeClusterResponseInput {
   return {
     throttleTimeMs: 0,
     errorCode: code,

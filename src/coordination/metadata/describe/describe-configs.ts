@@ -1,8 +1,8 @@
 /**
- * DescribeConfigs: the settings of resources, where each value comes from and what stands behind it.
+ * DescribeConfigs: returns each resource's configs with their sources and synonyms.
  *
- * Rows come in alphabetical order, or in the order in which they were asked for. A broker answers for itself and for
- * the cluster's defaults only (observed 8). There is no documentation to give.
+ * Configs are listed in the requested order, or alphabetically if no keys were requested. As in Kafka, a
+ * broker describes only itself and the cluster defaults. The documentation field is always null.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -26,15 +26,15 @@ import {
   resolveGroupConfig,
   resolveTopicConfig,
 } from '../../configs/resolve.ts'
-import { isProblem, type Problem } from '../../problem.ts'
+import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { brokerLayers } from '../config-layers.ts'
 import { configsOf, type MetadataImage, topicByName } from '../image.ts'
 import { topicNameProblem } from '../topic-name.ts'
 
-/** The node that answers. */
+/** The node that handles the request. */
 export interface ConfigsView {
   readonly nodeId: number
-  /** Its properties file, which can be listed. */
+  /** The configs from its properties file. */
   readonly statics: ReadonlyMap<string, string>
   /** Its loggers and their levels. */
   readonly loggers: ReadonlyMap<string, string>
@@ -48,27 +48,36 @@ export function describeConfigs(
   request: DescribeConfigsRequest,
   view: ConfigsView,
 ): DescribeConfigsResponseInput {
-  const results = askedOnce(request.resources).map((requested): Result => {
+  const results = mergeDuplicates(request.resources).map((requested): Result => {
     const { resourceType, resourceName } = requested
     const rows = rowsOf(image, requested, request.includeSynonyms, view)
     if (isProblem(rows)) return { ...rows, resourceType, resourceName, configs: [] }
-    return { errorCode: 0, errorMessage: null, resourceType, resourceName, configs: asAsked(rows, requested) }
+    return {
+      errorCode: 0,
+      errorMessage: null,
+      resourceType,
+      resourceName,
+      configs: selectRequested(rows, requested),
+    }
   })
   return { throttleTimeMs: 0, results }
 }
 
-/** Each resource once, with all that is asked of it: its name is short, and a broker has hundreds of settings to tell. */
-function askedOnce(resources: readonly Requested[]): Requested[] {
-  const byName = Map.groupBy(resources, (one) => `${one.resourceType}/${one.resourceName}`)
-  return [...byName.values()].map((pieces) => {
-    const wantsAll = pieces.some(({ configurationKeys: keys }) => keys === null || keys.length === 0)
-    const configurationKeys = wantsAll ? null : pieces.flatMap((piece) => piece.configurationKeys ?? [])
-    return { ...(pieces[0] as Requested), configurationKeys }
+/**
+ * Merges duplicate resources. Otherwise a small request could repeat a broker, with hundreds of configs, to
+ * get a huge response.
+ */
+function mergeDuplicates(resources: readonly Requested[]): Requested[] {
+  const byName = Map.groupBy(resources, (resource) => `${resource.resourceType}/${resource.resourceName}`)
+  return [...byName.values()].map((entries) => {
+    const wantsAll = entries.some(({ configurationKeys: keys }) => keys === null || keys.length === 0)
+    const configurationKeys = wantsAll ? null : entries.flatMap((entry) => entry.configurationKeys ?? [])
+    return { ...(entries[0] as Requested), configurationKeys }
   })
 }
 
-/** The rows asked for, in that order; all of them where nothing was named. */
-function asAsked(rows: readonly ConfigRow[], requested: Requested): readonly ConfigRow[] {
+/** Returns the requested rows in request order, or all rows if no keys were requested. */
+function selectRequested(rows: readonly ConfigRow[], requested: Requested): readonly ConfigRow[] {
   const keys = requested.configurationKeys
   if (keys === null || keys.length === 0) return rows
   const byName = new Map(rows.map((row) => [row.name, row]))
@@ -119,7 +128,10 @@ function withDefinition(
   return definition && resolve(definition)
 }
 
-/** The rows of a resource whose settings all have definitions; an internal one shows when set or named. */
+/**
+ * The rows of a resource type whose configs all have definitions. An internal config appears only if it is
+ * set or requested.
+ */
 function plainRows(
   type: number,
   resolve: (name: string) => ResolvedConfig | undefined,
@@ -154,7 +166,7 @@ function brokerRows(
 ): ConfigRow[] | Problem {
   const all = brokerLayers(image, view)
   if (name === '') {
-    // The cluster's defaults: only what was set there, and nothing behind it.
+    // For the cluster defaults, list only the configs that were set, without static or default synonyms.
     const layers = { ...emptyLayers, dynamicDefault: all.dynamicDefault }
     const set = [...configsOf(image, { type: configResourceType.broker, name: '' }).keys()]
     return set.map((key) => brokerRow(key, layers, synonyms, false)).filter((row) => row !== undefined)
@@ -186,7 +198,7 @@ function brokerRow(
   if (definition === undefined) return describeUnknownRow(name, layers, synonyms)
   const resolved = resolveBrokerConfig(definition, layers)
   if (hidesInternal && !isShown(definition, resolved)) return undefined
-  // Quotas that only the cluster can set show once somebody did.
+  // Dynamic-only quota configs appear only once they are set.
   if (clusterSetOnly.has(name) && resolved.source === configSource.default) return undefined
   const row = describeRow(configResourceType.broker, resolved, synonyms)
   if (clusterSetOnly.has(name))
@@ -210,8 +222,4 @@ function loggerRows(name: string, view: ConfigsView): ConfigRow[] | Problem {
     configType: 0,
     documentation: null,
   }))
-}
-
-function invalidRequest(errorMessage: string): Problem {
-  return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }

@@ -1,10 +1,9 @@
 /**
- * Metadata, every version: brokers, topics by name or id, and who leads each partition.
+ * Builds the Metadata response, in every version, from the image.
  *
- * Answers from the image alone. It never creates a topic: a handler that may do so decides that first and asks
- * again. Names that cannot be topics answer 17, unknown names 3, unknown ids 100; the rest of the answer goes on.
- * Versions 10 and 11 can spell topic ids but not ask by them: any id or missing name there refuses the whole
- * request with 42, as Kafka does.
+ * This never creates a topic: the handler auto-creates topics first. An invalid name, an unknown name or an
+ * unknown id fails only that topic. Versions 10 and 11 have a topic id field but do not support lookup by id.
+ * As in Kafka, an id or a null name in those versions fails every topic with INVALID_REQUEST.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
@@ -16,14 +15,13 @@ import { isActive } from '../new-partition.ts'
 import { isInternalTopic, topicNameProblem } from '../topic-name.ts'
 import { clientEndpoint, type EndpointView, isReachable } from './endpoint.ts'
 
-/** What the answer needs beside the image. */
 export interface MetadataView extends EndpointView {
   readonly clusterId: string
-  /** A broker that takes administrative requests; -1 when there is none. */
+  /** A broker that accepts admin requests, or -1. */
   readonly controllerId: number
-  /** Whether the client may know of the topic; topics that it may not are left out or answered as unauthorized. */
+  /** Whether the client may describe the topic. Other topics are omitted or reported as unauthorized. */
   readonly mayDescribe: (topic: string) => boolean
-  /** Bit sets of what the client may do. */
+  /** Bit sets of the client's authorized operations. */
   readonly topicOperations: (topic: string) => number
   readonly clusterOperations: number
 }
@@ -67,7 +65,7 @@ function brokerBodies(image: MetadataImage, view: EndpointView): MetadataRespons
   return bodies
 }
 
-/** Whether a request of a version that cannot ask by id does so all the same. */
+/** Whether the request looks up a topic by id in a version that does not support that. */
 export function asksByIdTooEarly(request: MetadataRequest, apiVersion: number): boolean {
   return (
     apiVersion < FIRST_VERSION_BY_ID &&
@@ -82,7 +80,7 @@ function topicBodies(
   view: MetadataView,
 ): TopicBody[] {
   const { topics } = request
-  // Version 0 has no null: there an empty list asks for all topics.
+  // Version 0 has no null array, so an empty list requests all topics.
   if (topics === null || (apiVersion === 0 && topics.length === 0)) return allTopics(image, view)
   if (asksByIdTooEarly(request, apiVersion))
     return topics.map(({ name }) => absentTopic(name ?? '', ZERO_UUID, errorCode.INVALID_REQUEST))
@@ -109,7 +107,7 @@ function allTopics(image: MetadataImage, view: MetadataView): TopicBody[] {
 
 function topicById(image: MetadataImage, id: string, view: MetadataView): TopicBody {
   const topic = image.topics.get(id)
-  // A client that may not know of a topic must not learn from its id that it exists.
+  // Do not reveal to an unauthorized client that the topic id exists.
   if (topic === undefined || !view.mayDescribe(topic.name)) {
     return absentTopic(null, id, errorCode.UNKNOWN_TOPIC_ID)
   }
@@ -151,7 +149,10 @@ function topicBody(image: MetadataImage, topic: TopicImage, view: MetadataView):
   }
 }
 
-/** A partition as clients of the listener see it: without a leader whom they can reach, 5 and leader -1. */
+/**
+ * Describes a partition for the clients of one listener. If they cannot reach the leader, returns an error
+ * and leader -1.
+ */
 export function partitionBody(image: MetadataImage, partition: PartitionImage, view: EndpointView) {
   const hasLeader = isReachable(image, partition.leader, view)
   return {

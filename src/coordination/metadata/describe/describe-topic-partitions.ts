@@ -1,7 +1,7 @@
 /**
- * DescribeTopicPartitions (KIP-966): topics in order of their names, so many partitions at a time.
+ * DescribeTopicPartitions (KIP-966): lists partitions in pages, ordered by topic name.
  *
- * An answer that is full ends with a cursor: the topic and partition at which the next one begins.
+ * A full response has a cursor with the first topic and partition of the next page.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -26,17 +26,17 @@ export function describeTopicPartitions(
   partitionsMax: number = coordinationLimits.describedPartitionsMax,
 ): DescribeTopicPartitionsResponseInput {
   const { cursor } = request
-  const asked =
+  const requested =
     request.topics.length === 0 ? null : [...new Set(request.topics.map(({ name }) => name))].sort()
-  if (cursor !== null && isWrongCursor(cursor, asked)) {
-    const topics = (asked ?? [cursor.topicName]).map((name) =>
+  if (cursor !== null && isInvalidCursor(cursor, requested)) {
+    const topics = (requested ?? [cursor.topicName]).map((name) =>
       absentTopic(name, errorCode.INVALID_REQUEST, operationsNotAsked),
     )
     return { throttleTimeMs: 0, topics, nextCursor: null }
   }
-  const names = asked ?? [...image.topicIds.keys(cursor?.topicName)].filter(view.mayDescribe)
+  const names = requested ?? [...image.topicIds.keys(cursor?.topicName)].filter(view.mayDescribe)
   const from = cursor?.topicName ?? ''
-  // A limit below one would never get anywhere.
+  // With a limit below 1, paging would make no progress.
   const limit = Math.max(1, Math.min(request.responsePartitionLimit, partitionsMax))
   return pageOf(
     image,
@@ -47,9 +47,9 @@ export function describeTopicPartitions(
   )
 }
 
-/** A cursor must name one of the topics asked for, and a partition. */
-function isWrongCursor(cursor: Cursor, asked: readonly string[] | null): boolean {
-  return cursor.partitionIndex < 0 || (asked !== null && !asked.includes(cursor.topicName))
+/** A cursor must name a requested topic and a non-negative partition. */
+function isInvalidCursor(cursor: Cursor, requested: readonly string[] | null): boolean {
+  return cursor.partitionIndex < 0 || (requested !== null && !requested.includes(cursor.topicName))
 }
 
 function pageOf(
@@ -60,10 +60,10 @@ function pageOf(
   view: MetadataView,
 ): DescribeTopicPartitionsResponseInput {
   const topics: TopicBody[] = []
-  let left = limit
+  let remaining = limit
   for (const name of names) {
     const first = cursor?.topicName === name ? cursor.partitionIndex : 0
-    if (left === 0) {
+    if (remaining === 0) {
       return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: first } }
     }
     const topic = view.mayDescribe(name) ? topicByName(image, name) : undefined
@@ -74,7 +74,7 @@ function pageOf(
     const partitions: TopicBody['partitions'][number][] = []
     let next: number | undefined
     for (const [partitionIndex, partition] of topic.partitions.entries(first)) {
-      if (left === 0) {
+      if (remaining === 0) {
         next = partitionIndex
         break
       }
@@ -84,7 +84,7 @@ function pageOf(
         eligibleLeaderReplicas: partition.eligibleLeaderReplicas,
         lastKnownElr: partition.lastKnownEligibleLeaderReplicas,
       })
-      left--
+      remaining--
     }
     topics.push({
       errorCode: 0,

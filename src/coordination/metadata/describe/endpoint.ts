@@ -1,23 +1,22 @@
 /**
- * Where clients of one listener reach a broker.
+ * Resolves the address that a broker advertises to the clients of one listener.
  *
- * A broker registers what it advertises; the node that answers may know a better address for itself, the one that the
- * client has just dialled.
+ * This is normally the registered endpoint. A node without an advertised address returns, for itself, the
+ * address that the client connected to.
  */
 import type { BrokerImage, MetadataImage } from '../image.ts'
 import { isActive } from '../new-partition.ts'
 
-/** Who asks, and through which door. */
 export interface EndpointView {
-  /** The node that answers. */
+  /** The node that handles the request. */
   readonly nodeId: number
-  /** Listener on which the request came: clients are sent to the same listener of other brokers. */
+  /** The listener that received the request. Clients are directed to the same listener on other brokers. */
   readonly listenerName: string
-  /** How the client reached this node, where this listener advertises nothing; else null. */
+  /** The address that the client connected to, if this listener has no advertised address. Otherwise null. */
   readonly dialled: { readonly host: string; readonly port: number } | null
 }
 
-/** A broker as clients of the listener see it; undefined when it does not have that listener. */
+/** Returns undefined if the broker does not have the listener. */
 export function clientEndpoint(
   broker: BrokerImage,
   view: EndpointView,
@@ -33,7 +32,7 @@ export function clientEndpoint(
   }
 }
 
-/** Whether clients can use the broker now. */
+/** Whether the broker is active and has the listener. */
 export function isReachable(image: MetadataImage, id: number, view: EndpointView): boolean {
   const broker = image.brokers.get(id)
   return broker !== undefined && isActive(broker) && clientEndpoint(broker, view) !== undefined

@@ -1,7 +1,7 @@
 /**
- * ListConfigResources (KIP-1142): the resources that have, or can have, settings.
+ * ListConfigResources (KIP-1142): lists the resources that have or can have configs.
  *
- * Version 0 is the old ListClientMetricsResources and knows nothing else.
+ * Version 0 is the former ListClientMetricsResources, and lists only client metrics subscriptions.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -21,11 +21,11 @@ export function listConfigResources(
   request: ListConfigResourcesRequest,
   apiVersion: number,
 ): ListConfigResourcesResponseInput {
-  const asked = apiVersion === 0 ? [clientMetrics] : request.resourceTypes
-  if (asked.some((type) => !LISTED.includes(type))) {
+  const requested = apiVersion === 0 ? [clientMetrics] : request.resourceTypes
+  if (requested.some((type) => !LISTED.includes(type))) {
     return { throttleTimeMs: 0, errorCode: errorCode.UNSUPPORTED_VERSION, configResources: [] }
   }
-  const types = LISTED.filter((type) => asked.length === 0 || asked.includes(type))
+  const types = LISTED.filter((type) => requested.length === 0 || requested.includes(type))
   return {
     throttleTimeMs: 0,
     errorCode: 0,

@@ -1,14 +1,14 @@
-/** ListPartitionReassignments (46): the moves of replicas that are under way (KIP-455). */
+/** ListPartitionReassignments (46): lists the reassignments in progress (KIP-455). */
 import type {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponseInput,
 } from '../../../protocol/messages/list-partition-reassignments.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
-import { isMoving } from '../replica-move.ts'
+import { isReassigning } from '../replica-move.ts'
 
 type TopicRow = ListPartitionReassignmentsResponseInput['topics'][number]
 
-/** Topics and partitions that do not exist, or do not move, are left out, as Kafka does. */
+/** As in Kafka, omits partitions that do not exist or are not being reassigned. */
 export function listPartitionReassignments(
   image: MetadataImage,
   request: ListPartitionReassignmentsRequest,
@@ -28,7 +28,7 @@ function rowOf(topic: TopicImage, indexes: Iterable<number>): TopicRow | null {
   const partitions: TopicRow['partitions'][number][] = []
   for (const partitionIndex of indexes) {
     const partition = topic.partitions.get(partitionIndex)
-    if (partition === undefined || !isMoving(partition)) continue
+    if (partition === undefined || !isReassigning(partition)) continue
     const { replicas, addingReplicas, removingReplicas } = partition
     partitions.push({ partitionIndex, replicas, addingReplicas, removingReplicas })
   }

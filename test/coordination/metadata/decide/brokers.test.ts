@@ -1,4 +1,4 @@
-/** Brokers come, stand, fall silent and go; what they led goes with them to others. Producer ids. */
+/** Broker registration, heartbeats, fencing, unregistration and producer id allocation. */
 import { describe, expect, it } from 'vitest'
 import { decideAllocateProducerIds } from '../../../../src/coordination/metadata/decide/allocate-producer-ids.ts'
 import { bootstrapRecords } from '../../../../src/coordination/metadata/decide/bootstrap.ts'
@@ -41,7 +41,7 @@ const context = {
 }
 
 describe('BrokerRegistration', () => {
-  it('is fenced, with the offset of its record as epoch', () => {
+  it("registers the broker as fenced, with the record's offset as its epoch", () => {
     const { reply, records } = decideRegisterBroker(emptyImage, registration(1, 1), context)
     expect(reply).toMatchObject({ errorCode: 0, brokerEpoch: 77n })
     expect(applied(emptyImage, records).brokers.get(1)).toMatchObject({
@@ -51,7 +51,7 @@ describe('BrokerRegistration', () => {
     })
   })
 
-  it('keeps its epoch when the same process asks again', () => {
+  it('keeps the epoch when the same incarnation retries', () => {
     const { reply, records } = decideRegisterBroker(cluster(null), registration(1, 1), context)
     expect(reply.brokerEpoch).toBe(1n)
     expect(applied(cluster(null), records).brokers.get(1)?.fenced).toBe(false)
@@ -61,15 +61,15 @@ describe('BrokerRegistration', () => {
     ['another cluster', { clusterId: 'x' }, {}, 104],
     ['no listener', { listeners: [] }, {}, 119],
     ['no directory', { logDirs: [] }, {}, 119],
-    ['features it cannot serve', { features: [] }, {}, 35],
-    ['a twin that lives', { incarnationId: uuid(9) }, { hasLiveSession: true }, 101],
-  ])('refuses %s', (_, change, facts, code) => {
+    ['unsupported features', { features: [] }, {}, 35],
+    ['a duplicate of a live broker', { incarnationId: uuid(9) }, { hasLiveSession: true }, 101],
+  ])('rejects %s', (_, change, facts, code) => {
     const request = { ...registration(1, 1), ...change }
     const { reply, records } = decideRegisterBroker(cluster(null), request, { ...context, ...facts })
     expect([reply.errorCode, reply.brokerEpoch, records]).toEqual([code, -1n, []])
   })
 
-  it('fences the old life of a broker that comes back: new leader epochs, even with nobody else', () => {
+  it('fences a restarted broker and bumps its leader epochs, even without other replicas', () => {
     const image = withTopic(cluster(null), 't', { partitions: 2 })
     const returned = applied(image, decideRegisterBroker(image, registration(1, 2), context).records)
     expect(leaders(returned, 't')).toEqual(['-1@1 []', '-1@1 []'])
@@ -77,7 +77,7 @@ describe('BrokerRegistration', () => {
     expect(leaders(back, 't')).toEqual(['1@2 [1]', '1@2 [1]'])
   })
 
-  it('gives to others what a returning broker led', () => {
+  it('moves the leaderships of a restarted broker', () => {
     const image = withTopic(cluster(null, null), 't', {
       assignments: [
         [1, 2],
@@ -90,12 +90,12 @@ describe('BrokerRegistration', () => {
 })
 
 describe('BrokerHeartbeat', () => {
-  it('knows strangers and old lives', () => {
+  it('rejects unknown brokers and stale epochs', () => {
     expect(decideBrokerHeartbeat(cluster(null), heartbeat(2, 1n), node).reply.errorCode).toBe(102)
     expect(decideBrokerHeartbeat(cluster(null), heartbeat(1, 9n), node).reply.errorCode).toBe(77)
   })
 
-  it('unfences only who has read its own registration', () => {
+  it('unfences a broker only after it has applied its own registration', () => {
     const image = applied(emptyImage, decideRegisterBroker(emptyImage, registration(1, 1), context).records)
     const early = decideBrokerHeartbeat(image, heartbeat(1, 77n, { offset: 76n }), node)
     expect(early).toMatchObject({ records: [], reply: { isCaughtUp: false, isFenced: true } })
@@ -105,7 +105,7 @@ describe('BrokerHeartbeat', () => {
     expect(decideBrokerHeartbeat(active, heartbeat(1, 77n), node).records).toEqual([])
   })
 
-  it('moves leaders away before a broker stops, and lets it go when nobody can take more', () => {
+  it('moves leaderships in a controlled shutdown, then permits the broker to stop', () => {
     const pair = withTopic(cluster(null, null), 't', { assignments: [[1, 2]] })
     const image = withTopic(pair, 'alone', { assignments: [[1]] })
     const asked = decideBrokerHeartbeat(image, heartbeat(1, 1n, { shutDown: true }), node)
@@ -126,7 +126,7 @@ describe('BrokerHeartbeat', () => {
     expect(leaders(applied(image, asked.records), 't')).toEqual(['-1@1 []'])
   })
 
-  it('cordons directories: nothing new is placed where all of them are, and unregistering lifts it', () => {
+  it('places no replicas on a fully cordoned broker, and deletes the cordon on unregistration', () => {
     const beat = { ...heartbeat(2, 2n), cordonedLogDirs: [uuid(1002)] }
     const before = cluster(null, null)
     const { records } = decideBrokerHeartbeat(before, beat, node)
@@ -146,7 +146,7 @@ describe('BrokerHeartbeat', () => {
     expect(configsOf(gone, { type: 4, name: '2' }).size).toBe(0)
   })
 
-  it('says nothing of cordons to a cluster of a version that does not know them', () => {
+  it('ignores cordons if metadata.version does not support them', () => {
     const older = applied(cluster(null), [
       { type: 'FeatureLevelRecord', value: { name: 'metadata.version', featureLevel: 29 } },
     ])
@@ -161,8 +161,8 @@ describe('BrokerHeartbeat', () => {
   })
 })
 
-describe('fencing a silent broker', () => {
-  it('moves its leaders to in-sync replicas, and keeps the last member of an ISR where nobody is kept eligible', () => {
+describe('fencing after a session timeout', () => {
+  it('moves leaderships to ISR members, and keeps the last ISR member without ELR', () => {
     const image = withTopic(withoutEligible(cluster(null, null, null)), 't', {
       assignments: [
         [1, 2, 3],
@@ -182,7 +182,7 @@ describe('fencing a silent broker', () => {
     expect(leaders(right, 't')).toEqual(['3@4 [3]', '3@4 [3]', '3@3 [3]'])
   })
 
-  it('elects an eligible replica where the ISR is empty, as Kafka leaves it (KIP-966)', () => {
+  it('elects an ELR member if the ISR is empty (KIP-966)', () => {
     const image = withTopic(cluster(null), 't')
     const change = {
       partitionId: 0,
@@ -206,7 +206,7 @@ describe('fencing a silent broker', () => {
     expect(topicByName(back, 't')?.partitions.get(0)?.eligibleLeaderReplicas).toEqual([])
   })
 
-  it('says nothing of another life, and does nothing twice', () => {
+  it('ignores a stale epoch, and is idempotent', () => {
     const image = cluster(null)
     expect(decideFenceBroker(image, { brokerId: 1, brokerEpoch: 2n }, node)).toEqual({
       records: [],
@@ -221,7 +221,7 @@ describe('fencing a silent broker', () => {
 })
 
 describe('UnregisterBroker', () => {
-  it('observed 28: knows who is registered', () => {
+  it('rejects a broker that is not registered', () => {
     expect(decideUnregisterBroker(cluster(null), { brokerId: 9 }, node)).toMatchObject({
       records: [],
       reply: { errorCode: 102, errorMessage: 'Broker ID 9 is not currently registered' },
@@ -234,7 +234,7 @@ describe('UnregisterBroker', () => {
 })
 
 describe('AllocateProducerIds', () => {
-  it('trap 16: hands out blocks of 1000, one after the other', () => {
+  it('allocates consecutive blocks of 1000 ids', () => {
     let image = cluster(null)
     const blocks: bigint[] = []
     for (let n = 0; n < 3; n++) {
@@ -246,7 +246,7 @@ describe('AllocateProducerIds', () => {
     expect(blocks).toEqual([0n, 1000n, 2000n])
   })
 
-  it('knows strangers, old lives and the end of the numbers', () => {
+  it('rejects unknown brokers, stale epochs and id overflow', () => {
     const image = cluster(null)
     expect(decideAllocateProducerIds(image, { brokerId: 2, brokerEpoch: 1n }).reply.errorCode).toBe(102)
     expect(decideAllocateProducerIds(image, { brokerId: 1, brokerEpoch: 2n }).reply.errorCode).toBe(77)
@@ -260,7 +260,7 @@ describe('AllocateProducerIds', () => {
 })
 
 describe('bootstrapRecords', () => {
-  it('observed 20: finalizes only what is served', () => {
+  it('finalizes only implemented features', () => {
     expect([...applied(emptyImage, bootstrapRecords(node)).features]).toEqual([
       ['eligible.leader.replicas.version', 1],
       ['metadata.version', 30],

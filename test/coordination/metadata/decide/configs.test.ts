@@ -1,4 +1,6 @@
-/** AlterConfigs and IncrementalAlterConfigs on every kind of resource, with the codes and texts of a running Kafka. */
+/**
+ * AlterConfigs and IncrementalAlterConfigs for every resource type, with Kafka's error codes and messages.
+ */
 import { describe, expect, it } from 'vitest'
 import { decideAlterConfigs } from '../../../../src/coordination/metadata/decide/alter-configs.ts'
 import { decideIncrementalAlterConfigs } from '../../../../src/coordination/metadata/decide/incremental-alter-configs.ts'
@@ -29,7 +31,7 @@ function altered(type: number, name: string, operations: Operation[], on: Metada
 }
 
 describe('IncrementalAlterConfigs', () => {
-  it('refuses a value that no record can hold, and keeps what else was asked', () => {
+  it('rejects an oversized value and applies the other resources', () => {
     const long = 'leader.replication.throttled.replicas'
     const value = Array.from({ length: 6_000 }, (_, partition) => `${partition}:1`).join(',')
     const resources = [
@@ -84,12 +86,12 @@ describe('IncrementalAlterConfigs', () => {
     [16, 'cm', [['nope', 0, '1']], 42, 'Unknown client metrics configuration: nope'],
     [0, '1', [['x', 0, '1']], 42, 'Unknown resource type 0'],
     [99, '1', [['x', 0, '1']], 42, 'Unknown resource type 99'],
-  ])('observed 21: type %i, %s, %j', (type, name, operations, code, text) => {
+  ])('matches Kafka for type %i, %s, %j', (type, name, operations, code, text) => {
     expect(incremental(type, name, operations).records).toEqual([])
     expect(outcome(type, name, operations)).toEqual([code, text])
   })
 
-  it('observed 8: APPEND starts from what counts, SUBTRACT ends empty, DELETE returns to the default', () => {
+  it('APPEND starts from the effective value, SUBTRACT can empty it, DELETE restores the default', () => {
     const policy = (of: MetadataImage) => configsOf(of, { type: TOPIC, name: 'plain' }).get('cleanup.policy')
     const appended = altered(TOPIC, 'plain', [['cleanup.policy', 2, 'compact']])
     expect(policy(appended)).toBe('delete,compact')
@@ -103,19 +105,19 @@ describe('IncrementalAlterConfigs', () => {
     expect(gone.configs).toEqual(image.configs)
   })
 
-  it('deletes a name that nobody knows without a word', () => {
+  it('ignores the deletion of an unknown config', () => {
     expect(incremental(TOPIC, 'plain', [['no.such', 1, null]])).toMatchObject({
       records: [],
       reply: { responses: [{ errorCode: 0 }] },
     })
   })
 
-  it('checks a change against what stays', () => {
+  it('validates a change together with the unchanged configs', () => {
     const lag = altered(TOPIC, 'plain', [['min.compaction.lag.ms', 0, '100']])
     expect(outcome(TOPIC, 'plain', [['max.compaction.lag.ms', 0, '10']], lag)[0]).toBe(40)
   })
 
-  it('changes one broker and all brokers, and writes the same value again for them', () => {
+  it('alters per-broker and cluster configs, and writes a record even for an unchanged value', () => {
     const one = altered(BROKER, '1', [['num.io.threads', 0, '9']])
     const all = altered(BROKER, '', [['num.io.threads', 0, '7']], one)
     expect(configsOf(all, { type: BROKER, name: '1' }).get('num.io.threads')).toBe('9')
@@ -124,12 +126,12 @@ describe('IncrementalAlterConfigs', () => {
     expect(altered(BROKER, '1', [['no.such', 0, 'x']]).configs.get('4:1')?.values.size).toBe(1)
   })
 
-  it('observed 27: stores the settings of a group that does not exist yet', () => {
+  it('stores the configs of a group that does not exist yet', () => {
     const set = altered(32, 'later', [['consumer.session.timeout.ms', 0, '50000']])
     expect(configsOf(set, { type: 32, name: 'later' }).get('consumer.session.timeout.ms')).toBe('50000')
   })
 
-  it('keeps min.insync.replicas to the cluster once eligible leader replicas are on (KIP-966)', () => {
+  it('allows min.insync.replicas only at cluster level with ELR (KIP-966)', () => {
     expect(outcome(BROKER, '1', [['min.insync.replicas', 0, '2']])).toEqual([
       40,
       'Broker-level min.insync.replicas cannot be altered while ELR is enabled.',
@@ -141,7 +143,7 @@ describe('IncrementalAlterConfigs', () => {
     expect(outcome(BROKER, '1', [['min.insync.replicas', 0, '2']], withoutEligible(image))[0]).toBe(0)
   })
 
-  it('refuses a resource that stands twice, and lets the others go on', () => {
+  it('rejects a duplicate resource and applies the others', () => {
     const configs = [{ name: 'segment.ms', configOperation: 0, value: '500' }]
     const resources = ['plain', 'plain', 'other'].map((resourceName) => ({
       resourceType: TOPIC,
@@ -171,7 +173,7 @@ describe('AlterConfigs', () => {
     return decideAlterConfigs(on, { resources, validateOnly: false }, node)
   }
 
-  it('leaves only what it names', () => {
+  it('deletes the configs that the request omits', () => {
     const first = applied(image, replaced('plain', { 'retention.ms': '11', 'segment.ms': '12' }).records)
     const second = applied(first, replaced('plain', { 'segment.ms': '13' }, first).records)
     expect([...configsOf(second, { type: TOPIC, name: 'plain' })]).toEqual([['segment.ms', '13']])

@@ -1,4 +1,4 @@
-/** CreateTopics: codes and texts as a running Kafka gave them, placement, defaults, the settings in the answer. */
+/** CreateTopics: Kafka's error codes and messages, placement, defaults and the configs in the response. */
 import { describe, expect, it } from 'vitest'
 import { decideCreateTopics } from '../../../../src/coordination/metadata/decide/create-topics.ts'
 import { topicByName } from '../../../../src/coordination/metadata/image.ts'
@@ -38,7 +38,7 @@ describe('CreateTopics', () => {
     ['../etc', 17, expect.stringContaining('contains one or more characters')],
     ['a_b', 17, "Topic 'a_b' collides with existing topic: a.b"],
     ['__cluster_metadata', 42, 'Creation of internal topic __cluster_metadata is prohibited.'],
-  ])('observed 22: the name %s', (name, code, text) => {
+  ])('rejects the name %s as Kafka does', (name, code, text) => {
     expect(refusal(name)).toEqual([code, text])
   })
 
@@ -50,7 +50,7 @@ describe('CreateTopics', () => {
       'Unable to replicate the partition 9 time(s): The target replication factor of 9 cannot be reached because only 1 broker(s) are registered or some brokers have all their log directories cordoned.',
     ],
     [
-      'a setting that no record can hold',
+      'an oversized config value',
       { configs: { 'leader.replication.throttled.replicas': '0:1,'.repeat(9_000) } },
       40,
       'The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.',
@@ -62,7 +62,7 @@ describe('CreateTopics', () => {
       'Number of partitions was set to an invalid non-positive value.',
     ],
     [
-      'less than none',
+      'a negative partition count',
       { partitions: -2 },
       37,
       'Number of partitions was set to an invalid non-positive value.',
@@ -73,20 +73,25 @@ describe('CreateTopics', () => {
       38,
       'Replication factor must be larger than 0, or -1 to use the default value.',
     ],
-    ['an unknown setting', { configs: { x: '1' } }, 40, 'Unknown topic config name: x'],
+    ['an unknown config', { configs: { x: '1' } }, 40, 'Unknown topic config name: x'],
     [
-      'a wrong setting',
+      'an invalid config',
       { configs: { 'retention.ms': 'abc' } },
       40,
       'Invalid value abc for configuration retention.ms: Not a number of type LONG',
     ],
     [
-      'a null setting',
+      'a null config',
       { configs: { 'retention.ms': null } },
       40,
       'Null value not supported for topic configs: retention.ms',
     ],
-    ['too many', { partitions: 100_000 }, 44, 'Excessively large number of partitions per request.'],
+    [
+      'too many partitions',
+      { partitions: 100_000 },
+      44,
+      'Excessively large number of partitions per request.',
+    ],
     [
       'the same broker twice',
       { assignments: [[1, 1]] },
@@ -95,28 +100,28 @@ describe('CreateTopics', () => {
     ],
     ['nobody', { assignments: [[]] }, 39, 'The manual partition assignment includes an empty replica list.'],
     [
-      'a stranger',
+      'an unknown broker',
       { assignments: [[7]] },
       39,
       'The manual partition assignment includes broker 7, but no such broker is registered.',
     ],
     [
-      'both ways of placing',
+      'an assignment with a replication factor',
       { assignments: [[1]], factor: 1 },
       42,
       'A manual partition assignment was specified, but replication factor was not set to -1.',
     ],
     [
-      'both ways of counting',
+      'an assignment with a partition count',
       { assignments: [[1]], partitions: 5 },
       42,
       'A manual partition assignment was specified, but numPartitions was not set to -1.',
     ],
-  ])('observed 21, 22: %s', (_, options, code, text) => {
+  ])('rejects %s as Kafka does', (_, options, code, text) => {
     expect(refusal('t', options)).toEqual([code, text])
   })
 
-  it('wants manual partitions numbered from 0 and each once', () => {
+  it('requires manual assignments to be unique and numbered from 0', () => {
     const topic = requestedTopic('t', { assignments: [[1]] })
     const assigned = (...indexes: number[]) => ({
       ...topic,
@@ -131,7 +136,7 @@ describe('CreateTopics', () => {
     ])
   })
 
-  it('answers a name that stands twice in the request once, with 42', () => {
+  it('returns one INVALID_REQUEST for a duplicate name', () => {
     const { reply, records } = creation(cluster(null), [requestedTopic('dup'), requestedTopic('dup')])
     expect(records).toEqual([])
     expect(reply.topics.map((topic) => [topic.errorCode, topic.errorMessage])).toEqual([
@@ -139,12 +144,12 @@ describe('CreateTopics', () => {
     ])
   })
 
-  it('refuses two names of one request that would collide', () => {
+  it('rejects colliding names within one request', () => {
     const { reply } = creation(cluster(null), [requestedTopic('x.y'), requestedTopic('x_y')])
     expect(reply.topics.map((topic) => topic.errorCode)).toEqual([0, 17])
   })
 
-  it('observed 7: takes the defaults of the broker for -1 and tells what was made', () => {
+  it('uses the broker defaults for -1 and returns the resulting values', () => {
     const statics = new Map([['num.partitions', '4']])
     const image = cluster(null)
     const request = {
@@ -180,13 +185,13 @@ describe('CreateTopics', () => {
     ).toEqual(Array(4).fill([1, [1], 0, [uuid(1001)]]))
   })
 
-  it('changes nothing when it only validates', () => {
+  it('changes nothing with validateOnly', () => {
     const { reply, records } = creation(cluster(null), [requestedTopic('t')], true)
     expect(reply.topics[0]?.errorCode).toBe(0)
     expect(records).toEqual([])
   })
 
-  it('creates what can be created beside what cannot', () => {
+  it('creates the valid topics of a partly invalid request', () => {
     const image = cluster(null)
     const { reply, records } = creation(image, [requestedTopic('bad name!'), requestedTopic('good')])
     expect(reply.topics.map(({ errorCode }) => errorCode)).toEqual([17, 0])

@@ -1,4 +1,4 @@
-/** A cluster that grew gives its internal topics the replicas that they should have. */
+/** Internal topics gain replicas as the cluster grows. */
 import { describe, expect, it } from 'vitest'
 import { decideGrowInternalTopics } from '../../../../src/coordination/metadata/decide/grow-internal-topics.ts'
 import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image.ts'
@@ -9,7 +9,7 @@ function replicas(image: MetadataImage, topic: string) {
 }
 
 describe('internal topics', () => {
-  it('grow to the factor that is set, evenly, and once', () => {
+  it('grow evenly to the configured replication factor, once', () => {
     const assignments = [[1], [1], [1], [1]]
     const image = withTopic(cluster(null, null, null, null), '__consumer_offsets', { assignments })
     const decision = decideGrowInternalTopics(image, node)
@@ -25,7 +25,7 @@ describe('internal topics', () => {
     expect(decideGrowInternalTopics(grown, node).records).toEqual([])
   })
 
-  it('take other racks first, and what there is', () => {
+  it('prefer unused racks, and use as many brokers as exist', () => {
     const image = withTopic(cluster('a', 'a', 'b'), '__consumer_offsets', { assignments: [[1]] })
     expect(
       replicas(applied(image, decideGrowInternalTopics(image, node).records), '__consumer_offsets'),
@@ -36,7 +36,7 @@ describe('internal topics', () => {
     ).toEqual([[1, 2]])
   })
 
-  it('are the only ones', () => {
+  it('are the only topics that grow', () => {
     const image = withTopic(cluster(null, null, null), 'mine', { assignments: [[1]] })
     expect(decideGrowInternalTopics(image, node).records).toEqual([])
   })

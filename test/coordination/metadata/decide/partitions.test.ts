@@ -1,4 +1,4 @@
-/** Commands about partitions that exist: their ISR, their leaders, where their replicas lie. */
+/** AlterPartition, AlterPartitionReassignments and ElectLeaders. */
 import { describe, expect, it } from 'vitest'
 import { decideAlterPartition } from '../../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideAlterPartitionReassignments } from '../../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
@@ -64,7 +64,7 @@ function codeOf(image: MetadataImage, asked: Asked): number | undefined {
 }
 
 describe('AlterPartition', () => {
-  it('commits what the leader saw, and answers the partition as it is now', () => {
+  it('commits the proposed ISR and returns the new partition state', () => {
     const { reply, records } = alter(trio, {})
     expect(reply.topics[0]?.partitions[0]).toMatchObject({
       errorCode: 0,
@@ -83,17 +83,17 @@ describe('AlterPartition', () => {
   const fenced = applied(trio, decideFenceBroker(trio, { brokerId: 3, brokerEpoch: 3n }, node).records)
 
   it.each<[string, MetadataImage, Asked, number]>([
-    ['a broker of another life', trio, { brokerEpoch: 9n }, 77],
+    ['a stale broker epoch', trio, { brokerEpoch: 9n }, 77],
     ['an unknown topic', trio, { topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }, 100],
     ['an unknown partition', trio, { index: 5 }, 3],
     ['an older leader epoch', applied(trio, electAway()), { leaderEpoch: 0, partitionEpoch: 1 }, 74],
-    ['a leader epoch not known yet', trio, { leaderEpoch: 1 }, 41],
-    ['who does not lead', trio, { leader: 2 }, 42],
+    ['a future leader epoch', trio, { leaderEpoch: 1 }, 41],
+    ['a requester that is not the leader', trio, { leader: 2 }, 42],
     ['an older partition epoch', fenced, { partitionEpoch: 0 }, 95],
-    ['a partition epoch not known yet', trio, { partitionEpoch: 4 }, 41],
-    ['a set without members', trio, { isr: [] }, 42],
+    ['a future partition epoch', trio, { partitionEpoch: 4 }, 41],
+    ['an empty ISR', trio, { isr: [] }, 42],
     [
-      'a set with strangers',
+      'an ISR with a non-replica',
       trio,
       {
         isr: [
@@ -104,7 +104,7 @@ describe('AlterPartition', () => {
       42,
     ],
     [
-      'a set that names one twice',
+      'an ISR with a duplicate',
       trio,
       {
         isr: [
@@ -114,9 +114,9 @@ describe('AlterPartition', () => {
       },
       42,
     ],
-    ['a recovery that nobody began', trio, { recovery: 1, isr: [[1, 1n]] }, 42],
+    ['a change from RECOVERED to RECOVERING', trio, { recovery: 1, isr: [[1, 1n]] }, 42],
     [
-      'replicas of another life (KIP-903)',
+      'replicas with stale broker epochs (KIP-903)',
       trio,
       {
         isr: [
@@ -126,11 +126,11 @@ describe('AlterPartition', () => {
       },
       107,
     ],
-  ])('refuses %s', (_, image, asked, code) => {
+  ])('rejects %s', (_, image, asked, code) => {
     expect(codeOf(image, asked)).toBe(code)
   })
 
-  it('refuses fenced replicas for good, though the same set may be asked for again when they are back', () => {
+  it('permanently rejects a request with a fenced replica, but accepts a new one after unfencing', () => {
     const isr = [
       [1, 1n],
       [2, 2n],
@@ -141,13 +141,13 @@ describe('AlterPartition', () => {
     const refused = applied(fenced, records)
     expect(only(refused)).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0 })
     const back = applied(refused, decideBrokerHeartbeat(refused, heartbeat(3, 3n), node).records)
-    // Its leader has gone on without broker 3 since.
+    // The leader has stopped waiting for broker 3 by now.
     expect(codeOf(back, { partitionEpoch: 1, isr })).toBe(95)
     const { partitionEpoch } = only(back)
     expect(alter(back, { partitionEpoch, isr }).reply.topics[0]?.partitions[0]?.errorCode).toBe(0)
   })
 
-  it('lets a leader go that leaves itself out', () => {
+  it('lets a leader remove itself from the ISR', () => {
     const { reply, records } = alter(trio, {
       isr: [
         [2, 2n],
@@ -158,7 +158,7 @@ describe('AlterPartition', () => {
     expect(only(applied(trio, records))).toMatchObject({ isr: [2, 3], leader: 2, leaderEpoch: 1 })
   })
 
-  it('lets a follower go that leaves itself out, and nobody else', () => {
+  it('lets a follower remove itself, but no other replica', () => {
     const isr = [
       [1, 1n],
       [2, 2n],
@@ -174,7 +174,7 @@ describe('AlterPartition', () => {
     return decideFenceBroker(trio, { brokerId: 1, brokerEpoch: 1n }, node).records
   }
 
-  it('tells a leader that it has lost its epoch by the end of a move', () => {
+  it('tells the leader when a completed reassignment ends its epoch', () => {
     const moving = applied(trio, reassign(trio, [2, 4]).records)
     const isr = [
       [1, 1n],
@@ -212,7 +212,7 @@ function verdict(decision: ReturnType<typeof reassign>) {
 }
 
 describe('AlterPartitionReassignments', () => {
-  it('that are asked for twice at once are both refused: half of each would be done', () => {
+  it('rejects both entries for a duplicate partition', () => {
     const partitions = [
       [3, 4],
       [1, 2, 4],
@@ -228,7 +228,7 @@ describe('AlterPartitionReassignments', () => {
     expect([codes, decision.records]).toEqual([[42, 42], []])
   })
 
-  it('tells what is unknown as Kafka does', () => {
+  it('reports unknown topics and partitions as Kafka does', () => {
     const partitions = [{ partitionIndex: 7, replicas: [1] }]
     const topics = [
       { name: 't', partitions },
@@ -242,7 +242,7 @@ describe('AlterPartitionReassignments', () => {
     ])
   })
 
-  it('keeps old and new replicas until the new ones are in sync', () => {
+  it('keeps old and new replicas until the new ones are in the ISR', () => {
     const moving = applied(trio, reassign(trio, [4, 1]).records)
     expect(only(moving)).toMatchObject({
       replicas: [4, 1, 2, 3],
@@ -258,7 +258,7 @@ describe('AlterPartitionReassignments', () => {
     expect(listPartitionReassignments(trio, { timeoutMs: 0, topics: null }).topics).toEqual([])
   })
 
-  it('ends at once where only replicas go', () => {
+  it('completes immediately if it only removes replicas', () => {
     expect(only(applied(trio, reassign(trio, [2, 3]).records))).toMatchObject({
       replicas: [2, 3],
       isr: [2, 3],
@@ -269,7 +269,7 @@ describe('AlterPartitionReassignments', () => {
     })
   })
 
-  it('overrules a move under way, and takes one back', () => {
+  it('supersedes and cancels a reassignment in progress', () => {
     const moving = applied(trio, reassign(trio, [4, 1]).records)
     const other = applied(moving, reassign(moving, [1, 2, 4]).records)
     expect(only(other)).toMatchObject({ replicas: [1, 2, 4, 3], addingReplicas: [4], removingReplicas: [3] })
@@ -282,7 +282,7 @@ describe('AlterPartitionReassignments', () => {
     })
   })
 
-  describe('where only what a move has brought is in sync beside the leader', () => {
+  describe('when the only in-sync follower is an adding replica', () => {
     const pair = { assignments: [[1, 2]], configs: { 'min.insync.replicas': '2' } }
     const settled = withTopic(cluster(null, null, null, null), 't', pair)
     const moving = applied(settled, reassign(settled, [3, 4]).records)
@@ -299,7 +299,7 @@ describe('AlterPartitionReassignments', () => {
       return only(applied(image, alter(image, { partitionEpoch, leaderEpoch, isr }).records))
     }
 
-    it('gives that up only when those that stay have caught up', () => {
+    it('drops it only after the remaining replicas have caught up', () => {
       const back = applied(scarce, reassign(scarce, null).records)
       expect(only(back)).toMatchObject({ replicas: [1, 2, 3], isr: [1, 3], leaderEpoch: 1 })
       expect(caughtUp(back, [1, 3, 2])).toMatchObject({
@@ -308,18 +308,18 @@ describe('AlterPartitionReassignments', () => {
         addingReplicas: [],
         removingReplicas: [],
       })
-      // Asked once more it says the same.
+      // Repeating the request changes nothing.
       expect(only(applied(back, reassign(back, null).records))).toMatchObject({ replicas: [1, 2, 3] })
       expect(caughtUp(applied(back, reassign(back, null).records), [1, 3, 2]).replicas).toEqual([1, 2])
     })
 
-    it('keeps it until another move has brought as much', () => {
+    it('keeps it until a superseding reassignment has enough replicas in sync', () => {
       const other = applied(scarce, reassign(scarce, [1, 4]).records)
       expect(only(other)).toMatchObject({ replicas: [1, 4, 2, 3], isr: [1, 3] })
       expect(caughtUp(other, [1, 3, 4])).toMatchObject({ replicas: [1, 4], isr: [1, 4], addingReplicas: [] })
     })
 
-    it('keeps it also when those who may be elected beside it are dead', () => {
+    it('keeps it if the ELR members are down', () => {
       const alone = { ...only(scarce), isr: [3], leader: 3, eligibleLeaderReplicas: [1, 2] }
       const topic = topicByName(scarce, 't')
       if (topic === undefined) throw new Error('no topic')
@@ -330,7 +330,7 @@ describe('AlterPartitionReassignments', () => {
     })
   })
 
-  it('moves what nobody can lead now, for when its replicas are back', () => {
+  it('reassigns a leaderless partition, which completes when its replicas return', () => {
     const single = withTopic(cluster(null, null), 't', { assignments: [[1]] })
     const dead = applied(single, decideFenceBroker(single, { brokerId: 1, brokerEpoch: 1n }, node).records)
     const decision = reassign(dead, [2])
@@ -342,7 +342,7 @@ describe('AlterPartitionReassignments', () => {
     })
   })
 
-  it('refuses what would lose data', () => {
+  it('rejects a cancellation that would lose data', () => {
     const single = withTopic(cluster(null, null, null, null), 't', { assignments: [[1]] })
     const moving = applied(single, reassign(single, [2]).records)
     const onlyNew = { ...only(moving), isr: [2], leader: 2 }
@@ -356,13 +356,13 @@ describe('AlterPartitionReassignments', () => {
   })
 
   it.each([
-    ['cancelling nothing (observed 28)', trio, null, true, 0, 85],
-    ['an unknown broker (observed 28)', trio, [9], true, 0, 39],
-    ['one broker twice', trio, [1, 1], true, 0, 39],
+    ['a cancellation without a reassignment', trio, null, true, 0, 85],
+    ['an unknown broker', trio, [9], true, 0, 39],
+    ['a duplicate broker', trio, [1, 1], true, 0, 39],
     ['no replicas', trio, [], true, 0, 39],
-    ['another number of replicas where that is not allowed', trio, [1, 2], false, 0, 38],
+    ['a disallowed change of replication factor', trio, [1, 2], false, 0, 38],
     ['an unknown partition', trio, [1], true, 7, 3],
-  ] as const)('refuses %s', (_, image, replicas, allowed, index, code) => {
+  ] as const)('rejects %s', (_, image, replicas, allowed, index, code) => {
     const decision = reassign(image, replicas, allowed, index)
     expect([verdict(decision), decision.records]).toEqual([code, []])
   })
@@ -383,14 +383,14 @@ describe('ElectLeaders', () => {
     decision.reply.replicaElectionResults[0]?.partitionResult.map((result) => result.errorCode)
   const moved = applied(trio, decideFenceBroker(trio, { brokerId: 1, brokerEpoch: 1n }, node).records)
 
-  it('says where none is needed (observed 28), where it cannot be, and where nothing is', () => {
+  it('reports unneeded elections, impossible elections and unknown partitions', () => {
     expect(codes(elect(trio, 0, [0, 8]))).toEqual([84, 3])
     expect(codes(elect(moved, 0))).toEqual([80])
     expect(codes(elect(moved, 1))).toEqual([84])
     expect(elect(trio, 7).reply.errorCode).toBe(42)
   })
 
-  it('brings the preferred leader back', () => {
+  it('elects the preferred leader', () => {
     const partition = { ...only(trio), leader: 2 }
     const topic = topicByName(trio, 't')
     if (topic === undefined) throw new Error('no topic')
@@ -404,7 +404,7 @@ describe('ElectLeaders', () => {
     expect(elect(trio, 0, null).reply.replicaElectionResults).toEqual([])
   })
 
-  it('makes an unclean leader when an operator asks for one', () => {
+  it('runs an unclean election on request', () => {
     const lost = [1, 2].reduce(
       (image, brokerId) => {
         const alone = withTopicOn(image)
@@ -435,7 +435,7 @@ describe('ElectLeaders', () => {
   }
 })
 
-describe('a leader that stops in order, and that nobody can follow', () => {
+describe('a leader in controlled shutdown without a successor', () => {
   const without3 = applied(trio, decideFenceBroker(trio, { brokerId: 3, brokerEpoch: 3n }, node).records)
   const alone = applied(without3, decideFenceBroker(without3, { brokerId: 2, brokerEpoch: 2n }, node).records)
   const stopping = applied(
@@ -444,9 +444,9 @@ describe('a leader that stops in order, and that nobody can follow', () => {
   )
 
   it.each([
-    ['a move', () => reassign(stopping, [1, 4]).records],
-    ['a move to others', () => reassign(stopping, [4, 2]).records],
-  ])('leads on through %s, and is known as the last that led', (_, recordsOf) => {
+    ['a reassignment', () => reassign(stopping, [1, 4]).records],
+    ['a reassignment to other brokers', () => reassign(stopping, [4, 2]).records],
+  ])('keeps its leadership through %s, and becomes the last known leader', (_, recordsOf) => {
     const moving = applied(stopping, recordsOf())
     expect(only(moving)).toMatchObject({ leader: 1, isr: [1] })
     const left = applied(moving, decideFenceBroker(moving, { brokerId: 1, brokerEpoch: 1n }, node).records)

@@ -1,4 +1,4 @@
-/** DeleteTopics and CreatePartitions, with the codes and texts of a running Kafka. */
+/** DeleteTopics and CreatePartitions, with Kafka's error codes and messages. */
 import { describe, expect, it } from 'vitest'
 import { decideAlterPartitionReassignments } from '../../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
 import { decideCreatePartitions } from '../../../../src/coordination/metadata/decide/create-partitions.ts'
@@ -16,7 +16,7 @@ describe('DeleteTopics', () => {
   const image = withTopic(withTopic(cluster(null), 'a.b'), 'dflt')
   const idOf = (name: string) => topicByName(image, name)?.id ?? ''
 
-  it('observed 22: by name and by id, each alone', () => {
+  it('deletes by name and by id, each topic independently', () => {
     const { reply, records } = deletion(image, [
       { name: 'absent', topicId: zero },
       { name: null, topicId: uuid(77) },
@@ -36,7 +36,7 @@ describe('DeleteTopics', () => {
     expect([...applied(image, records).topicIds.keys()]).toEqual(['dflt'])
   })
 
-  it('takes the names of old versions', () => {
+  it('accepts the name list of old versions', () => {
     const request = { topics: [], topicNames: ['dflt', 'absent'], timeoutMs: 1000 }
     const { reply, records } = decideDeleteTopics(image, request, node)
     expect(reply.responses.map(({ name, errorCode }) => [name, errorCode])).toEqual([
@@ -46,7 +46,7 @@ describe('DeleteTopics', () => {
     expect(records).toHaveLength(1)
   })
 
-  it('answers what stands twice once, with 42', () => {
+  it('returns one INVALID_REQUEST for a duplicate', () => {
     const twice = deletion(image, [
       { name: 'dflt', topicId: zero },
       { name: 'dflt', topicId: zero },
@@ -66,7 +66,7 @@ describe('DeleteTopics', () => {
     expect(byBoth.records).toHaveLength(1)
   })
 
-  it('deletes nothing where deletion is off', () => {
+  it('deletes nothing if deletion is disabled', () => {
     const statics = new Map([['delete.topic.enable', 'false']])
     const request = { topics: [{ name: 'dflt', topicId: zero }], topicNames: [], timeoutMs: 1000 }
     const { reply, records } = decideDeleteTopics(image, request, { nodeId: 1, statics })
@@ -99,17 +99,17 @@ describe('CreatePartitions', () => {
     [4, [[1, 1]], 39, 'The manual partition assignment includes the broker 1 more than once.'],
     [4, [], 39, 'Attempted to add 1 additional partition(s), but only 0 assignment(s) were specified.'],
     [20_000, null, 44, 'Excessively large number of partitions per request.'],
-  ])('observed 21: to %i with %j', (count, assignments, code, text) => {
+  ])('matches Kafka for count %i with %j', (count, assignments, code, text) => {
     const { reply, records } = growth(count, assignments)
     expect(records).toEqual([])
     expect(reply.results).toEqual([{ name: 'plain', errorCode: code, errorMessage: text }])
   })
 
-  it('wants as many replicas as the topic has', () => {
+  it("requires the topic's replication factor in a manual assignment", () => {
     expect(growth(4, [[1]]).reply.results[0]?.errorCode).toBe(39)
   })
 
-  it('says 3 of an absent topic, and 42 once of a name that stands twice', () => {
+  it('rejects an unknown topic, and a duplicate name once', () => {
     expect(growth(4, null, 'absent').reply.results[0]?.errorCode).toBe(3)
     const twice = { name: 'plain', count: 5, assignments: null }
     const request = { topics: [twice, twice], timeoutMs: 1000, validateOnly: false }
@@ -118,7 +118,7 @@ describe('CreatePartitions', () => {
     expect(reply.results).toEqual([{ name: 'plain', errorCode: 42, errorMessage: 'Duplicate topic name.' }])
   })
 
-  it('leaves the topics alone whose partitions say who coordinates a group', () => {
+  it('rejects internal topics', () => {
     const topics = [{ name: '__consumer_offsets', count: 100, assignments: null }]
     const coordinated = withTopic(image, '__consumer_offsets', { partitions: 50, factor: 1 })
     const request = { topics, timeoutMs: 1_000, validateOnly: false }
@@ -127,7 +127,7 @@ describe('CreatePartitions', () => {
     expect(reply.results).toMatchObject([{ name: '__consumer_offsets', errorCode: 37 }])
   })
 
-  it('adds partitions with the replicas of the first, or as placed', () => {
+  it('uses the replication factor of partition 0, or the manual assignment', () => {
     const grown = topicByName(applied(image, growth(6).records), 'plain')
     expect([...(grown?.partitions.values() ?? [])].map(({ replicas }) => replicas.length)).toEqual(
       Array(6).fill(2),
@@ -140,7 +140,7 @@ describe('CreatePartitions', () => {
     })
   })
 
-  it('adds partitions with the replicas that the first shall have, while it moves', () => {
+  it('uses the target replication factor of partition 0 during a reassignment', () => {
     const topics = [{ name: 'plain', partitions: [{ partitionIndex: 0, replicas: [1, 3] }] }]
     const asked = { timeoutMs: 1000, allowReplicationFactorChange: true, topics }
     const still = withTopic(cluster(null, null, null), 'plain', { assignments: [[1, 2]] })

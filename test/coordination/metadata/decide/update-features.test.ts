@@ -1,4 +1,4 @@
-/** Levels of features: served ones are finalized, all of a request or none. */
+/** UpdateFeatures finalizes supported levels atomically. */
 import { describe, expect, it } from 'vitest'
 import { decideRegisterBroker } from '../../../../src/coordination/metadata/decide/register-broker.ts'
 import { decideUpdateFeatures } from '../../../../src/coordination/metadata/decide/update-features.ts'
@@ -22,7 +22,7 @@ function ask(updates: readonly ReturnType<typeof update>[], validateOnly = false
 }
 
 describe('UpdateFeatures', () => {
-  it('refuses a level that a registered broker does not have', () => {
+  it('rejects a level that a registered broker does not support', () => {
     const old = registration(2, 2)
     const features = old.features.filter(({ name }) => name !== 'eligible.leader.replicas.version')
     const registering = {
@@ -44,12 +44,12 @@ describe('UpdateFeatures', () => {
   })
 
   it.each([
-    ['a level above what is served', [update('group.version', 99)]],
-    ['a feature that nobody knows', [update('no.such', 1)]],
-    ["to lower the quorum's own version", [update('kraft.version', 0, 2)]],
+    ['a level above the supported range', [update('group.version', 99)]],
+    ['an unknown feature', [update('no.such', 1)]],
+    ['a lower kraft.version', [update('kraft.version', 0, 2)]],
     ['a lower metadata.version', [update('metadata.version', 20, 3)]],
-    ['one bad among good ones', [update('metadata.version', 30), update('group.version', 99)]],
-  ])('refuses %s', (_, updates) => {
+    ['one invalid update among valid ones', [update('metadata.version', 30), update('group.version', 99)]],
+  ])('rejects %s', (_, updates) => {
     const { records, reply } = ask(updates)
     expect([reply.errorCode, records]).toEqual([95, []])
   })
@@ -75,24 +75,24 @@ describe('UpdateFeatures', () => {
       update('metadata.version', 25, 2),
       'Unsupported metadata.version downgrade from 30 to 25. Refusing to perform the requested downgrade because it might delete metadata information.',
     ],
-  ])('tells why, in the words of Kafka', (one, why) => {
+  ])("returns Kafka's error messages", (one, why) => {
     expect(ask([one]).reply.errorMessage).toBe(
       `The update failed for all features since the following feature had an error: ${why}`,
     )
   })
 
-  it('refuses one feature twice', () => {
+  it('rejects a duplicate feature', () => {
     expect(ask([update('metadata.version', 30), update('metadata.version', 30)]).reply.errorCode).toBe(42)
   })
 
-  it('changes nothing where the level is there already, and answers as its version does', () => {
+  it('writes nothing for an unchanged level, and returns results by API version', () => {
     const { records, reply } = ask([update('metadata.version', 30)], false, 1)
     expect([reply.errorCode, records]).toEqual([0, []])
     expect(reply.results).toEqual([{ feature: 'metadata.version', errorCode: 0, errorMessage: null }])
     expect(ask([update('metadata.version', 30)]).reply).not.toHaveProperty('results')
   })
 
-  it("takes the quorum's own version with the others of a release, and leaves it to the quorum", () => {
+  it('accepts the current kraft.version among other features, and writes no record for it', () => {
     const release = [update('kraft.version', 1), update('eligible.leader.replicas.version', 1)]
     expect(ask(release)).toMatchObject({ records: [], reply: { errorCode: 0 } })
     const featureUpdates = [update('kraft.version', 1)]
@@ -101,7 +101,7 @@ describe('UpdateFeatures', () => {
     expect([reply.errorCode, records]).toEqual([95, []])
   })
 
-  it('finalizes a level that a cluster of an older version does not have', () => {
+  it('upgrades a feature on a cluster from an older version', () => {
     const older = applied(image, [
       { type: 'FeatureLevelRecord', value: { name: 'metadata.version', featureLevel: 25 } },
     ])

@@ -1,4 +1,4 @@
-/** Answers from the image beyond the recorded ones: leaders that are gone, listeners, cursors, broker settings. */
+/** Cases that the recorded exchanges do not cover: missing leaders, listeners, cursors and broker configs. */
 import { describe, expect, it } from 'vitest'
 import { clusterOperations, topicOperations } from '../../../../src/coordination/authorized-operations.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
@@ -44,7 +44,7 @@ function named(...names: (string | null)[]) {
 }
 
 describe('Metadata', () => {
-  it('answers 5 and no leader where nobody leads, and names offline replicas', () => {
+  it('returns LEADER_NOT_AVAILABLE for a leaderless partition, and lists offline replicas', () => {
     const image = withTopic(cluster(null, null), 't', {
       assignments: [
         [1, 2],
@@ -63,7 +63,7 @@ describe('Metadata', () => {
     expect(body.topics[0]).toMatchObject({ errorCode: 0, partitions: [{ errorCode: 5, leaderId: -1 }, {}] })
   })
 
-  it('sends clients to the same listener of other brokers, and 72 where a leader has none', () => {
+  it('advertises the same listener of other brokers, or returns LISTENER_NOT_FOUND', () => {
     const image = withTopic(cluster(null), 't')
     const elsewhere = { ...view, listenerName: 'SSL' }
     expect(metadata(image, null, elsewhere)).toMatchObject({
@@ -74,7 +74,7 @@ describe('Metadata', () => {
     expect(metadata(image, null, dialled).brokers).toEqual([{ nodeId: 1, host: 'seen', port: 5, rack: null }])
   })
 
-  it('shows nothing of topics that the client may not know', () => {
+  it('hides topics that the client may not describe', () => {
     const image = withTopic(withTopic(cluster(null), 'open'), 'secret')
     expect(metadata(image, null).topics.map(({ name }) => name)).toEqual(['open'])
     const byId = [{ name: null, topicId: topicByName(image, 'secret')?.id ?? '' }]
@@ -82,13 +82,13 @@ describe('Metadata', () => {
     expect(metadata(image, byId).topics[0]).toMatchObject({ errorCode: 100, name: null })
   })
 
-  it('answers no topics for an empty list, but all of them in version 0', () => {
+  it('returns no topics for an empty list, except in version 0', () => {
     const image = withTopic(cluster(null), 't')
     expect(metadata(image, []).topics).toEqual([])
     expect(describeMetadata(image, { ...asked, topics: [] }, 0, view).topics).toHaveLength(1)
   })
 
-  it('observed 30: fills authorized operations when asked', () => {
+  it('includes authorized operations on request', () => {
     const image = withTopic(cluster(null), 't')
     const request = {
       topics: named('t', 'absent'),
@@ -119,7 +119,7 @@ describe('DescribeTopicPartitions', () => {
     return [shown.join(' '), body.nextCursor]
   }
 
-  it('pages through all topics in order of their names', () => {
+  it('pages through all topics in name order', () => {
     expect(page([], 3)).toEqual(['a:0 plain:0,1', { topicName: 'plain', partitionIndex: 2 }])
     expect(page([], 3, { topicName: 'plain', partitionIndex: 2 })).toEqual([
       'plain:2,3,4',
@@ -128,26 +128,26 @@ describe('DescribeTopicPartitions', () => {
     expect(page([], 3, { topicName: 'z', partitionIndex: 0 })).toEqual(['z:0', null])
   })
 
-  it('goes on behind a topic that is gone, and never stands still', () => {
+  it('continues after a deleted cursor topic, and always makes progress', () => {
     expect(page([], 2, { topicName: 'gone', partitionIndex: 2 })[0]).toBe('plain:0,1')
     expect(page(['plain'], 0)).toEqual(['plain:0', { topicName: 'plain', partitionIndex: 1 }])
   })
 
-  it('answers topics in order, errors in their place', () => {
+  it('lists failed topics in name order with the others', () => {
     expect(page(['plain', 'zz', 'bad name!', 'c1'], 2)).toEqual([
       'bad name!:e17 c1:e3 plain:0,1',
       { topicName: 'plain', partitionIndex: 2 },
     ])
   })
 
-  it('refuses a cursor that is none', () => {
+  it('rejects an invalid cursor', () => {
     expect(page(['plain'], 2, { topicName: 'plain', partitionIndex: -1 })).toEqual(['plain:e42', null])
     expect(page(['plain'], 2, { topicName: 'zzz', partitionIndex: 0 })).toEqual(['plain:e42', null])
   })
 })
 
 describe('DescribeCluster', () => {
-  it('knows its own kind of endpoint only', () => {
+  it('supports only the broker endpoint type', () => {
     const ask = (endpointType: number) =>
       describeCluster(
         cluster(null),
@@ -161,7 +161,7 @@ describe('DescribeCluster', () => {
     ])
   })
 
-  it('lists fenced brokers when asked', () => {
+  it('lists fenced brokers on request', () => {
     const image = cluster(null, null)
     const fenced = applied(image, decideFenceBroker(image, { brokerId: 2, brokerEpoch: 2n }, node).records)
     const request = { endpointType: 1, includeClusterAuthorizedOperations: false }
@@ -174,7 +174,7 @@ describe('DescribeCluster', () => {
 })
 
 describe('ListConfigResources', () => {
-  it('refuses a type that has no settings to list', () => {
+  it('rejects an unsupported resource type', () => {
     expect(listConfigResources(cluster(null), { resourceTypes: [2, 99] }, 1).errorCode).toBe(35)
   })
 })
@@ -197,7 +197,7 @@ describe('DescribeConfigs of brokers', () => {
     return describeConfigs(image, request, node).results[0]
   }
 
-  it('tells a resource once, however often it is asked for', () => {
+  it('describes a duplicate resource once', () => {
     const [broker, topic] = [
       { resourceType: 4, resourceName: '1', configurationKeys: null },
       { resourceType: 2, resourceName: '1', configurationKeys: null },
@@ -207,7 +207,7 @@ describe('DescribeConfigs of brokers', () => {
     expect(results.map(({ resourceType }) => resourceType)).toEqual([4, 2])
   })
 
-  it('tells all that is asked of a resource, also where it is asked for in pieces', () => {
+  it('merges the keys of duplicate resources', () => {
     const asked = (...pieces: Array<string[] | null>) => {
       const resources = pieces.map((keys) => ({
         resourceType: 4,
@@ -223,7 +223,7 @@ describe('DescribeConfigs of brokers', () => {
     expect(asked(['node.id'], null, ['log.dirs'])).toEqual(asked(null))
   })
 
-  it('hides what is sensitive, and what Kafka does not define', () => {
+  it('hides the values of sensitive and unknown configs', () => {
     const configs = rows(4, '1', ['ssl.key.password', 'my.plugin.secret', 'node.id', 'no.such'])?.configs
     expect(
       configs?.map(({ name, value, isSensitive, readOnly, configSource }) => [
@@ -241,7 +241,7 @@ describe('DescribeConfigs of brokers', () => {
     expect(JSON.stringify(rows(4, '1', null))).not.toContain('hush')
   })
 
-  it('shows all settings in order, internal ones and cluster quotas once they are set', () => {
+  it('lists configs in order, including internal and quota configs once they are set', () => {
     const names = rows(4, '1', null)?.configs.map(({ name }) => name) ?? []
     expect(names).toEqual([...names].sort())
     expect(names.length).toBeGreaterThan(340)
@@ -258,12 +258,12 @@ describe('DescribeConfigs of brokers', () => {
       value: '9',
       configSource: 2,
       readOnly: false,
-      // No default stands behind it: without one there is no quota.
+      // It has no default synonym, because unset means no quota.
       synonyms: [{ name: 'leader.replication.throttled.rate', value: '9', source: 2 }],
     })
   })
 
-  it('lists the defaults of the cluster alone, without what stands behind them', () => {
+  it('lists only the dynamic cluster defaults for the empty broker name', () => {
     const value = { resourceType: 4, resourceName: '', name: 'num.io.threads', value: '7' }
     const set = applied(cluster(null), [{ type: 'ConfigRecord', value }])
     expect(rows(4, '', null, set)?.configs).toMatchObject([
@@ -281,11 +281,11 @@ describe('DescribeConfigs of brokers', () => {
     [16, '', 42, 'Client metrics subscription name must not be empty'],
     [8, '2', 42, 'Unexpected broker id, expected 1 but received 2'],
     [0, 'x', 42, 'Unsupported resource type: 0'],
-  ])('observed 8: type %i, name "%s"', (type, name, errorCode, errorMessage) => {
+  ])('matches Kafka for type %i, name "%s"', (type, name, errorCode, errorMessage) => {
     expect(rows(type, name, null)).toMatchObject({ errorCode, errorMessage, configs: [] })
   })
 
-  it('shows its loggers', () => {
+  it("lists the broker's loggers", () => {
     expect(rows(8, '1', null)?.configs).toMatchObject([{ name: 'root', value: 'INFO', configSource: 6 }])
   })
 })

@@ -1,4 +1,7 @@
-/** What a running Kafka answered about topics and settings, asked of our decisions on an image of the same topics. */
+/**
+ * Replays topic and config requests recorded from Kafka against an equivalent image, and compares the
+ * responses.
+ */
 import { describe, expect, it } from 'vitest'
 import { clusterOperations, topicOperations } from '../../../../src/coordination/authorized-operations.ts'
 import { decideCreatePartitions } from '../../../../src/coordination/metadata/decide/create-partitions.ts'
@@ -38,7 +41,7 @@ function config(resourceType: number, resourceName: string, name: string, value:
   return { type: 'ConfigRecord', value: { resourceType, resourceName, name, value } }
 }
 
-/** The cluster that Kafka was when it was asked. */
+/** The image of the Kafka cluster at the time of the recording. */
 function recordedCluster(): MetadataImage {
   const topics = Object.entries(topicIds).flatMap(([name, topicId]): MetadataRecord[] => [
     { type: 'TopicRecord', value: { name, topicId } },
@@ -74,7 +77,7 @@ function recordedCluster(): MetadataImage {
   ])
 }
 
-/** Where our default differs on purpose, Kafka's stands in its place: all else must be the same. */
+/** Kafka's values for the defaults that Sluice changes on purpose. Everything else must match. */
 const KAFKAS_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '2000',
   'broker.session.timeout.ms': '9000',
@@ -137,9 +140,9 @@ describe('recorded exchanges', () => {
     )
   })
 
-  it('CreateTopics, with the settings of the new topic', () => {
+  it('CreateTopics, including the configs of the new topic', () => {
     const context = { ...node, topicIds: Array(5).fill(uuid(0)) }
-    // The id of a topic that is only validated is any.
+    // With validateOnly, the topic id is arbitrary.
     const reply = (request: Parameters<typeof decideCreateTopics>[1]) =>
       decideCreateTopics(image, request, context).reply
     compareAll(createTopics, 5, reply, ({ version }) => version < 7)
@@ -153,20 +156,20 @@ describe('recorded exchanges', () => {
     compareAll(createPartitions, 4, (request) => decideCreatePartitions(image, request).reply)
   })
 
-  it('DescribeConfigs of topics by name, of the cluster, of what is absent', () => {
+  it('DescribeConfigs of topics, cluster defaults and unknown resources', () => {
     const whole = exchanges.filter(({ api }) => api === 'DescribeConfigs')
-    // The broker's own settings depend on the whole of its properties file.
+    // The broker's own configs depend on its properties file. The next test covers them.
     const wanted = (exchange: Exchange) => whole.indexOf(exchange) !== 0
     compareAll(describeConfigsApi, 9, (request) => describeConfigs(image, request, node), wanted)
   })
 
-  it('DescribeConfigs of a broker, all of its settings', () => {
+  it('DescribeConfigs of a broker, with all its configs', () => {
     const [whole] = exchanges.filter(({ api }) => api === 'DescribeConfigs')
     const theirs = compile(describeConfigsApi.response, 4).decode(
       Buffer.from(whole?.responseBodyHex ?? '', 'hex'),
     )
-    if (!theirs.ok) throw new Error('no recorded answer')
-    // The answer itself tells what its properties file and its dynamic settings were.
+    if (!theirs.ok) throw new Error('no recorded response')
+    // Reconstruct the static and dynamic configs from the recorded response.
     const statics = new Map<string, string>()
     const dynamic: MetadataRecord[] = []
     for (const { synonyms } of theirs.value.results[0]?.configs ?? []) {
