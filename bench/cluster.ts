@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- --cluster`: what three replicas cost against one, and how long a record takes that all must have.
+ * `npm run bench -- --cluster`: the cost of three replicas relative to one, and end-to-end latency with
+ * acks=all.
  */
 import { clusterLatencies, type Latencies, latencyFigures } from './latency.ts'
 import type { Measurable } from './servers.ts'
@@ -8,7 +9,7 @@ import { type Measured, measureReplication } from './throughput.ts'
 const KIB = 1024
 
 export interface Printers {
-  /** Whether a part of that name was asked for. */
+  /** Whether the command line selected this benchmark. */
   readonly wanted: (name: string) => boolean
   readonly row: (name: string, result: string, bound: string, met: boolean) => void
   readonly figures: (measured: Measured) => string
@@ -26,8 +27,8 @@ export async function benchCluster(
     const name = `end to end on three, ${recordsPerSecond}/s`
     if (!wanted(name)) continue
     const latencies = await clusterLatencies(recordsPerSecond, rounds, other)
-    const latencyRow = (whose: string, told: Latencies, bound: string): void =>
-      row(`${name}, ${whose}`, latencyFigures(told), bound, told.p99Ms <= p99MsMax)
+    const latencyRow = (whose: string, reported: Latencies, bound: string): void =>
+      row(`${name}, ${whose}`, latencyFigures(reported), bound, reported.p99Ms <= p99MsMax)
     latencyRow('on disk', latencies.onDisk, `p99 ≤ ${p99MsMax} ms`)
     latencyRow("Kafka's own promise", latencies.unflushed, `p99 ≤ ${p99MsMax} ms`)
     if (latencies.other === undefined) continue

@@ -1,11 +1,14 @@
 /**
- * How long `startCluster` takes, and what it weighs: `npm run build && node bench/embedded-start.ts [--starts 200] [--cold 20]`.
+ * Measures the startup time and memory of `startCluster`.
  *
- * Warm: one start after the other in one process. Cold: each in a process of its own, from the first line that imports it
- * to a cluster that serves. Memory: of such a process with its cluster, beside one with nothing, in turns.
+ *   npm run build && node bench/embedded-start.ts [--starts 200] [--cold 20]
  *
- * `--other COMMAND --other-stop COMMAND [--turns 5]`: another cluster, which the one starts and the other ends, in turns with
- * ours: one start of it, then as many of ours as make up all of them.
+ * - Warm: consecutive starts in one process.
+ * - Cold: one process per start, from the import until the cluster serves.
+ * - Memory: a process with a cluster, alternating with an empty process.
+ *
+ * `--other COMMAND --other-stop COMMAND [--turns 5]` also measures another cluster. Each turn starts it once,
+ * then runs a share of Sluice's starts.
  */
 import { execFileSync, execSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
@@ -16,20 +19,20 @@ const NODES = 3
 const MIB = 2 ** 20
 
 interface Process {
-  /** Import and start together. */
+  /** Includes the import. */
   readonly readyMs: number
   readonly startMs: number
   readonly rssBytes: number
 }
 
-/** Its answer is read from the last line that it prints. */
+/** Runs code in a new process, and parses the last line of its output. */
 function inProcess(code: string): Process {
   const options = ['--input-type=module', '--expose-gc', '-e', code]
   return JSON.parse(execFileSync(process.execPath, options, { encoding: 'utf8' }))
 }
 
-const told = `gc(); console.log(JSON.stringify({ readyMs, startMs, rssBytes: process.memoryUsage.rss() }))`
-const bare = `const [readyMs, startMs] = [0, 0]; ${told}`
+const printResult = `gc(); console.log(JSON.stringify({ readyMs, startMs, rssBytes: process.memoryUsage.rss() }))`
+const bare = `const [readyMs, startMs] = [0, 0]; ${printResult}`
 const cold = `
 const beganMs = performance.now()
 const { startCluster } = await import(${JSON.stringify(TESTING)})
@@ -37,15 +40,15 @@ const importedMs = performance.now()
 await using cluster = await startCluster({ nodes: ${NODES} })
 const readyMs = performance.now() - beganMs
 const startMs = performance.now() - importedMs
-${told}`
+${printResult}`
 
 async function warmStarts(count: number): Promise<number[]> {
   const { startCluster } = (await import(TESTING)) as typeof import('../src/embedded/testing.ts')
   const times: number[] = []
   for (let start = 0; start < count; start++) {
-    const beganMs = performance.now()
+    const startedMs = performance.now()
     const cluster = await startCluster({ nodes: NODES })
-    times.push(performance.now() - beganMs)
+    times.push(performance.now() - startedMs)
     await cluster.close()
   }
   return times
@@ -56,11 +59,11 @@ function tell(what: string, times: readonly number[]): void {
   console.log(`${what.padEnd(34)} ${String(times.length).padStart(4)} starts   p50 ${p50} ms   p95 ${p95} ms`)
 }
 
-/** From the command to its end, when what it starts must serve. */
+/** Times the command, which must return only when its cluster serves. */
 function otherStart(command: string, stop: string): number {
-  const beganMs = performance.now()
+  const startedMs = performance.now()
   execSync(command, { stdio: 'ignore' })
-  const startMs = performance.now() - beganMs
+  const startMs = performance.now() - startedMs
   execSync(stop, { stdio: 'ignore' })
   return startMs
 }

@@ -1,17 +1,18 @@
 /**
- * The way of a record from its producer to a waiting consumer: records at a rate over one connection, each timed
- * from when it was due until a fetch that was waiting for it has brought it over another.
+ * Measures producer-to-consumer latency at a fixed record rate, and prints the percentiles as one JSON line.
  *
- * The producer sends as the stock ones do: at most five requests are under way, and what comes meanwhile goes into the next
- * batch. A broker that answers one request of a connection at a time, as Kafka does, could not keep up otherwise.
+ * Each record is timed from when it was due until a waiting fetch on another connection returns it. Like
+ * stock producers, this one keeps at most five requests in flight and batches the records that become due
+ * meanwhile. Otherwise a broker that handles one request per connection at a time, as Kafka does, could not
+ * keep up.
  *
- * A process of its own, like the other loads, and one that sleeps between two sends: a load that spins would take
- * one of two cores and measure the scheduler. Prints one line of JSON with the percentiles.
+ * It runs as its own process and sleeps between sends. Spinning would occupy one of two cores and measure the
+ * scheduler.
  */
 import { connect } from 'node:net'
 import { batchOfRecords, fetchFrame, produceErrorCode, produceFrame } from './frames.ts'
 import { percentile } from './percentile.ts'
-import { ask } from './wire.ts'
+import { sendRequest } from './wire.ts'
 
 interface Options {
   readonly port: number
@@ -24,9 +25,9 @@ interface Options {
 
 const options = JSON.parse(process.argv[2] ?? '{}') as Options
 const MIB = 1024 ** 2
-/** What Java's producer has by default, and the most that an idempotent one may have. */
-const REQUESTS_UNDER_WAY_MAX = 5
-/** Who has fallen behind needs large ones to catch up. */
+/** The Java producer's default, and the maximum for an idempotent producer. */
+const REQUESTS_IN_FLIGHT_MAX = 5
+/** A producer that has fallen behind needs large batches to catch up. */
 const BATCH_RECORDS = [...Array.from({ length: 100 }, (_, index) => index + 1), 200, 400, 800]
 
 const recordsPerMs = options.recordsPerSecond / 1_000
@@ -37,11 +38,11 @@ const latenciesMs = new Float64Array(total)
 let sent = 0
 let seen = 0
 
-/** The high watermark in a Fetch 11 answer, its size left out, for one partition of the topic. */
-function highWatermarkOf(answer: Buffer): number {
+/** Reads the high watermark from a single-partition Fetch 11 response without its size prefix. */
+function highWatermarkOf(response: Buffer): number {
   const topicAt = 4 + 4 + 2 + 4 + 4
-  const partitionAt = topicAt + 2 + answer.readInt16BE(topicAt) + 4
-  return Number(answer.readBigInt64BE(partitionAt + 4 + 2))
+  const partitionAt = topicAt + 2 + response.readInt16BE(topicAt) + 4
+  return Number(response.readBigInt64BE(partitionAt + 4 + 2))
 }
 
 function finish(): void {
@@ -55,7 +56,7 @@ function finish(): void {
   process.exit(0)
 }
 
-const firstOffset = highWatermarkOf(await ask(options.port, fetchFrame(options.topic, 0, 0n, 1, 0)))
+const firstOffset = highWatermarkOf(await sendRequest(options.port, fetchFrame(options.topic, 0, 0n, 1, 0)))
 const reader = connect({ port: options.port, host: '127.0.0.1', noDelay: true })
 const fetchNext = (): boolean =>
   reader.write(fetchFrame(options.topic, 0, BigInt(firstOffset + seen), MIB, 500))
@@ -78,24 +79,25 @@ const batches = BATCH_RECORDS.map((count) => ({
 }))
 const writer = connect({ port: options.port, host: '127.0.0.1', noDelay: true })
 let due = 0
-let underWay = 0
+let inFlight = 0
 function send(): void {
-  while (sent < due && underWay < REQUESTS_UNDER_WAY_MAX) {
+  while (sent < due && inFlight < REQUESTS_IN_FLIGHT_MAX) {
     const largest = batches.findLast(({ count }) => count <= due - sent)
-    if (largest === undefined) throw new Error('no batch is small enough')
+    if (largest === undefined) throw new Error('No prebuilt batch is small enough')
     writer.write(largest.frame)
     sent += largest.count
-    underWay++
+    inFlight++
   }
 }
-let answers: Buffer = Buffer.alloc(0)
+let responses: Buffer = Buffer.alloc(0)
 writer.on('data', (chunk: Buffer) => {
-  answers = answers.length === 0 ? chunk : Buffer.concat([answers, chunk])
-  while (answers.length >= 4 && answers.length >= 4 + answers.readInt32BE(0)) {
-    const answer = answers.subarray(4, 4 + answers.readInt32BE(0))
-    if (produceErrorCode(answer) !== 0) throw new Error(`refused with ${produceErrorCode(answer)}`)
-    answers = answers.subarray(4 + answer.length)
-    underWay--
+  responses = responses.length === 0 ? chunk : Buffer.concat([responses, chunk])
+  while (responses.length >= 4 && responses.length >= 4 + responses.readInt32BE(0)) {
+    const response = responses.subarray(4, 4 + responses.readInt32BE(0))
+    if (produceErrorCode(response) !== 0)
+      throw new Error(`Produce failed with error ${produceErrorCode(response)}`)
+    responses = responses.subarray(4 + response.length)
+    inFlight--
   }
   send()
 })

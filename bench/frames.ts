@@ -1,6 +1,6 @@
 /**
- * Prebuilt request frames of the versions that kafkajs speaks, written by hand: the load generator must not
- * share a line with the codecs that it measures.
+ * Request frames in the versions that kafkajs uses. They are encoded separately from Sluice's codecs, so that
+ * the load generator shares no code with what it measures.
  */
 import { crc32c } from '@node-rs/crc32'
 
@@ -32,7 +32,7 @@ function int64(value: bigint): Buffer {
   return buffer
 }
 
-/** A frame with its size; the correlation id stands at byte 8. */
+/** A size-prefixed frame. The correlation id is at byte 8. */
 function frame(apiKey: number, apiVersion: number, body: readonly Buffer[]): Buffer {
   const rest = Buffer.concat([int16(apiKey), int16(apiVersion), int32(0), string(CLIENT_ID), ...body])
   return Buffer.concat([int32(rest.length), rest])
@@ -126,10 +126,10 @@ export function produceFrame(topic: string, partition: number, acks: number, rec
   ])
 }
 
-/** The error code of the one partition in a Produce 7 answer without its size. */
-export function produceErrorCode(answer: Buffer): number {
+/** Reads the error code from a single-partition Produce 7 response without its size prefix. */
+export function produceErrorCode(response: Buffer): number {
   const topicAt = 4 + 4
-  return answer.readInt16BE(topicAt + 2 + answer.readInt16BE(topicAt) + 4 + 4)
+  return response.readInt16BE(topicAt + 2 + response.readInt16BE(topicAt) + 4 + 4)
 }
 
 /** Fetch, version 11, without a session. */
@@ -161,7 +161,7 @@ export function fetchFrame(
   ])
 }
 
-/** Metadata, version 4, for one topic that is made when missing. */
+/** Metadata, version 4, for one topic, with auto-creation. */
 export function metadataFrame(topic: string): Buffer {
   return frame(3, 4, [int32(1), string(topic), Buffer.from([1])])
 }
@@ -170,7 +170,7 @@ export interface NewTopic {
   readonly name: string
   readonly partitions: number
   readonly configs?: Readonly<Record<string, string>>
-  /** Brokers of every partition, the leader first; without them one replica, anywhere. */
+  /** The replicas of every partition, leader first. Defaults to one replica on any broker. */
   readonly replicas?: readonly number[]
 }
 

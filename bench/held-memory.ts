@@ -1,9 +1,9 @@
 /**
- * Memory that was touched a moment ago, given back when a measurement begins.
+ * Touches memory and releases it just before a measurement.
  *
- * On a virtual machine the host takes free memory back, and the first touch of a page then costs the guest some
- * 2 CPU seconds a GB, ten times what writing to the page cache costs: a produce benchmark on such memory measures
- * the hypervisor. Held by a process of its own, so that giving it back is one exit.
+ * A hypervisor reclaims a guest's free memory. The first touch of such pages costs about 2 CPU seconds per
+ * GB, ten times the cost of writing to the page cache, so a produce benchmark would measure the hypervisor. A
+ * separate process holds the memory and releases it by exiting.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -18,7 +18,7 @@ process.stdout.write('held')
 process.stdin.resume().on('end', () => process.exit(0))
 `
 
-/** Touches a quarter of the free memory, 4 GiB at most; the function that it resolves with gives it back. */
+/** Touches a quarter of the free memory, at most 4 GiB. Resolves with a function that releases it. */
 export async function holdMemory(): Promise<() => Promise<void>> {
   const bytes = Math.min(HELD_BYTES_MAX, Math.floor(freemem() / 4))
   const child = spawn(process.execPath, ['-e', HOLD, String(bytes)], { stdio: ['pipe', 'pipe', 'inherit'] })

@@ -1,6 +1,4 @@
-/**
- * End-to-end latency on each side: the broker with its own promise and with Kafka's, and another broker beside it.
- */
+/** End-to-end latency of Sluice with and without syncing, and optionally of another broker. */
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -10,13 +8,16 @@ import { flushingEach, NODES, onBroker, onCluster, onOther, unflushed } from './
 import { runLoad, type Scenario } from './throughput.ts'
 
 const WARM_UP_MS = 10_000
-/** Three processes compile what is hot side by side on the cores that the load needs too. */
+/** Three processes JIT-compile at once, on the cores that the load generator also uses. */
 const CLUSTER_WARM_UP_MS = 30_000
 const MEASURE_MS = 5_000
-/** The kernel writes back after half a minute what nobody synced, and every sync waits for that: it must not be all that is seen. */
+/**
+ * The kernel writes back unsynced pages after 30 s, which delays every sync. The window must also cover other
+ * periods.
+ */
 const CLUSTER_MEASURE_MS = 20_000
 const twoInSync = { 'min.insync.replicas': '2' }
-/** A thousand requests a second take a minute to have the engine compile what is hot; these take two seconds. */
+/** At 1,000 requests per second, JIT warm-up takes a minute. These loads take two seconds. */
 const WARMING: readonly Scenario[] = [
   { name: 'warm produce', kind: 'produce', sizeBytes: 200, connections: 2, depth: 4, acks: 1 },
   { name: 'warm fetch', kind: 'fetch', sizeBytes: 200, connections: 2, depth: 4, acks: 1 },
@@ -32,7 +33,6 @@ export function latencyFigures({ p50Ms, p99Ms, p999Ms }: Latencies): string {
   return `p50 ${p50Ms.toFixed(2)}, p99 ${p99Ms.toFixed(2)}, p99.9 ${p999Ms.toFixed(2)} ms`
 }
 
-/** From a producer to a waiting consumer. */
 async function endToEnd(
   { port }: Measurable,
   topic: string,
@@ -48,7 +48,7 @@ async function endToEnd(
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   for await (const line of createInterface({ input: child.stdout })) return JSON.parse(line) as Latencies
-  throw new Error('the load ended without a result')
+  throw new Error('The load generator exited without a result')
 }
 
 async function endToEndOnOne(server: Measurable, topic: string): Promise<Latencies> {
@@ -66,11 +66,11 @@ export interface ComparedLatencies {
   readonly onDisk: Latencies
   readonly unflushed: Latencies
   readonly other?: Latencies
-  /** Flushing each batch before it is acknowledged. */
+  /** The other broker, flushing each batch before it acknowledges. */
   readonly otherFlushing?: Latencies
 }
 
-/** Each `rounds` times, in turns; the medians of the percentiles. */
+/** Alternates between the brokers for `rounds` rounds, and returns the median of each percentile. */
 export async function compareLatencies(
   rounds: number,
   other: Measurable | undefined,
@@ -100,8 +100,8 @@ export interface ClusterLatencies {
 }
 
 /**
- * On a cluster of three with every record on all of them, acks=all: on their disks, or with Kafka's own promise. `other`: the first
- * of three nodes 1, 2 and 3 of another cluster, measured in turns with its own promise.
+ * Measures three replicas with acks=all, with and without syncing. `other` is node 1 of another cluster with
+ * ids 1, 2 and 3, which is measured in alternation with its default durability.
  */
 export async function clusterLatencies(
   recordsPerSecond: number,

@@ -1,6 +1,4 @@
-/**
- * The times and sizes that people feel: start, restart after a kill, many partitions and idle memory.
- */
+/** Measures startup, restart after SIGKILL, creating many partitions, and idle memory. */
 import { mkdtempSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -8,12 +6,12 @@ import { join } from 'node:path'
 import { batch, createTopicsFrame, metadataFrame, produceFrame } from './frames.ts'
 import { median } from './percentile.ts'
 import { startBroker } from './servers.ts'
-import { ask } from './wire.ts'
+import { sendRequest } from './wire.ts'
 
 const TOPIC = 'bench'
 const GIB = 1024 ** 3
 const MIB = 1024 ** 2
-/** By then the memory that the start needed has been given back. */
+/** Long enough for the memory used during startup to be released. */
 const SETTLE_MS = 4_000
 
 function sleep(ms: number): Promise<void> {
@@ -22,13 +20,13 @@ function sleep(ms: number): Promise<void> {
   })
 }
 
-/** Milliseconds from the process's start to its first answer, on an empty folder. */
+/** Milliseconds from process start to the first response, with an empty data directory. */
 export async function startTimes(rounds: number): Promise<number> {
   const times: number[] = []
   for (let round = 0; round < rounds + 1; round++) {
     const startedMs = performance.now()
     const server = await startBroker()
-    await ask(server.port, metadataFrame('first'))
+    await sendRequest(server.port, metadataFrame('first'))
     // The first start fills the compile cache.
     if (round > 0) times.push(performance.now() - startedMs)
     await server.close()
@@ -36,24 +34,27 @@ export async function startTimes(rounds: number): Promise<number> {
   return median(times)
 }
 
-/** Milliseconds from the start to the first answer after a kill with 1 GiB in the log, half a second of load behind it. */
+/**
+ * Milliseconds from process start to the first response, after a SIGKILL with 1 GiB in the log and half a
+ * second of load.
+ */
 export async function restartAfterKill(): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-'))
   const settings = { 'log.segment.bytes': String(256 * MIB) }
   let server = await startBroker(settings, directory)
-  await ask(server.port, metadataFrame(TOPIC))
+  await sendRequest(server.port, metadataFrame(TOPIC))
   const frame = produceFrame(TOPIC, 0, 1, batch(1_000_000, Date.now()))
   await flood(server.port, frame, Math.ceil(GIB / 1_000_000))
   await server.kill('SIGKILL')
   const startedMs = performance.now()
   server = await startBroker(settings, directory)
-  await ask(server.port, metadataFrame(TOPIC))
+  await sendRequest(server.port, metadataFrame(TOPIC))
   const elapsedMs = performance.now() - startedMs
   await server.close()
   return elapsedMs
 }
 
-/** Sends a frame `count` times over one connection, four at once, and waits for the last answer. */
+/** Sends a frame `count` times on one connection, four at a time, and waits for the last response. */
 function flood(port: number, frame: Buffer, count: number): Promise<void> {
   return new Promise((done, fail) => {
     const socket = connect({ port, host: '127.0.0.1', noDelay: true })
@@ -83,7 +84,7 @@ function flood(port: number, frame: Buffer, count: number): Promise<void> {
   })
 }
 
-/** Creates topics of 100 partitions, ten a request, and starts again on the same folder. */
+/** Creates topics of 100 partitions, ten per request, then restarts on the same directory. */
 export async function manyPartitions(count: number): Promise<{ createMs: number; restartMs: number }> {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-'))
   let server = await startBroker({}, directory)
@@ -93,13 +94,13 @@ export async function manyPartitions(count: number): Promise<{ createMs: number;
       name: `many-${first + index}`,
       partitions: 100,
     }))
-    await ask(server.port, createTopicsFrame(topics))
+    await sendRequest(server.port, createTopicsFrame(topics))
   }
   const createMs = performance.now() - startedMs
   await server.kill('SIGTERM')
   const restartedMs = performance.now()
   server = await startBroker({}, directory)
-  await ask(server.port, metadataFrame('many-0'))
+  await sendRequest(server.port, metadataFrame('many-0'))
   const restartMs = performance.now() - restartedMs
   await server.close()
   return { createMs, restartMs }
@@ -117,7 +118,7 @@ export async function memory(
       name: `many-${first + index}`,
       partitions: 100,
     }))
-    await ask(server.port, createTopicsFrame(topics))
+    await sendRequest(server.port, createTopicsFrame(topics))
   }
   await server.kill('SIGTERM')
   server = await startBroker({}, directory)

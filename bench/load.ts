@@ -1,10 +1,10 @@
 /**
- * The raw load generator, a process of its own: prebuilt frames, pipelined to a depth on each connection, the
- * answers only counted and timed.
+ * The load generator process. It pipelines prebuilt frames on each connection, and only counts and times the
+ * responses.
  *
- * It warms the server up at a bounded rate, says `warm`, waits for a line on stdin, says `measuring`, and prints one
- * line of JSON with requests, bytes, seconds and latencies. The bound keeps the disk's own backlog, which would
- * throttle the measured seconds, out of the warm-up.
+ * It warms up the server, prints `warm`, waits for a line on stdin, prints `measuring`, and finally prints
+ * one JSON line of results. The warm-up is rate-limited, because a disk backlog would throttle the
+ * measurement.
  */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
@@ -24,7 +24,7 @@ interface Load {
 }
 
 const load = JSON.parse(process.argv[2] ?? '{}') as Load
-/** Of records, while warming up. */
+/** Counts record bytes. */
 const WARM_UP_BYTES_PER_SECOND = 200_000_000
 const PACE_MS = 5
 
@@ -33,7 +33,7 @@ let requests = 0
 let bytes = 0
 let phase: 'warming' | 'measuring' | 'stopped' = 'warming'
 let allowedBytes = 0
-/** Sends held back until the pace allows them. */
+/** Sends that wait for the rate limit. */
 let held: (() => void)[] = []
 
 function paced(send: () => void): void {
@@ -61,7 +61,7 @@ function frameOf(): Buffer {
     : fetchFrame(load.topic, 0, 0n, load.sizeBytes, 500)
 }
 
-/** One connection: keeps `depth` requests under way. Frames differ only in their correlation id. */
+/** Runs one connection with `depth` requests in flight. Frames differ only in their correlation id. */
 function run(): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port: load.port, host: '127.0.0.1', noDelay: true })
@@ -76,7 +76,7 @@ function run(): Promise<void> {
       sentMs[slot] = performance.now()
       socket.write(frame)
     }
-    const answered = (sizeBytes: number): void => {
+    const onResponse = (sizeBytes: number): void => {
       const slot = header.readInt32BE(4)
       if (phase === 'measuring') {
         latenciesMs.push(performance.now() - (sentMs[slot] ?? 0))
@@ -98,7 +98,7 @@ function run(): Promise<void> {
           const taken = Math.min(bodyLeft, chunk.length - position)
           bodyLeft -= taken
           position += taken
-          if (bodyLeft === 0) answered(header.readInt32BE(0) - 4)
+          if (bodyLeft === 0) onResponse(header.readInt32BE(0) - 4)
           continue
         }
         const taken = chunk.copy(header, headerBytes, position, position + 8 - headerBytes)
@@ -107,17 +107,17 @@ function run(): Promise<void> {
         if (headerBytes < 8) continue
         headerBytes = 0
         bodyLeft = header.readInt32BE(0) - 4
-        if (bodyLeft === 0) answered(0)
+        if (bodyLeft === 0) onResponse(0)
       }
     })
     socket.on('error', (error) => (phase === 'stopped' ? resolve() : reject(error)))
     socket.on('close', () =>
-      phase === 'stopped' ? resolve() : reject(new Error('the server closed the connection')),
+      phase === 'stopped' ? resolve() : reject(new Error('The server closed the connection')),
     )
   })
 }
 
-/** Measures for the time asked for, then ends the load and prints what it saw. */
+/** Measures for the requested time, then stops the load and prints the results. */
 function measureNow(): void {
   const startedMs = performance.now()
   phase = 'measuring'

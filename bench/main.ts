@@ -1,12 +1,15 @@
 /**
- * `npm run bench`: the broker against a bare skeleton of the same work, and the times that people feel: start,
- * restart after a kill, many partitions, memory.
+ * `npm run bench`: compares the broker with a minimal skeleton server, and measures startup, restart and
+ * memory.
  *
- * Figures of one run belong together; compare ratios, not machines. `--quick` takes one round of each, a word
- * picks the parts whose names hold it, and `--beside PORT/PID` measures another broker on this machine too: one
- * that speaks Kafka's protocol, has been warmed up, and is given to nobody else meanwhile. `--cluster` measures three
- * nodes instead, and `--beside` names the first of another three then, whose ids are 1, 2 and 3; it needs 10 GB for
- * temporary files.
+ * Compare ratios within one run, not figures from different machines.
+ *
+ * - `--quick` runs one round of each benchmark.
+ * - A word selects the benchmarks whose names contain it.
+ * - `--beside PORT/PID` also measures another Kafka-compatible broker on this machine. It must be warm and
+ *   otherwise idle.
+ * - `--cluster` measures three nodes and needs 10 GB for temporary files. `--beside` then names node 1 of
+ *   another cluster with ids 1, 2 and 3.
  */
 
 import { parseArgs } from 'node:util'
@@ -57,17 +60,17 @@ function printCompared(name: string, ratioMax: number | undefined, compared: Com
   if (compared.other !== undefined) console.log(`    other     ${figuresOf(compared.other)}`)
 }
 
-function printLatencies(who: string, told: Latencies, p99MsMax?: number): void {
+function printLatencies(who: string, reported: Latencies, p99MsMax?: number): void {
   const bound = p99MsMax === undefined ? '' : `p99 ≤ ${p99MsMax} ms`
-  const isMet = p99MsMax === undefined || told.p99Ms <= p99MsMax
-  print(`end to end at 1,000/s, ${who}`, latencyFigures(told), bound, isMet)
+  const isMet = p99MsMax === undefined || reported.p99Ms <= p99MsMax
+  print(`end to end at 1,000/s, ${who}`, latencyFigures(reported), bound, isMet)
 }
 
 if (options.cluster === true) {
   await benchCluster(rounds, other, { wanted, row: print, figures: figuresOf })
   process.exit(0)
 }
-// First, while the disk is quiet: what the others write is still on its way to it long after.
+// Runs first, while the disk is idle. The other benchmarks leave writeback running long after they finish.
 if (wanted('end to end')) {
   const latencies = await compareLatencies(rounds, other)
   printLatencies('on disk before it is seen', latencies.onDisk, 10)

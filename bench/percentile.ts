@@ -1,6 +1,6 @@
-/** Percentiles of a handful of figures, and of a few million latencies. */
+/** Percentiles and medians of benchmark samples. */
 
-/** The value below which `share` (0 to 1) of the values lie; NaN of none. */
+/** `share` is between 0 and 1. Returns NaN if there are no values. */
 export function percentile(values: ArrayLike<number>, share: number): number {
   const sorted = Float64Array.from(values).sort()
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN

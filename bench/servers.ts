@@ -1,6 +1,4 @@
-/**
- * The servers that are measured: processes of their own, with their CPU time and memory read from the system.
- */
+/** Starts the measured server processes, and reads their CPU time and memory from /proc. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +10,7 @@ const TICKS_PER_SECOND = 100
 
 export interface Measurable {
   readonly port: number
-  /** Seconds of CPU, user and system, since its start. */
+  /** User and system CPU seconds since the process started. */
   cpuSeconds(): number
 }
 
@@ -21,7 +19,7 @@ export interface Server extends Measurable {
   readonly directory: string
   residentBytes(): number
   kill(signal: NodeJS.Signals): Promise<void>
-  /** Kills it and removes its folder. */
+  /** Kills the process and deletes its directory. */
   close(): Promise<void>
 }
 
@@ -35,7 +33,7 @@ function started(name: string, child: ChildProcess, directory: string): Promise<
     let output = ''
     let errors = ''
     child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-    child.once('exit', (code) => fail(new Error(`${name} ended with ${code}: ${errors}`)))
+    child.once('exit', (code) => fail(new Error(`${name} exited with code ${code}: ${errors}`)))
     child.stdout?.on('data', (chunk: Buffer) => {
       output += chunk.toString()
       const match = /listening on .*:(\d+)\n/.exec(output)
@@ -63,7 +61,7 @@ function started(name: string, child: ChildProcess, directory: string): Promise<
   })
 }
 
-/** A broker from the built program, with its data in `directory` or a new folder. */
+/** Starts the built broker, with its data in `directory` or a temporary directory. */
 export function startBroker(
   settings: Record<string, string> = {},
   directory = mkdtempSync(join(tmpdir(), 'sluice-bench-')),
@@ -91,7 +89,7 @@ export function startSkeleton(): Promise<Server> {
   return started('skeleton', child, directory)
 }
 
-/** A broker that somebody else started on this machine, to be measured beside ours. */
+/** A broker that is already running on this machine. */
 export function otherBroker(port: number, pid: number): Measurable {
   return { port, cpuSeconds: () => cpuSecondsOf(pid) }
 }

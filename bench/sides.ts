@@ -1,35 +1,35 @@
 /**
- * Where a load runs: on a broker or a skeleton of its own, so that no run inherits another's files or heap, or on
- * another broker that runs already, in a topic of its own.
+ * Sets up the target of a load. Sluice and the skeleton get a new process per run, so that no run inherits
+ * files or heap. Another broker gets a new topic.
  */
 import { freePort } from '../test/cluster/free-port.ts'
 import { batch, createTopicsFrame, deleteTopicFrame, produceErrorCode, produceFrame } from './frames.ts'
 import { type Measurable, type Server, startBroker, startSkeleton } from './servers.ts'
-import { ask } from './wire.ts'
+import { sendRequest } from './wire.ts'
 
 type Configs = Readonly<Record<string, string>>
 type Use<Result> = (server: Measurable, topic: string) => Promise<Result>
 
-/** Topic configs with Kafka's own promise: acknowledged means handed to the operating system. */
+/** Kafka's default durability: records are acknowledged once they are in the page cache. */
 export const unflushed: Configs = { 'flush.messages': '9223372036854775807' }
 
-/** Topic configs with which Kafka, too, has what it acknowledges on disk. */
+/** Makes Kafka sync each batch before it acknowledges. */
 export const flushingEach: Configs = { 'flush.messages': '1' }
 
-/** Topic configs of a log that keeps a GB, so that it may be written to for minutes. */
+/** Retains 1 GB, so that a load can run for minutes. */
 export const bounded: Configs = {
   'segment.bytes': String(256 * 1024 * 1024),
   'retention.bytes': String(1024 * 1024 * 1024),
   'file.delete.delay.ms': '1000',
 }
 
-/** For those that are under load: a bounded log is cut before it fills the disk. */
+/** Checks retention often enough to delete segments before the disk fills. */
 const SETTINGS = { 'log.retention.check.interval.ms': '4000' }
 
 const BATCHES_PREPARED = 32
 const prepared = (topic: string): Buffer => produceFrame(topic, 0, 1, batch(16 * 1024, Date.now()))
 
-/** Makes the topic, waits until it takes records, and leaves enough in it to be fetched from. */
+/** Creates the topic, waits until it accepts records, and writes enough for the fetch benchmarks. */
 async function prepare(
   server: Measurable,
   topic: string,
@@ -37,9 +37,9 @@ async function prepare(
   replicas?: readonly number[],
 ): Promise<void> {
   const placed = replicas === undefined ? {} : { replicas }
-  await ask(server.port, createTopicsFrame([{ name: topic, partitions: 1, configs, ...placed }]))
+  await sendRequest(server.port, createTopicsFrame([{ name: topic, partitions: 1, configs, ...placed }]))
   for (let written = 0; written < BATCHES_PREPARED; )
-    if (produceErrorCode(await ask(server.port, prepared(topic))) === 0) written++
+    if (produceErrorCode(await sendRequest(server.port, prepared(topic))) === 0) written++
 }
 
 export async function onBroker<Result>(configs: Configs, use: Use<Result>): Promise<Result> {
@@ -55,7 +55,8 @@ export async function onBroker<Result>(configs: Configs, use: Use<Result>): Prom
 export async function onSkeleton<Result>(use: Use<Result>): Promise<Result> {
   const server = await startSkeleton()
   try {
-    for (let written = 0; written < BATCHES_PREPARED; written++) await ask(server.port, prepared('bench'))
+    for (let written = 0; written < BATCHES_PREPARED; written++)
+      await sendRequest(server.port, prepared('bench'))
     return await use(server, 'bench')
   } finally {
     await server.close()
@@ -73,13 +74,16 @@ export async function onOther<Result>(
   try {
     return await use(other, topic)
   } finally {
-    await ask(other.port, deleteTopicFrame(topic))
+    await sendRequest(other.port, deleteTopicFrame(topic))
   }
 }
 
 export const NODES = [1, 2, 3] as const
 
-/** On three brokers that form a cluster, in a topic that the first leads and all hold; CPU is that of all three. */
+/**
+ * Uses a three-node cluster and a topic with three replicas that node 1 leads. CPU time is the sum of all
+ * nodes.
+ */
 export async function onCluster<Result>(configs: Configs, use: Use<Result>): Promise<Result> {
   const ports = await Promise.all(NODES.map(freePort))
   const quorum = NODES.map((node, index) => `${node}@127.0.0.1:${ports[index]}`).join(',')

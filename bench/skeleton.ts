@@ -1,8 +1,9 @@
 /**
- * The bare minimum of a broker's work in Node, as the yardstick: socket in, CRC, append, ack; file to socket.
+ * The baseline: the least that a broker must do in Node. Produce is read, CRC, append and ack. Fetch copies a
+ * file to the socket.
  *
- * It speaks the frames of the load generator and decodes nothing of them but sizes, so every microsecond that
- * the broker needs more is spent on being a broker. Prints `listening on PORT`.
+ * It decodes only the sizes in the load generator's frames, so the broker's additional CPU time is its
+ * overhead. Prints `listening on HOST:PORT`.
  */
 import { closeSync, openSync, readSync, unlinkSync, writevSync } from 'node:fs'
 import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } from 'node:net'
@@ -16,7 +17,7 @@ const PRODUCE = 0
 const file = openSync(path, 'w+')
 let endPosition = 0
 
-/** Bytes of the header and of the fields before the records, for the topic name of the load. */
+/** The length of the header and the fields before the records, which depends on the topic name. */
 function recordsStart(frame: Buffer): number {
   const clientIdEnd = 4 + 8 + 2 + frame.readInt16BE(12)
   const topicAt = clientIdEnd + 2 + 2 + 4 + 4
@@ -52,31 +53,31 @@ class Peer {
   received(bytes: number): boolean {
     this.end += bytes
     const appended: Buffer[] = []
-    const answers: Buffer[] = []
+    const responses: Buffer[] = []
     while (this.end - this.start >= 4) {
       const size = this.slab.readInt32BE(this.start) + 4
       if (this.end - this.start < size) break
       const frame = this.slab.subarray(this.start, this.start + size)
       this.start += size
-      if (frame.readInt16BE(4) === PRODUCE) this.produce(frame, appended, answers)
+      if (frame.readInt16BE(4) === PRODUCE) this.produce(frame, appended, responses)
       else this.fetch(frame)
     }
     if (appended.length > 0) endPosition += writevSync(file, appended, endPosition)
-    if (answers.length > 0)
-      this.socket.write(answers.length === 1 ? (answers[0] as Buffer) : Buffer.concat(answers))
+    if (responses.length > 0)
+      this.socket.write(responses.length === 1 ? (responses[0] as Buffer) : Buffer.concat(responses))
     this.makeRoom()
     return true
   }
 
-  produce(frame: Buffer, appended: Buffer[], answers: Buffer[]): void {
+  produce(frame: Buffer, appended: Buffer[], responses: Buffer[]): void {
     const records = frame.subarray(recordsStart(frame))
-    if (crc32c(records.subarray(21)) !== records.readUInt32BE(17)) throw new Error('a batch arrived damaged')
+    if (crc32c(records.subarray(21)) !== records.readUInt32BE(17)) throw new Error('Received a corrupt batch')
     records.writeBigInt64BE(BigInt(endPosition), 0)
     appended.push(records)
-    const answer = Buffer.alloc(12)
-    answer.writeInt32BE(8)
-    answer.writeInt32BE(frame.readInt32BE(8), 4)
-    answers.push(answer)
+    const response = Buffer.alloc(12)
+    response.writeInt32BE(8)
+    response.writeInt32BE(frame.readInt32BE(8), 4)
+    responses.push(response)
   }
 
   fetch(frame: Buffer): void {

@@ -1,6 +1,7 @@
 /**
- * Broker, skeleton and, when one is named, another broker that speaks Kafka's protocol under the raw load: the same
- * frames, in turns, the figure being CPU per request, which a noisy machine disturbs least.
+ * Runs the same load in alternation against the broker, the skeleton and optionally another broker.
+ *
+ * The main figure is CPU per request, which is the least sensitive to a noisy machine.
  */
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
@@ -17,7 +18,7 @@ export interface Scenario {
   readonly connections: number
   readonly depth: number
   readonly acks: number
-  /** CPU of the broker over CPU of the skeleton, at most; undefined: not held to one. */
+  /** The target for broker CPU divided by skeleton CPU, if there is one. */
   readonly ratioMax?: number
 }
 
@@ -82,18 +83,18 @@ interface Durations {
   readonly measureMs: number
 }
 
-/** Long enough for the engine to have compiled what is hot, and for the memory of the start to be given back. */
+/** Long enough for JIT compilation, and for startup memory to be released. */
 const DURATIONS: Durations = { warmUpMs: 3_000, measureMs: 1_500 }
 /**
- * A follower fetches some hundred times a second, however much that brings: it takes a minute until what is hot in it is
- * compiled, as it takes Kafka's.
+ * A follower fetches only a few hundred times per second at any load, so its JIT warm-up takes a minute, as
+ * in Kafka.
  */
 const CLUSTER_WARM_UP: Durations = { warmUpMs: 60_000, measureMs: 1_000 }
-/** Short, so that a machine that has other guests treats both sides alike. */
+/** Short turns expose both sides to the same noise on a shared machine. */
 const CLUSTER_TURN: Durations = { warmUpMs: 2_000, measureMs: 2_000 }
 const TURNS_PER_ROUND = 5
 
-/** Runs one load against a server that is up, on memory that was just touched. */
+/** Runs one load against a running server, on freshly touched memory. */
 async function measure(
   server: Measurable,
   topic: string,
@@ -104,7 +105,7 @@ async function measure(
   return await runLoad(server, topic, scenario, durations, giveMemoryBack)
 }
 
-/** Runs the load generator; `warm` is called between its warm-up and the time that it and the CPU are measured. */
+/** Runs the load generator. Calls `warm` between the warm-up and the measurement. */
 export async function runLoad(
   server: Measurable,
   topic: string,
@@ -124,7 +125,7 @@ export async function runLoad(
     } else if (line === 'measuring') cpuBefore = server.cpuSeconds()
     else return measuredOf(JSON.parse(line) as Counted, server.cpuSeconds() - cpuBefore)
   }
-  throw new Error('the load ended without a result')
+  throw new Error('The load generator exited without a result')
 }
 
 interface Counted {
@@ -162,11 +163,11 @@ export interface Compared {
   readonly broker: Measured
   readonly skeleton: Measured
   readonly other?: Measured
-  /** CPU per request of the broker over that of the skeleton. */
+  /** The broker's CPU per request divided by the skeleton's. */
   readonly ratio: number
 }
 
-/** Runs a scenario `rounds` times on each, in turns, and compares the medians. */
+/** Alternates between the servers for `rounds` rounds, and compares the medians. */
 export async function compare(
   scenario: Scenario,
   rounds: number,
@@ -195,7 +196,10 @@ export interface Durability {
   readonly other?: Measured
 }
 
-/** Throughput of acks=all with group commit, with Kafka's own promise, and of the other broker flushing each batch. */
+/**
+ * Measures acks=all throughput with group commit, without syncing, and on the other broker with a flush per
+ * batch.
+ */
 export async function measureDurability(rounds: number, other: Measurable | undefined): Promise<Durability> {
   const scenario: Scenario = {
     name: 'durable',
@@ -224,13 +228,13 @@ export async function measureDurability(rounds: number, other: Measurable | unde
 export interface Replicated {
   readonly cluster: Measured
   readonly single: Measured
-  /** CPU of the three nodes over that of one alone. */
+  /** The CPU time of three nodes divided by that of a single node. */
   readonly ratio: number
 }
 
 /**
- * acks=all on three nodes that all hold the partition, against one node alone, both on disk before they answer. Both are
- * up and warm, and take the load in short turns; the ratio is the median of those of the pairs.
+ * Compares acks=all on three replicas with a single node, both syncing before they respond. Both stay warm
+ * and take the load in short turns. The result is the median ratio of the pairs.
  */
 export async function measureReplication(sizeBytes: number, rounds: number): Promise<Replicated> {
   const scenario: Scenario = {

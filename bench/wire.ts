@@ -1,8 +1,8 @@
-/** One request, one answer, over a socket of its own: for what a measurement has to set up first. */
+/** Sends a single request on a new connection, for benchmark setup. */
 import { connect } from 'node:net'
 
-/** Sends a frame and resolves with the answer's bytes, its size left out. */
-export function ask(port: number, frame: Buffer): Promise<Buffer> {
+/** Resolves with the response, without its size prefix. */
+export function sendRequest(port: number, frame: Buffer): Promise<Buffer> {
   return new Promise((done, fail) => {
     const socket = connect({ port, host: '127.0.0.1', noDelay: true }, () => socket.write(frame))
     const chunks: Buffer[] = []
@@ -16,6 +16,6 @@ export function ask(port: number, frame: Buffer): Promise<Buffer> {
       done(all.subarray(4))
     })
     socket.on('error', fail)
-    socket.on('close', () => fail(new Error('the connection was closed without an answer')))
+    socket.on('close', () => fail(new Error('The connection closed without a response')))
   })
 }

@@ -1,9 +1,9 @@
-// Sends a file line by line with stock kafkajs, with keys and headers, reads it back with a group of three
+// Sends a file line by line with stock kafkajs, with keys and headers. Reads it back with a group of three
 // consumers, and compares every byte.
 //
 //   node examples/kafkajs-round-trip.js [FILE] [BOOTSTRAP]
 //
-// Without a file it takes the text of this project's own dependencies, 120,000 lines of it.
+// Without a file, it sends 120,000 lines from this project's dependencies.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'

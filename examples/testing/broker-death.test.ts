@@ -1,9 +1,9 @@
-/** A consumer that survives a broker's death: the leader of its partition, killed in the middle of its work. */
+/** A consumer keeps processing when the leader of its partition is killed. */
 import { Kafka, logLevel } from 'kafkajs'
 import { startCluster } from 'sluice/testing'
 import { expect, it } from 'vitest'
 
-it('handles every order although the leader dies', async () => {
+it('handles every order when the leader dies', async () => {
   await using cluster = await startCluster({ nodes: 3, topics: ['orders'] })
   const kafka = new Kafka({
     brokers: cluster.bootstrap,

@@ -1,9 +1,9 @@
-/** Duplicate-free processing under retries: answers get lost, clients try again, and every order is charged once. */
+/** Lost responses make clients retry, but every order must be charged once. */
 import { type Consumer, Kafka, logLevel } from 'kafkajs'
 import { startCluster } from 'sluice/testing'
 import { expect, it } from 'vitest'
 
-/** What is under test: an order may come twice, and must be charged once. */
+/** The code under test. An order may be delivered twice. */
 async function chargeOrders(consumer: Consumer, charge: (order: string) => void): Promise<void> {
   const charged = new Set<string>()
   await consumer.run({
@@ -28,7 +28,7 @@ it('charges every order once', async () => {
   const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
   await Promise.all([producer.connect(), admin.connect(), consumer.connect()])
 
-  // The records are written, and the client is told that they may not be: it sends them again.
+  // The broker appends the records but returns an error, so the client sends them again.
   const lost = cluster.fail('Produce', {
     code: 'REQUEST_TIMED_OUT',
     carriedOut: true,
@@ -41,7 +41,7 @@ it('charges every order once', async () => {
   const [partition] = await admin.fetchTopicOffsets('orders')
   expect(partition?.high).toBe('7')
 
-  // The same may happen to commits.
+  // Offset commits can fail too.
   cluster.fail('OffsetCommit', { code: 'NOT_COORDINATOR', times: 2 })
   const charges: string[] = []
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
@@ -56,7 +56,7 @@ it('charges every order once', async () => {
   await Promise.all([producer.disconnect(), admin.disconnect(), consumer.disconnect()])
 })
 
-it('needs no such care where the producer is idempotent', async () => {
+it('writes no duplicates with an idempotent producer', async () => {
   await using cluster = await startCluster({ nodes: 3, topics: ['orders'] })
   const kafka = new Kafka({
     brokers: cluster.bootstrap,

@@ -1,9 +1,9 @@
-/** A poison message: one record that cannot be read must not stop those behind it. */
+/** A record that cannot be parsed must not block the records after it. */
 import { type Consumer, Kafka, logLevel, type Producer } from 'kafkajs'
 import { startCluster } from 'sluice/testing'
 import { expect, it } from 'vitest'
 
-/** What is under test: it lays aside what it cannot read, and goes on. */
+/** The code under test. It sends invalid records to a dead-letter topic and continues. */
 async function addUp(consumer: Consumer, letters: Producer, added: (sum: number) => void): Promise<void> {
   let sum = 0
   await consumer.run({
@@ -19,7 +19,7 @@ async function addUp(consumer: Consumer, letters: Producer, added: (sum: number)
   })
 }
 
-it('lays a poison message aside', async () => {
+it('sends a poison message to the dead-letter topic', async () => {
   await using cluster = await startCluster({
     topics: ['payments', 'payments.dead-letters'],
     records: { payments: ['{"amount":1}', '{"amount":', '{"amount":2}'] },
@@ -33,7 +33,7 @@ it('lays a poison message aside', async () => {
   const letters = kafka.producer()
   const admin = kafka.admin()
   await Promise.all([consumer.connect(), letters.connect(), admin.connect()])
-  // Even when the place to lay it aside is not to be had at first.
+  // The dead-letter topic rejects the first two attempts.
   cluster.fail('Produce', { code: 'NOT_ENOUGH_REPLICAS', times: 2, topic: 'payments.dead-letters' })
 
   await consumer.subscribe({ topic: 'payments', fromBeginning: true })

@@ -1,11 +1,11 @@
-/** Retention, seven days on: what a reader finds that was away for a week. */
+/** Tests seven-day retention without waiting. */
 import { Kafka, logLevel } from 'kafkajs'
 import { startCluster } from 'sluice/testing'
 import { expect, it } from 'vitest'
 
 const DAY_MS = 86_400_000
 
-it('finds only what is younger than a week', async () => {
+it('keeps only the records of the last week', async () => {
   await using cluster = await startCluster({
     nodes: 3,
     topics: [
@@ -13,9 +13,9 @@ it('finds only what is younger than a week', async () => {
         name: 'readings',
         configs: {
           'retention.ms': 7 * DAY_MS,
-          // What goes is whole segments: one for each day.
+          // Retention deletes whole segments, so roll one per day.
           'segment.ms': DAY_MS,
-          // The client does not know that days pass: the cluster stamps the records by its own clock.
+          // Only the cluster's clock advances, so let the broker set the timestamps.
           'message.timestamp.type': 'LogAppendTime',
         },
       },

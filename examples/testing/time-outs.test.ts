@@ -1,12 +1,13 @@
 /**
- * Time that only the cluster sees: the session of a consumer that was silent for too long, and the commits of a group that
- * nobody uses any more. The client's own clock goes on as ever, so it meets either as a surprise, as in real life.
+ * Advances the cluster's clock to expire a consumer's session and an unused group's offsets.
+ *
+ * The client's clock is unaffected, so it discovers the expiry from the broker, as in production.
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { startCluster } from 'sluice/testing'
 import { expect, it } from 'vitest'
 
-it('brings a consumer back whose session has ended', async () => {
+it('rejoins after a session timeout', async () => {
   await using cluster = await startCluster({ topics: ['orders'], records: { orders: ['one'] } })
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING })
   const producer = kafka.producer()
@@ -35,7 +36,7 @@ it('brings a consumer back whose session has ended', async () => {
   })
   await hasHandled('one')
 
-  // For the cluster half a minute passes without a heartbeat: it forgets the consumer, which joins again.
+  // The cluster sees no heartbeat for 31 s and evicts the consumer, which then rejoins.
   const joinedAgain = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve))
   await cluster.advance('31s')
   await joinedAgain
@@ -47,7 +48,7 @@ it('brings a consumer back whose session has ended', async () => {
   await Promise.all([producer.disconnect(), consumer.disconnect()])
 })
 
-it('forgets where a group stood that was away for a week', async () => {
+it('expires the offsets of a group that was empty for a week', async () => {
   await using cluster = await startCluster({ topics: ['orders'], records: { orders: ['one', 'two'] } })
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING })
   const admin = kafka.admin()

@@ -136,9 +136,9 @@ it('stops at an open transaction with --read-committed', async () => {
   })
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
   const body = { transactionalId: 'tx', acks: -1, timeoutMs: 1_000, topicData }
-  const ask = (leader: number) => client.request(leader, produce, body, { versionMax: 12 })
-  const answer = await world.settled(client.atLeader('orders', 0, ask))
-  expect(answer.responses[0]?.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 1n })
+  const send = (leader: number) => client.request(leader, produce, body, { versionMax: 12 })
+  const response = await world.settled(client.atLeader('orders', 0, send))
+  expect(response.responses[0]?.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 1n })
   expect(await sluiceIn(world, 'consume orders -b')).toMatchObject({ output: 'a\nundecided\n', exitCode: 0 })
   expect(await sluiceIn(world, 'consume orders -b --read-committed')).toMatchObject({
     output: 'a\n',

@@ -39,12 +39,12 @@ it('retries removing the throttle after a timeout', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
   world.delay('ListPartitionReassignments', { ms: 1_000, times: 1 })
   const other = world.client()
-  const refused = other
+  const rejected = other
     .pause(500)
     .then(() => world.fail('IncrementalAlterConfigs', { code: 'REQUEST_TIMED_OUT', times: 1 }))
   const words = 'partition reassign orders --to 2,1 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({ errors: 'Reassigned 1 partition\n', exitCode: 0 })
-  expect((await refused).struck).toBe(1)
+  expect((await rejected).struck).toBe(1)
   const configs = await world.settled(readConfigs(other, 'topic', 'orders'))
   expect(configs.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
 })
@@ -83,12 +83,12 @@ it('removes a partially applied throttle', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['first', 'second'] })
   // The first three requests throttle the two brokers and the first topic.
   world.delay('IncrementalAlterConfigs', { ms: 1_000, times: 3 })
-  const refused = world
+  const rejected = world
     .client()
     .pause(2_500)
     .then(() => world.fail('IncrementalAlterConfigs', { code: 'INVALID_CONFIG', times: 1 }))
   const words = 'partition reassign first second --to 2,1 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({ exitCode: 1 })
-  expect((await refused).struck).toBe(1)
+  expect((await rejected).struck).toBe(1)
   expect(await throttledOf(world, 'first')).toEqual([])
 })

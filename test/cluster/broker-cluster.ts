@@ -1,29 +1,26 @@
-/**
- * Several real broker processes that form one cluster, on free ports, each with a folder of its own; a test may give each
- * a disk and a network of its own.
- */
+/** A cluster of real broker processes on free ports. A test may give each node its own disk and network. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from './broker-process.ts'
 import { freePort } from './free-port.ts'
 
-/** Where one node stands: on this machine's loopback, in a folder made here, unless told otherwise. */
-export interface NodePlace {
+/** Where a node runs. Defaults to loopback and a temporary directory. */
+export interface NodeLocation {
   readonly host?: string
-  /** Kept when the cluster is closed. */
+  /** Not deleted when the cluster is closed. */
   readonly dataDirectory?: string
   readonly launcher?: readonly string[]
 }
 
 export interface ClusterOptions {
   readonly nodes?: number
-  /** The place of node 1, of node 2, … */
-  readonly places?: readonly NodePlace[]
+  /** In node id order. */
+  readonly places?: readonly NodeLocation[]
   readonly settings?: Readonly<Record<string, string>>
-  /** Settings of one node, over those of all. */
+  /** Per-node configs, which override the common ones. */
   readonly settingsOf?: (node: number) => Readonly<Record<string, string>>
-  /** What node 1, node 2, … does; both unless told otherwise. */
+  /** Each node's role, in node id order. By default a node has both roles. */
   readonly roles?: readonly ('broker' | 'controller')[]
 }
 
@@ -31,14 +28,14 @@ export class BrokerCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'sluice-cluster-'))
   readonly #settings: Readonly<Record<string, string>>
   readonly #settingsOf: (node: number) => Readonly<Record<string, string>>
-  readonly #places: readonly NodePlace[]
+  readonly #places: readonly NodeLocation[]
   readonly #roles: readonly ('broker' | 'controller')[]
   readonly #ports: number[]
   readonly #quorumPorts: number[]
-  /** The first voters: every node is given the same list, also those that join later. */
+  /** The initial voters. Nodes that join later get the same list. */
   readonly #quorum: string
   readonly #running = new Map<number, BrokerProcess>()
-  /** Nodes on their way up: one may fail while the others still start. */
+  /** Pending starts. One may fail while others are still in progress. */
   readonly #starting = new Set<Promise<BrokerProcess>>()
 
   private constructor(options: ClusterOptions, ports: readonly number[], quorumPorts: readonly number[]) {
@@ -75,20 +72,20 @@ export class BrokerCluster {
 
   portOf(node: number): number {
     const port = this.#ports[node - 1]
-    if (port === undefined) throw new Error(`there is no node ${node}`)
+    if (port === undefined) throw new Error(`Unknown node ${node}`)
     return port
   }
 
-  /** Where other nodes reach its quorum. */
+  /** The address of the node's controller listener. */
   quorumAddressOf(node: number): string {
     const port = this.#quorumPorts[node - 1]
-    if (port === undefined) throw new Error(`there is no node ${node}`)
+    if (port === undefined) throw new Error(`Unknown node ${node}`)
     return `${this.hostOf(node)}:${port}`
   }
 
   node(node: number): BrokerProcess {
     const broker = this.#running.get(node)
-    if (broker === undefined) throw new Error(`node ${node} is not running`)
+    if (broker === undefined) throw new Error(`Node ${node} is not running`)
     return broker
   }
 
@@ -100,7 +97,7 @@ export class BrokerCluster {
     return this.#places[node - 1]?.dataDirectory ?? join(this.#directory, String(node))
   }
 
-  /** Starts one node more, which is not in the list of voters; answers its id. */
+  /** Starts another node as an observer, and returns its id. */
   async addNode(): Promise<number> {
     const [port, quorumPort] = await Promise.all([freePort(), freePort()])
     const node = this.#ports.push(port)
@@ -109,7 +106,7 @@ export class BrokerCluster {
     return node
   }
 
-  /** Resolves when clients can connect to it. */
+  /** Resolves when clients can connect. */
   async startNode(node: number): Promise<void> {
     const isListed = this.#quorum.split(',').some((entry) => entry.startsWith(`${node}@`))
     const role = this.#roles[node - 1]
@@ -132,14 +129,14 @@ export class BrokerCluster {
     }
   }
 
-  /** Ends a node with a signal and waits until it is gone. */
+  /** Sends a signal and waits for the process to exit. */
   async kill(node: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const broker = this.node(node)
     this.#running.delete(node)
     await broker.kill(signal)
   }
 
-  /** Freezes a node, or lets it go on. */
+  /** Pauses or resumes the process. */
   signal(node: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.node(node).process.kill(signal)
   }

@@ -1,6 +1,4 @@
-/**
- * A real broker process for tests: the built program on a free port, with its data in a folder of its own.
- */
+/** Runs the built broker as a process, on a free port and with its own data directory. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,13 +8,13 @@ const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const START_MS_MAX = 30_000
 
 export interface BrokerOptions {
-  /** Kept when the broker is closed; made and removed by this module when missing. */
+  /** Not deleted on close. Defaults to a temporary directory, which is. */
   readonly dataDirectory?: string
   readonly host?: string
   readonly port?: number
-  /** No clients come to it: it is only a controller. */
+  /** A controller-only node, without a client listener. */
   readonly isController?: boolean
-  /** A command that runs the broker in its own place: `ip netns exec NAME`. */
+  /** A command prefix, such as `ip netns exec NAME`. */
   readonly launcher?: readonly string[]
   readonly settings?: Readonly<Record<string, string>>
   readonly arguments?: readonly string[]
@@ -27,15 +25,15 @@ export interface BrokerProcess {
   readonly bootstrap: string
   readonly dataDirectory: string
   readonly process: ChildProcess
-  /** Everything that it has said on standard error. */
+  /** Its standard error so far. */
   readonly errors: () => string
-  /** Ends it with a signal and waits until it is gone. */
+  /** Sends a signal and waits for the process to exit. */
   kill(signal: NodeJS.Signals): Promise<number | null>
-  /** A clean stop, and its folder removed if it was made here. */
+  /** Shuts down gracefully and deletes the temporary directory. */
   close(): Promise<void>
 }
 
-/** Group rebalances at once: tests should not wait for members that never come. */
+/** Without the initial delay, a group's first rebalance completes immediately. */
 const TEST_SETTINGS = { 'group.initial.rebalance.delay.ms': '0' }
 
 function exited(child: ChildProcess): Promise<number | null> {
@@ -66,7 +64,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
   child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))
   const port = await new Promise<number>((done, fail) => {
     const expire = setTimeout(() => {
-      fail(new Error(`the broker did not listen within ${START_MS_MAX} ms: ${errors}`))
+      fail(new Error(`The broker did not listen within ${START_MS_MAX} ms: ${errors}`))
       child.kill('SIGKILL')
     }, START_MS_MAX)
     child.stdout?.on('data', (chunk: Buffer) => {
@@ -78,7 +76,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
     })
     child.once('exit', (code) => {
       clearTimeout(expire)
-      fail(new Error(`the broker ended with ${code}: ${errors}`))
+      fail(new Error(`The broker exited with code ${code}: ${errors}`))
     })
   })
   const kill = (signal: NodeJS.Signals): Promise<number | null> => {

@@ -1,6 +1,4 @@
-/**
- * An authority and certificates that it signed, made by openssl for one test and valid for years.
- */
+/** A certificate authority for one test, and the certificates that it issues with openssl. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,13 +11,13 @@ const LOOPBACK = 'DNS:localhost,IP:127.0.0.1'
 export interface Certificate {
   readonly key: string
   readonly certificate: string
-  /** Key and certificate in one file, as Kafka's PEM key stores have them. */
+  /** The key and certificate in one file, as in Kafka's PEM key stores. */
   readonly store: string
 }
 
 export class Authority {
   readonly #directory = mkdtempSync(join(tmpdir(), 'sluice-authority-'))
-  /** What others trust. */
+  /** The CA certificate, for trust stores. */
   readonly certificate = this.#path('authority.crt')
 
   constructor() {
@@ -27,7 +25,7 @@ export class Authority {
     this.#openssl(['req', '-x509', ...this.#newKey('authority'), ...subject, '-out', this.certificate])
   }
 
-  /** A certificate for those hosts: this machine's loopback, unless told otherwise. */
+  /** Issues a certificate for `hosts`, which defaults to loopback. */
   issue(name: string, hosts = LOOPBACK): Certificate {
     const [key, request, certificate] = [`${name}.key`, `${name}.csr`, `${name}.crt`].map((file) =>
       this.#path(file),
@@ -44,7 +42,7 @@ export class Authority {
     return { key, certificate, store }
   }
 
-  /** The same key, encrypted; answers its path. */
+  /** Writes an encrypted copy of the key and returns its path. */
   encrypted({ key }: Certificate, password: string): string {
     const out = `${key}.encrypted`
     this.#openssl(['pkcs8', '-topk8', '-in', key, '-passout', `pass:${password}`, '-out', out])

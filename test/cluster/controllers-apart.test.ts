@@ -1,4 +1,4 @@
-/** Controllers that are no brokers, and brokers that do not vote: apps and administrators notice nothing of it. */
+/** A cluster with dedicated controllers and non-voting brokers behaves the same for clients. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeCluster } from '../../src/protocol/messages/describe-cluster.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
@@ -24,12 +24,12 @@ afterAll(() => cluster.close())
 async function quorumAt(broker: number) {
   const connection = await RawConnection.open(cluster.portOf(broker))
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await connection.request(describeQuorum, 2, { topics })
+  const response = await connection.request(describeQuorum, 2, { topics })
   connection.close()
-  return answer.topics[0]?.partitions[0]
+  return response.topics[0]?.partitions[0]
 }
 
-test('controllers vote, brokers follow, and clients are sent to brokers alone', async () => {
+test('controllers vote, brokers observe, and Metadata lists only brokers', async () => {
   const quorum = await quorumAt(4)
   expect(quorum?.currentVoters.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3])
   expect(quorum?.observers.map(({ replicaId }) => replicaId).sort()).toEqual(BROKERS)
@@ -46,7 +46,7 @@ test('controllers vote, brokers follow, and clients are sent to brokers alone', 
   }
 })
 
-test('the active controller dies, and a broker: a topic is made, records are written and read', async () => {
+test('creates a topic, produces and consumes after the active controller and a broker die', async () => {
   const kafka = kafkaOf(cluster)
   const admin = kafka.admin()
   await admin.connect()
@@ -72,10 +72,10 @@ test('the active controller dies, and a broker: a topic is made, records are wri
   expect(values.sort()).toEqual(['four', 'one', 'three', 'two'])
 }, 60_000)
 
-test('all stop in order, and come back with everything', async () => {
+test('keeps all data across a graceful restart of every node', async () => {
   for (const node of [4, 5, 1, 2, 3]) await cluster.kill(node, 'SIGTERM')
   await Promise.all([1, 2, 3, 4, 5].map((node) => cluster.startNode(node)))
-  const topics = await until('all partitions lead again', 30_000, async () => {
+  const topics = await until('all partitions have a leader again', 30_000, async () => {
     const connection = await RawConnection.open(cluster.portOf(5))
     const seen = await connection.request(metadata, 12, { topics: null })
     connection.close()

@@ -1,4 +1,4 @@
-/** A node that does not lead a partition tells who does, and where (KIP-951). */
+/** A broker that is not the leader returns the current leader and its endpoint (KIP-951). */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
@@ -55,46 +55,46 @@ function fetchFrom(connection: RawConnection, version: number, currentLeaderEpoc
 }
 
 test.each([10, 12, 13])('Produce %i', async (version) => {
-  const answer = await produceTo(version)
-  const part = answer.responses[0]?.partitionResponses[0]
-  expect([part?.errorCode, part?.currentLeader, answer.nodeEndpoints]).toEqual([
+  const response = await produceTo(version)
+  const part = response.responses[0]?.partitionResponses[0]
+  expect([part?.errorCode, part?.currentLeader, response.nodeEndpoints]).toEqual([
     NOT_LEADER,
     leader,
     [leaderNode()],
   ])
 })
 
-test('Produce says nothing of what is not there, and nothing to those that would not know', async () => {
+test('Produce omits the leader for unknown partitions and in older versions', async () => {
   const missing = await produceTo(12, 7)
   expect(missing.responses[0]?.partitionResponses[0]?.currentLeader).toEqual(nobody)
   expect([(await produceTo(9)).nodeEndpoints, missing.nodeEndpoints]).toEqual([[], []])
 })
 
 test.each([16, 18])('Fetch %i', async (version) => {
-  const answer = await fetchFrom(other, version)
-  const part = answer.responses[0]?.partitions[0]
-  expect([part?.errorCode, part?.currentLeader, answer.nodeEndpoints]).toEqual([
+  const response = await fetchFrom(other, version)
+  const part = response.responses[0]?.partitions[0]
+  expect([part?.errorCode, part?.currentLeader, response.nodeEndpoints]).toEqual([
     NOT_LEADER,
     leader,
     [leaderNode()],
   ])
 })
 
-test('Fetch of an older version has the error alone', async () => {
-  const answer = await fetchFrom(other, 15)
-  const part = answer.responses[0]?.partitions[0]
-  expect([part?.errorCode, part?.currentLeader, answer.nodeEndpoints]).toEqual([NOT_LEADER, nobody, []])
+test('Fetch returns only the error in older versions', async () => {
+  const response = await fetchFrom(other, 15)
+  const part = response.responses[0]?.partitions[0]
+  expect([part?.errorCode, part?.currentLeader, response.nodeEndpoints]).toEqual([NOT_LEADER, nobody, []])
 })
 
-test('a reader of an older epoch hears of the newer one', async () => {
+test('Fetch with a stale leader epoch returns the current epoch', async () => {
   await cluster.kill(1, 'SIGTERM')
   await cluster.startNode(1)
   const one = await RawConnection.open(cluster.portOf(1))
   const described = await one.request(metadata, 12, { topics: [{ name: 'led' }] })
   const { leaderEpoch = -1 } = described.topics[0]?.partitions[0] ?? {}
   expect(leaderEpoch).toBeGreaterThan(0)
-  const answer = await fetchFrom(one, 16, 0)
-  const part = answer.responses[0]?.partitions[0]
+  const response = await fetchFrom(one, 16, 0)
+  const part = response.responses[0]?.partitions[0]
   expect([part?.errorCode, part?.currentLeader]).toEqual([FENCED, { leaderId: 1, leaderEpoch }])
   one.close()
 }, 30_000)

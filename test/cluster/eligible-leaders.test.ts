@@ -1,4 +1,4 @@
-/** A cluster that loses all of its power: every partition has a leader again, and nothing that was acknowledged is lost. */
+/** After all nodes are killed, every partition gets a leader again and no acknowledged record is lost. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import {
@@ -22,7 +22,7 @@ afterAll(() => cluster.close())
 
 async function createTopic(name: string, insyncReplicasMin: number): Promise<void> {
   const connection = await RawConnection.open(cluster.portOf(1))
-  const answer = await connection.request(createTopics, 7, {
+  const response = await connection.request(createTopics, 7, {
     topics: [
       {
         name,
@@ -38,22 +38,22 @@ async function createTopic(name: string, insyncReplicasMin: number): Promise<voi
     ],
     timeoutMs: 10_000,
   })
-  expect(answer.topics[0]?.errorCode).toBe(0)
+  expect(response.topics[0]?.errorCode).toBe(0)
   connection.close()
 }
 
-/** The partitions of a topic, once they are as wanted on that node. */
+/** Polls the node until the topic's partitions satisfy the condition. */
 function partitionsWhen(
   node: number,
   topic: string,
   wanted: (partitions: Partitions) => boolean,
 ): Promise<Partitions> {
-  return until(`node ${node} shows ${topic} as wanted`, 30_000, async () => {
+  return until(`node ${node} reports the expected state of ${topic}`, 30_000, async () => {
     const connection = await RawConnection.open(cluster.portOf(node))
     const request = { topics: [{ name: topic }], cursor: null }
-    const answer = await connection.request(describeTopicPartitions, 0, request)
+    const response = await connection.request(describeTopicPartitions, 0, request)
     connection.close()
-    const partitions = answer.topics[0]?.partitions ?? []
+    const partitions = response.topics[0]?.partitions ?? []
     return partitions.length === 3 && wanted(partitions) ? partitions : null
   })
 }
@@ -64,7 +64,7 @@ describe('three nodes, killed at once', () => {
     [2, [1, 2, 3]],
     [3, [2, 3, 1]],
   ])(
-    'min.insync.replicas %i, back as %o: all lead again, nothing is lost',
+    'min.insync.replicas %i, restart order %o: all partitions recover without loss',
     async (min, order) => {
       const topic = `cut-${min}-${order.join('')}`
       await createTopic(topic, min)
@@ -76,7 +76,7 @@ describe('three nodes, killed at once', () => {
       await producer.disconnect()
       await Promise.all([1, 2, 3].map((node) => cluster.kill(node)))
       const [first = 0, second = 0, last = 0] = order
-      // One alone has no quorum: its start ends when the second one has joined it.
+      // A single node has no quorum, so its start completes only when the second node joins.
       await Promise.all([cluster.startNode(first), cluster.startNode(second)])
       await partitionsWhen(first, topic, (partitions) => partitions.every(({ leaderId }) => leaderId >= 0))
       await cluster.startNode(last)
@@ -91,7 +91,7 @@ describe('three nodes, killed at once', () => {
     120_000,
   )
 
-  test('shows who is eligible while a node is away', async () => {
+  test('reports the ELR while a node is down', async () => {
     await createTopic('shown', 3)
     await cluster.kill(3)
     const partitions = await partitionsWhen(1, 'shown', (all) =>

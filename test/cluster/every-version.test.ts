@@ -1,8 +1,8 @@
 /**
- * Every API that ApiVersions tells, at every version in its range: a request of every day and all of Kafka's own
- * golden requests, the empty and the absurd among them, get one answer that can be read to its last byte.
+ * Sends a typical request and all of Kafka's golden requests for every advertised API version.
  *
- * An answer that a version cannot spell closes the connection; that would show here.
+ * Each must get one response that decodes completely. A response that its version cannot encode closes the
+ * connection, which these tests detect.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decodeResponse } from '../../src/protocol/header.ts'
@@ -15,7 +15,7 @@ import { produce } from '../../src/protocol/messages/produce.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
 import { type GoldenLine, readGoldenLines } from '../protocol/golden-files.ts'
 import { type BrokerProcess, startBroker } from './broker-process.ts'
-import { HungUp, RawConnection } from './raw-connection.ts'
+import { ConnectionClosed, RawConnection } from './raw-connection.ts'
 import { type Subject, typicalRequests } from './typical-requests.ts'
 
 interface Range {
@@ -35,11 +35,11 @@ let served: Range[]
 beforeAll(async () => {
   broker = await startBroker()
   const connection = await RawConnection.open(broker.port)
-  const answer = await connection.request(apiVersions, 0, {})
-  served = answer.apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
+  const response = await connection.request(apiVersions, 0, {})
+  served = response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
     const api = apiByKey(apiKey)
-    if (api === undefined) throw new Error(`ApiVersions tells of an unknown API ${apiKey}`)
-    // Produce is told from 0 on and served from 3 on (KAFKA-18659).
+    if (api === undefined) throw new Error(`ApiVersions advertises the unknown API ${apiKey}`)
+    // Produce is advertised from version 0 but served from version 3 (KAFKA-18659).
     return { api, min: Math.max(minVersion, api.versions.min), max: maxVersion }
   })
   const created = await connection.request(createTopics, 7, {
@@ -60,7 +60,7 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** The error codes of an answer, wherever in it they stand. */
+/** Collects the error codes at any depth of a response. */
 function errorCodesOf(value: unknown): number[] {
   if (Array.isArray(value)) return value.flatMap(errorCodesOf)
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return []
@@ -69,8 +69,8 @@ function errorCodesOf(value: unknown): number[] {
   )
 }
 
-/** What a typical request is refused with, by intention: it names what does not exist. */
-const REFUSED: Readonly<Record<string, readonly number[]>> = {
+/** The expected errors of typical requests that deliberately name something that does not exist. */
+const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   SyncGroup: [25],
   Heartbeat: [25],
   LeaveGroup: [25],
@@ -85,12 +85,12 @@ const REFUSED: Readonly<Record<string, readonly number[]>> = {
 }
 
 describe('typical requests', () => {
-  test('are there for every API that is served', () => {
+  test('exist for every served API', () => {
     const known = new Set(typicalRequests.map(({ api }) => api.name))
     expect(served.map(({ api }) => api.name).filter((name) => !known.has(name))).toEqual([])
   })
 
-  test('observed 3 and 19: every version of every API answers as it should', async () => {
+  test('get the expected response in every version', async () => {
     const wrong: string[] = []
     for (const { api, min, max } of served) {
       const request = typicalRequests.find((candidate) => candidate.api.key === api.key)
@@ -99,9 +99,9 @@ describe('typical requests', () => {
         const connection = await RawConnection.open(broker.port)
         try {
           const unique = `${api.name}-${version}`
-          const answer = await connection.request(api, version, request.body(version, subject, unique))
-          const codes = errorCodesOf(answer).filter((code) => code !== 0)
-          const wanted = REFUSED[api.name] ?? (api.name === 'JoinGroup' && version >= 4 ? [79] : [])
+          const response = await connection.request(api, version, request.body(version, subject, unique))
+          const codes = errorCodesOf(response).filter((code) => code !== 0)
+          const wanted = EXPECTED_ERRORS[api.name] ?? (api.name === 'JoinGroup' && version >= 4 ? [79] : [])
           if (codes.join() !== wanted.join()) wrong.push(`${api.name} ${version}: error ${codes.join()}`)
         } catch (error) {
           wrong.push(`${api.name} ${version}: ${error}`)
@@ -113,31 +113,31 @@ describe('typical requests', () => {
   })
 })
 
-/** Without acks nothing is answered; closing is how Kafka tells that it failed. */
-async function afterSilence(connection: RawConnection, after: number): Promise<string | null> {
-  await connection.answer(apiVersions, 0, after).catch((error: unknown) => {
-    if (!(error instanceof HungUp)) throw error
+/** acks=0 has no response. Kafka reports a failure by closing the connection. */
+async function probeAfterAcksZero(connection: RawConnection, after: number): Promise<string | null> {
+  await connection.response(apiVersions, 0, after).catch((error: unknown) => {
+    if (!(error instanceof ConnectionClosed)) throw error
   })
   return null
 }
 
-/** Asks with the golden body, then with a second question that shows that the connection lives on. */
-async function answerTo(line: GoldenLine, api: Api): Promise<string | null> {
+/** Sends the golden request, then a second request to check that the connection is still open. */
+async function checkGoldenRequest(line: GoldenLine, api: Api): Promise<string | null> {
   const connection = await RawConnection.open(broker.port)
   try {
     connection.write(frameOf(line, api))
     const after = connection.post(apiVersions, 0, {})
     if (api.key === produce.key && (line.json as { acks: number }).acks === 0)
-      return await afterSilence(connection, after)
+      return await probeAfterAcksZero(connection, after)
     const frame = await connection.frame()
     const decoded = decodeResponse(api, line.version, frame)
     if (!decoded.ok) return decoded.error.message
-    if (decoded.value.correlationId !== CORRELATION_ID) return 'no answer'
-    if (decoded.position !== frame.length) return 'an answer with a tail'
-    await connection.answer(apiVersions, 0, after)
+    if (decoded.value.correlationId !== CORRELATION_ID) return 'no response'
+    if (decoded.position !== frame.length) return 'trailing bytes in the response'
+    await connection.response(apiVersions, 0, after)
     return null
   } catch (error) {
-    return error instanceof HungUp ? 'closed' : String(error)
+    return error instanceof ConnectionClosed ? 'closed' : String(error)
   } finally {
     connection.close()
   }
@@ -156,26 +156,29 @@ function frameOf(line: GoldenLine, api: Api): Buffer {
 }
 
 describe('golden requests', () => {
-  test.each(['empty', 'defaults', 'typical', 'edge', 'mixed'])('%s: each is answered', async (profile) => {
-    const lines = readGoldenLines('wire').filter(
-      (line) => line.kind === 'request' && (line.profile ?? 'defaults') === profile,
-    )
-    const wrong: string[] = []
-    let asked = 0
-    for (const line of lines) {
-      const range = served.find(({ api }) => api.key === line.key)
-      if (range === undefined || line.version < range.min || line.version > range.max) continue
-      asked++
-      const problem = await answerTo(line, range.api).catch((error: unknown) => String(error))
-      if (problem !== null) wrong.push(`${line.api} ${line.version}: ${problem}`)
-      if (broker.process.exitCode !== null)
-        throw new Error(`${wrong.join('\n')}\nthe broker died: ${broker.errors()}`)
-    }
-    expect(asked).toBeGreaterThan(20)
-    expect(wrong).toEqual([])
-  })
+  test.each(['empty', 'defaults', 'typical', 'edge', 'mixed'])(
+    '%s: each gets a response',
+    async (profile) => {
+      const lines = readGoldenLines('wire').filter(
+        (line) => line.kind === 'request' && (line.profile ?? 'defaults') === profile,
+      )
+      const wrong: string[] = []
+      let requested = 0
+      for (const line of lines) {
+        const range = served.find(({ api }) => api.key === line.key)
+        if (range === undefined || line.version < range.min || line.version > range.max) continue
+        requested++
+        const problem = await checkGoldenRequest(line, range.api).catch((error: unknown) => String(error))
+        if (problem !== null) wrong.push(`${line.api} ${line.version}: ${problem}`)
+        if (broker.process.exitCode !== null)
+          throw new Error(`${wrong.join('\n')}\nthe broker died: ${broker.errors()}`)
+      }
+      expect(requested).toBeGreaterThan(20)
+      expect(wrong).toEqual([])
+    },
+  )
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,9 +1,10 @@
 /**
- * What a running Kafka 4.3.1 answered, asked again of a running broker of ours: the same shape, the same error codes,
- * in the same places.
+ * Replays requests recorded from Kafka 4.3.1 against a broker process, and compares response shapes and error
+ * codes.
  *
- * Topics and groups of that run are set up by name; its topic ids are exchanged for ours. Values that belong to that
- * run (offsets, times, ids, texts) are not compared. What cannot be asked is skipped by the table, with its reason.
+ * The recording's topics and groups are recreated by name, and its topic ids are mapped to the new ones.
+ * Run-specific values (offsets, times, ids, messages) are not compared. `skipReason` lists the exchanges that
+ * cannot be replayed.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type JsonObject, messageFromJson, messageToJson } from '../../src/protocol/codec/json.ts'
@@ -29,7 +30,7 @@ interface Exchange {
   readonly closed?: boolean
 }
 
-/** APIs that are not served, each with what it waits for. */
+/** The APIs that are not served yet, and the feature that each needs. */
 const NOT_SERVED: Readonly<Record<string, string>> = {
   AddOffsetsToTxn: 'transactions',
   EndTxn: 'transactions',
@@ -45,19 +46,20 @@ const NOT_SERVED: Readonly<Record<string, string>> = {
   DescribeClientQuotas: 'quotas',
 }
 
-/** Why an exchange is not compared; null: it is. */
+/** Returns null if the exchange is compared. */
 function skipReason({ api, version, listener, request, response, closed }: Exchange): string | null {
   if (listener === 'controller') return 'there is no listener for controllers'
   if (NOT_SERVED[api] !== undefined) return `not served yet: ${NOT_SERVED[api]}`
-  if (response === undefined && closed !== true) return 'its answer was kept raw (asked in observed 1)'
+  if (response === undefined && closed !== true)
+    return 'its response was recorded raw (basics.test.ts covers it)'
   const text = JSON.stringify(request ?? {})
-  if (api === 'DescribeGroups' && version >= 6) return 'a group of KIP-848 is described there'
+  if (api === 'DescribeGroups' && version >= 6) return 'it describes a KIP-848 group'
   if (/"transactionalId":"|"keyType":1/.test(text)) return 'not served yet: transactions'
   return null
 }
 
-/** Lists whose elements belong to that run; that they are lists is all that is compared. */
-const LISTS_OF_THAT_RUN = new Set([
+/** Lists with run-specific elements. Only their type is compared. */
+const RUN_SPECIFIC_LISTS = new Set([
   'apiKeys',
   'supportedFeatures',
   'finalizedFeatures',
@@ -66,15 +68,15 @@ const LISTS_OF_THAT_RUN = new Set([
   'configResources',
   'brokers',
 ])
-/** Tagged fields that tell of that run's cluster or are left out when they have their default. */
-const FIELDS_OF_THAT_RUN = new Set([
+/** Tagged fields that are run-specific, or omitted when they have their default. */
+const RUN_SPECIFIC_FIELDS = new Set([
   'finalizedFeaturesEpoch',
   'finalizedFeatures',
   'supportedFeatures',
   'currentLeader',
   'nodeEndpoints',
 ])
-/** What tells one element of a list from another. */
+/** The fields that identify a list element. */
 const NAMES = new Set([
   'name',
   'topic',
@@ -87,7 +89,7 @@ const NAMES = new Set([
   'resourceName',
 ])
 
-/** The topics of that run, with what of their settings matters. */
+/** The recording's topics and their relevant configs. */
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   plain: { 'retention.ms': '86400000' },
   txn: {},
@@ -96,13 +98,13 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 let broker: BrokerProcess
 let raw: RawConnection
-/** Topic names by id, of both runs. */
+/** Topic names by id, for both the recording and this run. */
 const nameOfId = new Map<string, string>()
 const ourIds = new Map<string, string>()
 
 const exchanges = readGoldenLines<Exchange>('exchanges')
 
-/** The ids of that run stand beside the names in its answers. */
+/** Learns the recording's topic ids from the responses that also have the names. */
 function collectIds(value: unknown): void {
   if (Array.isArray(value)) value.forEach(collectIds)
   else if (typeof value === 'object' && value !== null) {
@@ -141,7 +143,7 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** That run's topic ids exchanged for ours, wherever they stand. */
+/** Replaces the recording's topic ids at any depth. */
 function withOurIds(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withOurIds)
   if (typeof value === 'string') return ourIds.get(nameOfId.get(value) ?? '') ?? value
@@ -149,26 +151,26 @@ function withOurIds(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, withOurIds(part)]))
 }
 
-/** Topics and groups of features that are not served here. */
-function isOfThatRun(element: unknown): boolean {
+/** Matches the topics and groups of features that are not served. */
+function isRunSpecific(element: unknown): boolean {
   if (typeof element !== 'object' || element === null) return false
   const { name, groupId } = element as Record<string, unknown>
   return name === '__share_group_state' || name === '__transaction_state' || groupId === 'sharing'
 }
 
-/** Field names, error codes and names; everything else is only there or null. */
+/** Keeps field names, error codes and identifying names. Other values are reduced to present or null. */
 function skeleton(value: unknown, field = ''): unknown {
   if (Array.isArray(value)) {
-    if (LISTS_OF_THAT_RUN.has(field)) return 'list'
+    if (RUN_SPECIFIC_LISTS.has(field)) return 'list'
     return value
-      .filter((element) => !isOfThatRun(element))
+      .filter((element) => !isRunSpecific(element))
       .map((element) => skeleton(element, field))
       .sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
   }
   if (typeof value === 'object' && value !== null)
     return Object.fromEntries(
       Object.entries(value)
-        .filter(([name]) => !FIELDS_OF_THAT_RUN.has(name))
+        .filter(([name]) => !RUN_SPECIFIC_FIELDS.has(name))
         .map(([name, part]) => [name, skeleton(part, name)]),
     )
   if (field === 'errorCode') return value
@@ -207,13 +209,13 @@ test('the skipped exchanges, by reason', () => {
   expect(compared.length).toBeGreaterThan(300)
 })
 
-test('what is skipped as not served is truly not told', async () => {
+test('the APIs skipped as not served are not advertised', async () => {
   const { apiKeys } = await raw.request(apiVersions, 0, {})
-  const told = apiKeys.flatMap(({ apiKey }) => apiByKey(apiKey)?.name ?? [])
-  expect(told.filter((name) => NOT_SERVED[name] !== undefined)).toEqual([])
+  const reported = apiKeys.flatMap(({ apiKey }) => apiByKey(apiKey)?.name ?? [])
+  expect(reported.filter((name) => NOT_SERVED[name] !== undefined)).toEqual([])
 })
 
-describe('the same shape and codes as Kafka', () => {
+describe("response shapes and error codes match Kafka's", () => {
   const names = [...new Set(compared.map(({ api }) => api))]
   test.each(names)('%s', async (name) => {
     const differences: unknown[] = []
@@ -228,6 +230,6 @@ describe('the same shape and codes as Kafka', () => {
   })
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

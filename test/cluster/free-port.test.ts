@@ -10,7 +10,7 @@ vi.mock('node:crypto', async (original) => {
   }
 })
 
-it('gives nobody a port whose broker is only down for a moment', async () => {
+it('does not reuse the port of a broker that is restarting', async () => {
   const port = await freePort()
   drawn.ports.push(port)
   expect(await freePort()).not.toBe(port)

@@ -1,11 +1,9 @@
 /**
- * A port for a process that cannot pick one itself.
+ * Finds a port for a process that cannot pick its own.
  *
- * Below the range from which the system takes the ports of outgoing connections: one that it had picked there itself was
- * taken by some client now and then before its broker could listen.
- *
- * Tests run side by side, and a broker that is down between two lives leaves its port to whoever draws it. So the UDP port of
- * that number, which nobody else uses, is held as a claim until this process ends.
+ * Ports come from below the ephemeral range, because a client's outgoing connection could take an ephemeral
+ * port before the broker listens. Tests run in parallel, so another test could also pick the port of a
+ * restarting broker. To prevent that, this process holds the UDP port with the same number until it exits.
  */
 import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
@@ -14,7 +12,7 @@ import { createServer } from 'node:net'
 const PORT_MIN = 12_000
 const PORT_MAX = 32_000
 
-/** Whether this process could listen there a moment ago. */
+/** Whether this process could listen on the port just now. */
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer()
@@ -23,7 +21,7 @@ function isFree(port: number): Promise<boolean> {
   })
 }
 
-/** False when another process, or an earlier call, has claimed it. */
+/** Returns false if another process or an earlier call has claimed the port. */
 function claim(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createSocket('udp4').unref()
@@ -32,16 +30,16 @@ function claim(port: number): Promise<boolean> {
   })
 }
 
-/** A free port, drawn at random so that tests that run side by side get different ones. */
+/** Picks at random, so that parallel tests rarely compete. */
 export function freePort(): Promise<number> {
   return freePortWith([0])
 }
 
-/** A port for which those at these distances from it are free. */
-export async function freePortWith(distances: readonly number[]): Promise<number> {
+/** Returns a base port such that the ports at all these offsets from it are free. */
+export async function freePortWith(offsets: readonly number[]): Promise<number> {
   for (;;) {
-    const port = randomInt(PORT_MIN, PORT_MAX - Math.max(...distances))
-    const ports = distances.map((distance) => port + distance)
+    const port = randomInt(PORT_MIN, PORT_MAX - Math.max(...offsets))
+    const ports = offsets.map((distance) => port + distance)
     const areFree = await Promise.all(ports.map(isFree))
     if (!areFree.every(Boolean)) continue
     const areOurs = await Promise.all(ports.map(claim))

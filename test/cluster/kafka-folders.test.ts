@@ -1,7 +1,4 @@
-/**
- * A broker on folders that Kafka 4.3.1 wrote: stopped cleanly, and killed. It starts, serves what is there,
- * appends to it, and lowers the features that it does not serve.
- */
+/** Starts a broker on log directories that Kafka 4.3.1 wrote, after a clean and an unclean shutdown. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,8 +12,8 @@ const ARCHIVES = resolve(import.meta.dirname, '../golden/log-dirs')
 describe.each([
   ['whole-clean', 123, 15],
   ['whole-unclean', 120, 15],
-])('the folder %s', (archive, endOffset, startOffset) => {
-  it('is served and goes on', async () => {
+])('the log directory %s', (archive, endOffset, startOffset) => {
+  it('serves existing records, accepts appends and lowers unsupported features', async () => {
     const dataDirectory = mkdtempSync(join(tmpdir(), 'sluice-kafka-'))
     execFileSync('tar', ['xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
     const broker = await startBroker({ dataDirectory })

@@ -1,7 +1,7 @@
 /**
- * Every administrative call of kafkajs against a running broker, and its refusals as kafkajs shows them.
+ * Every kafkajs admin call against a broker process, including its errors.
  *
- * Users compare `errorMessage` with null on success (observed 4); a call that went well is seen by the next one.
+ * Users compare `errorMessage` with null on success, and expect a change to be visible to the next call.
  */
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -39,13 +39,13 @@ async function write(topic: string, messages: { value: string; timestamp?: strin
   await producer.disconnect()
 }
 
-const refusal = (attempt: Promise<unknown>): Promise<unknown> =>
+const errorOf = (attempt: Promise<unknown>): Promise<unknown> =>
   attempt.then(
-    () => 'nothing was refused',
+    () => 'Expected the call to fail',
     (error: unknown) => error,
   )
 
-test('createTopics: partitions, factor and settings are there at once (observed 6)', async () => {
+test('createTopics: partitions, replication factor and configs are visible immediately', async () => {
   const topic = unique('made')
   const made = await admin.createTopics({
     topics: [
@@ -83,12 +83,12 @@ test('createTopics: partitions, factor and settings are there at once (observed 
   expect(await admin.listTopics()).toContain(topic)
 })
 
-test('createTopics: one that exists answers false, not an error', async () => {
+test('createTopics: returns false for an existing topic', async () => {
   const topic = await newTopic()
   expect(await admin.createTopics({ topics: [{ topic }] })).toBe(false)
 })
 
-test('observed 22: createTopics with validateOnly makes nothing', async () => {
+test('createTopics: validateOnly creates nothing', async () => {
   const topic = unique('only-asked')
   expect(await admin.createTopics({ validateOnly: true, waitForLeaders: false, topics: [{ topic }] })).toBe(
     true,
@@ -96,7 +96,7 @@ test('observed 22: createTopics with validateOnly makes nothing', async () => {
   expect(await admin.listTopics()).not.toContain(topic)
 })
 
-test('observed 7: createTopics by assignments', async () => {
+test('createTopics: accepts manual assignments', async () => {
   const topic = unique('assigned')
   const replicaAssignment = [0, 1].map((partition) => ({ partition, replicas: [1] }))
   await admin.createTopics({
@@ -108,49 +108,49 @@ test('observed 7: createTopics by assignments', async () => {
 
 test.each([
   [
-    'observed 22: a factor above the brokers is 38',
+    'a replication factor above the broker count returns 38',
     { replicationFactor: 3 },
     'INVALID_REPLICATION_FACTOR',
     38,
   ],
-  ['observed 22: no partitions is 37', { numPartitions: 0 }, 'INVALID_PARTITIONS', 37],
-  ['observed 22: a bad name is 17', { topic: 'bad name' }, 'INVALID_TOPIC_EXCEPTION', 17],
+  ['zero partitions returns 37', { numPartitions: 0 }, 'INVALID_PARTITIONS', 37],
+  ['an invalid name returns 17', { topic: 'bad name' }, 'INVALID_TOPIC_EXCEPTION', 17],
   [
-    'observed 22: an unknown setting is 40',
+    'an unknown config returns 40',
     { configEntries: [{ name: 'no.such.setting', value: '1' }] },
     'INVALID_CONFIG',
     40,
   ],
   [
-    'a replica that does not exist is 39',
+    'an unknown broker returns 39',
     { numPartitions: -1, replicationFactor: -1, replicaAssignment: [{ partition: 0, replicas: [99] }] },
     'INVALID_REPLICA_ASSIGNMENT',
     39,
   ],
 ])('createTopics: %s', async (_, wanted, type, code) => {
-  const error = await refusal(admin.createTopics({ topics: [{ topic: unique('refused'), ...wanted }] }))
+  const error = await errorOf(admin.createTopics({ topics: [{ topic: unique('refused'), ...wanted }] }))
   expect(error).toMatchObject({ name: 'KafkaJSAggregateError', errors: [{ type, code }] })
 })
 
-test('observed 22: names that differ in . and _ only are taken as equal', async () => {
+test('createTopics: names that differ only in . and _ collide', async () => {
   const word = unique('collides')
   await admin.createTopics({ topics: [{ topic: `${word}.x` }] })
-  const error = await refusal(admin.createTopics({ topics: [{ topic: `${word}_x` }] }))
+  const error = await errorOf(admin.createTopics({ topics: [{ topic: `${word}_x` }] }))
   expect(error).toMatchObject({ errors: [{ code: 17 }] })
 })
 
-test('deleteTopics: gone at once; a missing one is 3', async () => {
+test('deleteTopics: takes effect immediately, and returns 3 for an unknown topic', async () => {
   const topics = [await newTopic(), await newTopic()]
   await admin.deleteTopics({ topics })
   const left = await admin.listTopics()
   expect(topics.filter((topic) => left.includes(topic))).toEqual([])
-  const error = await refusal(
+  const error = await errorOf(
     kafka.admin({ retry: { retries: 0 } }).deleteTopics({ topics: ['no-such-topic'] }),
   )
   expect(error).toMatchObject({ cause: expect.anything() })
 })
 
-test('a topic that is deleted and made again is empty', async () => {
+test('a recreated topic is empty', async () => {
   const topic = await newTopic()
   await write(topic, [{ value: 'old' }])
   await admin.deleteTopics({ topics: [topic] })
@@ -160,13 +160,13 @@ test('a topic that is deleted and made again is empty', async () => {
   expect((await readTopic(kafka, topic, 1))[0]?.message.value?.toString()).toBe('new')
 })
 
-test('createPartitions: more partitions, at once; fewer are refused with 37', async () => {
+test('createPartitions: takes effect immediately, and returns 37 for a lower count', async () => {
   const topic = await newTopic(2)
   await admin.createPartitions({ topicPartitions: [{ topic, count: 4 }] })
   const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
   expect(topics[0]?.partitions.length).toBe(4)
   await write(topic, [{ partition: 3, value: 'x' }])
-  expect(await refusal(admin.createPartitions({ topicPartitions: [{ topic, count: 2 }] }))).toMatchObject({
+  expect(await errorOf(admin.createPartitions({ topicPartitions: [{ topic, count: 2 }] }))).toMatchObject({
     type: 'INVALID_PARTITIONS',
     code: 37,
   })
@@ -183,13 +183,13 @@ test('fetchTopicMetadata: all topics, some, and a missing one', async () => {
   ])
   const impatient = kafka.admin({ retry: { retries: 0 } })
   await impatient.connect()
-  expect(await refusal(impatient.fetchTopicMetadata({ topics: ['no-such-topic'] }))).toMatchObject({
+  expect(await errorOf(impatient.fetchTopicMetadata({ topics: ['no-such-topic'] }))).toMatchObject({
     type: 'UNKNOWN_TOPIC_OR_PARTITION',
   })
   await impatient.disconnect()
 })
 
-test('observed 11 and 24: fetchTopicOffsets and fetchTopicOffsetsByTimestamp', async () => {
+test('fetchTopicOffsets and fetchTopicOffsetsByTimestamp', async () => {
   const topic = await newTopic(2)
   await write(
     topic,
@@ -214,11 +214,11 @@ test('observed 11 and 24: fetchTopicOffsets and fetchTopicOffsetsByTimestamp', a
     '2',
     '2',
   ])
-  // Past the last timestamp the broker says -1, which kafkajs turns into the end.
+  // After the last timestamp the broker returns -1, which kafkajs converts to the end offset.
   expect(await at(301)).toBe('3')
 })
 
-test('alterConfigs: the whole set is replaced, values are checked, validateOnly changes nothing', async () => {
+test('alterConfigs: replaces all configs, validates values and supports validateOnly', async () => {
   const topic = await newTopic()
   const resource = { type: ConfigResourceTypes.TOPIC, name: topic }
   const alter = (name: string, value: string, validateOnly = false) =>
@@ -229,8 +229,8 @@ test('alterConfigs: the whole set is replaced, values are checked, validateOnly 
       .filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG)
       .map(({ configName, configValue }) => `${configName}=${configValue}`)
   }
-  const answer = await alter('retention.ms', '5000')
-  expect(answer).toEqual({
+  const response = await alter('retention.ms', '5000')
+  expect(response).toEqual({
     resources: [
       { errorCode: 0, errorMessage: null, resourceName: topic, resourceType: ConfigResourceTypes.TOPIC },
     ],
@@ -240,10 +240,10 @@ test('alterConfigs: the whole set is replaced, values are checked, validateOnly 
   expect(await own()).toEqual(['cleanup.policy=compact'])
   await alter('cleanup.policy', 'delete', true)
   expect(await own()).toEqual(['cleanup.policy=compact'])
-  expect(await refusal(alter('retention.ms', 'abc'))).toMatchObject({ type: 'INVALID_CONFIG', code: 40 })
+  expect(await errorOf(alter('retention.ms', 'abc'))).toMatchObject({ type: 'INVALID_CONFIG', code: 40 })
 })
 
-test('describeConfigs: a broker, with synonyms, and all settings of a topic', async () => {
+test('describeConfigs: a broker with synonyms, and all configs of a topic', async () => {
   const topic = await newTopic()
   const { resources } = await admin.describeConfigs({
     includeSynonyms: true,
@@ -267,7 +267,7 @@ test('describeConfigs: a broker, with synonyms, and all settings of a topic', as
   })
 })
 
-test('listGroups and describeGroups: members, and an unknown group is Dead (observed 26)', async () => {
+test('listGroups and describeGroups: list members, and report an unknown group as Dead', async () => {
   const topic = await newTopic()
   await write(topic, [{ value: 'x' }])
   const groupId = unique('told')
@@ -283,7 +283,7 @@ test('listGroups and describeGroups: members, and an unknown group is Dead (obse
   expect((await admin.describeGroups([groupId])).groups[0]?.state).toBe('Empty')
 })
 
-test('fetchOffsets: what was committed, and -1 where nothing was', async () => {
+test('fetchOffsets: returns committed offsets, and -1 for other partitions', async () => {
   const topic = await newTopic(2)
   await write(topic, [{ partition: 0, value: 'x' }])
   const groupId = unique('offsets')
@@ -298,13 +298,13 @@ test('fetchOffsets: what was committed, and -1 where nothing was', async () => {
   expect((await admin.fetchOffsets({ groupId })).map((one) => one.topic)).toEqual([topic])
 })
 
-test('observed 24: deleteTopicRecords up to an offset and up to the end', async () => {
+test('deleteTopicRecords: up to an offset and up to the end', async () => {
   const topic = await newTopic()
   await write(
     topic,
     Array.from({ length: 10 }, (_, index) => ({ value: `${index}` })),
   )
-  // kafkajs looks for the leader among the topics that it knows already.
+  // kafkajs looks up the leader only in its cached metadata.
   await admin.fetchTopicOffsets(topic)
   await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '4' }] })
   expect(await admin.fetchTopicOffsets(topic)).toEqual([{ partition: 0, offset: '10', high: '10', low: '4' }])
@@ -322,10 +322,10 @@ test('observed 24: deleteTopicRecords up to an offset and up to the end', async 
   ])
 })
 
-test('observed 11: deleteTopicRecords past the end is refused with 1', async () => {
+test('deleteTopicRecords: returns 1 for an offset past the end', async () => {
   const topic = await newTopic()
   await admin.fetchTopicOffsets(topic)
-  const error = await refusal(
+  const error = await errorOf(
     admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '5' }] }),
   )
   expect(error).toMatchObject({
@@ -336,24 +336,24 @@ test('observed 11: deleteTopicRecords past the end is refused with 1', async () 
   })
 })
 
-test('observed 7: describeCluster tells the nodes, a controller among them, and a stable id', async () => {
+test('describeCluster: returns the brokers, the controller and a stable cluster id', async () => {
   const cluster = await admin.describeCluster()
   expect(cluster.brokers).toEqual([{ nodeId: 1, host: '127.0.0.1', port: broker.port }])
   expect(cluster.controller).toBe(1)
   expect(cluster.clusterId).toMatch(/^[A-Za-z0-9_-]{22}$/)
 })
 
-test('what is not served yet says so, and the client lives on', async () => {
+test('an unsupported call fails without breaking the client', async () => {
   const acls = admin.describeAcls({
     resourceType: kafkajs.AclResourceTypes.ANY,
     resourcePatternType: kafkajs.ResourcePatternTypes.ANY,
     operation: kafkajs.AclOperationTypes.ANY,
     permissionType: kafkajs.AclPermissionTypes.ANY,
   })
-  expect(await refusal(acls)).toMatchObject({ name: 'KafkaJSServerDoesNotSupportApiKey' })
+  expect(await errorOf(acls)).toMatchObject({ name: 'KafkaJSServerDoesNotSupportApiKey' })
   expect(await admin.listTopics()).toEqual(expect.any(Array))
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,7 +1,7 @@
 /**
- * kafkajs as users have it, set up for tests: quiet, impatient, with every codec, against one broker.
+ * Stock kafkajs configured for tests: no logging, short retries and all codecs.
  *
- * Nothing here waits by the clock: what a test waits for is an event of the client or a message.
+ * The helpers wait for client events or messages, never for a fixed time.
  */
 import { createHash } from 'node:crypto'
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
@@ -21,7 +21,7 @@ interface Encoder {
   readonly buffer: Buffer
 }
 
-/** The plug-ins that kafkajs users install for what it does not bring along (pitfall 16). */
+/** kafkajs has only gzip built in. Users install plug-ins like these for the other codecs. */
 CompressionCodecs[CompressionTypes.Snappy] = () => ({
   compress: async (encoder: Encoder) => compressSync(encoder.buffer),
   decompress: async (bytes: Buffer) => {
@@ -40,7 +40,6 @@ CompressionCodecs[CompressionTypes.ZSTD] = () => ({
   decompress: async (bytes: Buffer) => zstdDecompressSync(bytes),
 })
 
-/** A client of that broker. */
 export function kafkaOf(broker: Pick<BrokerProcess, 'bootstrap'>, clientId = 'test'): Kafka {
   return new kafkajs.Kafka({
     clientId,
@@ -52,7 +51,7 @@ export function kafkaOf(broker: Pick<BrokerProcess, 'bootstrap'>, clientId = 'te
 
 let counter = 0
 
-/** A name that nothing else in this broker has. */
+/** Returns a name that is unique on the broker. */
 export function unique(prefix: string): string {
   return `${prefix}-${++counter}-${createHash('sha1').update(`${process.pid}`).digest('hex').slice(0, 4)}`
 }
@@ -63,7 +62,7 @@ export interface Received {
   readonly message: KafkaMessage
 }
 
-/** A consumer that asks often, so that it also stops soon. */
+/** Uses short fetch waits, so that the consumer also stops quickly. */
 export function consumerOf(kafka: Kafka, groupId: string, options: Partial<ConsumerConfig> = {}): Consumer {
   return kafka.consumer({
     groupId,
@@ -76,7 +75,7 @@ export function consumerOf(kafka: Kafka, groupId: string, options: Partial<Consu
   })
 }
 
-/** Resolves with the next event of that name. */
+/** Resolves with the payload of the next matching event. */
 export function nextEvent<T = unknown>(
   consumer: Consumer,
   name: keyof Consumer['events'],
@@ -92,7 +91,7 @@ export function nextEvent<T = unknown>(
   })
 }
 
-/** Messages as they come; `until` resolves when the list satisfies its condition. */
+/** Collects messages. `until` resolves when they satisfy a condition. */
 export class Inbox<T = Received> {
   readonly all: T[] = []
   readonly #waiting: { condition: (all: readonly T[]) => boolean; resolve: () => void }[] = []
@@ -116,7 +115,7 @@ export class Inbox<T = Received> {
   }
 }
 
-/** Joins a group and gathers what it is handed. */
+/** Joins a group and collects the messages that it receives. */
 export async function startConsumer(
   kafka: Kafka,
   groupId: string,
@@ -132,7 +131,7 @@ export async function startConsumer(
   return { consumer, inbox, joined }
 }
 
-/** The first `count` messages of a topic, by partition and offset. */
+/** Reads the first `count` messages of a topic, sorted by partition and offset. */
 export async function readTopic(kafka: Kafka, topic: string, count: number): Promise<Received[]> {
   const { consumer, inbox } = await startConsumer(kafka, unique('reader'), [topic])
   await inbox.count(count)

@@ -1,6 +1,6 @@
 /**
- * kafkajs in groups against a running broker: members come, go and die, offsets are kept, moved and forgotten, and
- * nothing that was committed is lost when the broker stops or is killed.
+ * kafkajs consumer groups against a broker process: membership changes, offset management and broker
+ * restarts.
  */
 import kafkajs, { type Admin, type Consumer, type Kafka, type Producer } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -40,7 +40,7 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** A topic with so many messages, spread evenly and numbered through. */
+/** Creates a topic with sequentially numbered messages, spread evenly over its partitions. */
 async function filledTopic(messages: number, partitions = 1): Promise<string> {
   const topic = unique('groups')
   await createTopic(raw, topic, partitions)
@@ -65,7 +65,7 @@ interface Joined {
   readonly memberAssignment: Readonly<Record<string, readonly number[]>>
 }
 
-/** How many partitions each member has, told when all of a topic's partitions are spread over so many members. */
+/** Tracks how many partitions each member owns, and signals when a topic is fully assigned. */
 class Shares {
   readonly #inbox = new Inbox<null>()
   readonly #shares = new Map<Consumer, readonly number[]>()
@@ -99,7 +99,7 @@ class Shares {
   }
 }
 
-test.concurrent('a group grows from one member to three and shrinks to two, and every message is handed out', async () => {
+test.concurrent('delivers every message while a group grows from one member to three and shrinks to two', async () => {
   const topic = await filledTopic(30, 6)
   const groupId = unique('growing')
   const shares = new Shares()
@@ -127,7 +127,7 @@ test.concurrent('a group grows from one member to three and shrinks to two, and 
   expect([...new Set(numbers(inbox.all))]).toEqual(upTo(90))
 })
 
-test.concurrent('a consumer that comes back goes on behind what the group committed', async () => {
+test.concurrent('a restarted consumer resumes at the committed offset', async () => {
   const topic = await filledTopic(10)
   const groupId = unique('resuming')
   const before = await startConsumer(kafka, groupId, [topic])
@@ -140,9 +140,9 @@ test.concurrent('a consumer that comes back goes on behind what the group commit
   expect(numbers(after.inbox.all)).toEqual(upTo(15, 10))
 })
 
-describe('a restart of the broker', () => {
+describe('a broker restart', () => {
   test.concurrent.each(['SIGTERM', 'SIGKILL'] as const)(
-    '%s: offsets and messages are there again',
+    '%s: offsets and messages survive',
     async (signal) => {
       const first = await startBroker()
       const client = kafkaOf(first)
@@ -169,7 +169,7 @@ describe('a restart of the broker', () => {
     },
   )
 
-  test.concurrent('a running consumer takes part again by itself', async () => {
+  test.concurrent('a running consumer rejoins automatically', async () => {
     const first = await startBroker()
     const client = kafkaOf(first)
     const writer = client.producer()
@@ -187,7 +187,7 @@ describe('a restart of the broker', () => {
   })
 })
 
-test.concurrent('manual commits: what was not committed comes again', async () => {
+test.concurrent('manual commits: uncommitted messages are redelivered', async () => {
   const topic = await filledTopic(10)
   const groupId = unique('manual')
   const inbox = new Inbox()
@@ -226,7 +226,7 @@ test.concurrent('a seek out of range falls back to the start or the end', async 
   expect(inbox.all.slice(3).map(({ message }) => message.offset)).toEqual(['0', '1', '2'])
 })
 
-test.concurrent('a paused topic hands out nothing until it is resumed', async () => {
+test.concurrent('a paused topic delivers nothing until it is resumed', async () => {
   const [held, flowing] = [await filledTopic(0), await filledTopic(0)]
   const { consumer, inbox, joined } = await startConsumer(kafka, unique('paused'), [held, flowing])
   await joined
@@ -243,10 +243,10 @@ test.concurrent('a paused topic hands out nothing until it is resumed', async ()
   expect(inbox.all.filter(({ topic }) => topic === held).length).toBe(2)
 })
 
-test.concurrent('without fromBeginning a new group sees only what comes after it', async () => {
+test.concurrent('without fromBeginning, a new group receives only new messages', async () => {
   const topic = await filledTopic(5)
   const { consumer, inbox } = await startConsumer(kafka, unique('late'), [topic], { fromBeginning: false })
-  // The place is looked up at the first fetch: only what is written behind it can be counted on.
+  // The position is resolved at the first fetch, so produce only after it.
   await nextEvent(consumer, 'FETCH')
   await fill(topic, 5, 8)
   await inbox.count(3)
@@ -254,7 +254,7 @@ test.concurrent('without fromBeginning a new group sees only what comes after it
   expect(numbers(inbox.all)).toEqual([5, 6, 7])
 })
 
-test.concurrent('several topics in one group, and two groups over one topic', async () => {
+test.concurrent('several topics in one group, and two groups on one topic', async () => {
   const topics = [await filledTopic(6, 2), await filledTopic(9, 3)]
   const [one, two] = await Promise.all([
     startConsumer(kafka, unique('one'), topics),
@@ -293,7 +293,7 @@ test.concurrent('eachBatch: whole batches, resolved one message at a time', asyn
   expect(await admin.fetchOffsets({ groupId })).toMatchObject([{ partitions: [{ offset: '10' }] }])
 })
 
-/** Joins with bare hands, takes its share, and falls silent. */
+/** Joins and syncs over a raw connection, then sends no heartbeats. */
 async function joinAndDie(groupId: string, topic: string): Promise<void> {
   const doomed = await RawConnection.open(broker.port)
   const metadata = kafkajs.AssignerProtocol.MemberMetadata.encode({
@@ -315,7 +315,7 @@ async function joinAndDie(groupId: string, topic: string): Promise<void> {
   doomed.close()
 }
 
-test.concurrent('a member that dies is given up after its session, and its partitions go to the others', async () => {
+test.concurrent('a dead member is evicted after its session timeout, and its partitions are reassigned', async () => {
   const topic = await filledTopic(0, 4)
   const groupId = unique('dying')
   const shares = new Shares()
@@ -324,20 +324,20 @@ test.concurrent('a member that dies is given up after its session, and its parti
   shares.watch(survivor.consumer, topic)
   const halved = nextEvent<Joined>(survivor.consumer, 'GROUP_JOIN')
   await joinAndDie(groupId, topic)
-  const began = Date.now()
+  const startedMs = Date.now()
   expect((await halved).memberAssignment[topic]?.length).toBe(2)
   await shares.spread(4, [4])
-  expect(Date.now() - began).toBeGreaterThan(5_500)
+  expect(Date.now() - startedMs).toBeGreaterThan(5_500)
   await survivor.consumer.disconnect()
 })
 
-test.concurrent('observed 13: a group with members cannot be deleted (68), an empty one can', async () => {
+test.concurrent('only an empty group can be deleted; otherwise the error is 68', async () => {
   const topic = await filledTopic(1)
   const groupId = unique('deleted')
   const { consumer, inbox } = await startConsumer(kafka, groupId, [topic])
   await inbox.count(1)
-  const refused: unknown = await admin.deleteGroups([groupId]).catch((error: unknown) => error)
-  expect(refused).toMatchObject({ name: 'KafkaJSDeleteGroupsError', groups: [{ groupId, errorCode: 68 }] })
+  const rejected: unknown = await admin.deleteGroups([groupId]).catch((error: unknown) => error)
+  expect(rejected).toMatchObject({ name: 'KafkaJSDeleteGroupsError', groups: [{ groupId, errorCode: 68 }] })
   await consumer.disconnect()
   expect(await admin.deleteGroups([groupId])).toEqual([{ groupId, errorCode: 0 }])
   expect((await admin.listGroups()).groups.map((group) => group.groupId)).not.toContain(groupId)
@@ -346,7 +346,7 @@ test.concurrent('observed 13: a group with members cannot be deleted (68), an em
   ])
 })
 
-test.concurrent('resetOffsets lets an empty group begin again', async () => {
+test.concurrent('resetOffsets resets an empty group', async () => {
   const topic = await filledTopic(8)
   const groupId = unique('reset')
   const first = await startConsumer(kafka, groupId, [topic])
@@ -359,7 +359,7 @@ test.concurrent('resetOffsets lets an empty group begin again', async () => {
   expect(numbers(again.inbox.all)).toEqual(upTo(8))
 })
 
-test.concurrent('setOffsets moves a group that never was', async () => {
+test.concurrent('setOffsets works for a new group', async () => {
   const topic = await filledTopic(8)
   const groupId = unique('moved')
   await admin.setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: '6' }] })
@@ -369,7 +369,7 @@ test.concurrent('setOffsets moves a group that never was', async () => {
   expect(numbers(last.inbox.all)).toEqual([6, 7])
 })
 
-test.concurrent('describeGroup tells the members and what they hold', async () => {
+test.concurrent('describeGroup returns the members and their assignments', async () => {
   const topic = await filledTopic(1, 2)
   const groupId = unique('described')
   const { consumer, inbox } = await startConsumer(kafka, groupId, [topic])
@@ -392,6 +392,6 @@ test.concurrent('describeGroup tells the members and what they hold', async () =
   await consumer.disconnect()
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,7 +1,4 @@
-/**
- * The seventeen places where kafkajs trips over brokers, by number: each is met by the broker, since no release of
- * that client will meet it.
- */
+/** Broker behaviour that kafkajs depends on. kafkajs is unmaintained, so the broker must accommodate it. */
 import kafkajs, { type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addPartitionsToTxn } from '../../src/protocol/messages/add-partitions-to-txn.ts'
@@ -36,7 +33,7 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** Highest versions that kafkajs 2.2.4 can spell; it asks for them whatever the broker's minimum is. */
+/** The highest versions that kafkajs 2.2.4 implements. It uses them regardless of the broker's minimum. */
 const KAFKAJS_MAX: Readonly<Record<number, number>> = {
   0: 7,
   1: 11,
@@ -68,43 +65,43 @@ async function newTopic(configs: Readonly<Record<string, string>> = {}, partitio
   return topic
 }
 
-test('pitfall 1: no minimum is above what kafkajs can speak', async () => {
+test('no minimum version is above what kafkajs implements', async () => {
   const { apiKeys } = await raw.request(apiVersions, 2, {})
-  const told = new Map(
+  const reported = new Map(
     apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { minVersion, maxVersion }]),
   )
   const lost = Object.entries(KAFKAJS_MAX).filter(([key, highest]) => {
-    const range = told.get(Number(key))
+    const range = reported.get(Number(key))
     return range === undefined || range.minVersion > highest || range.maxVersion < highest
   })
   expect(lost).toEqual([])
 })
 
-test('pitfalls 2 and 3: whole batches only, the first always, however few bytes are asked for', async () => {
+test('Fetch returns only complete batches, and at least one whatever the byte limit', async () => {
   const topic = await newTopic()
   for (const value of ['a', 'b', 'c']) await produceTo(raw, topic, batchOf([value.repeat(100)]))
   for (const bytes of [0, 1, 16, 61, 200, 250, 400, 600]) {
-    const answer = await fetchFrom(raw, topic, { maxBytes: bytes, partitionMaxBytes: bytes })
-    const batches = batchesIn(answer.records)
+    const response = await fetchFrom(raw, topic, { maxBytes: bytes, partitionMaxBytes: bytes })
+    const batches = batchesIn(response.records)
     expect(batches.length).toBeGreaterThanOrEqual(1)
-    expect(answer.records?.length ?? 0).toBeLessThanOrEqual(Math.max(bytes, batches[0]?.sizeBytes ?? 0))
+    expect(response.records?.length ?? 0).toBeLessThanOrEqual(Math.max(bytes, batches[0]?.sizeBytes ?? 0))
   }
 })
 
-test('pitfall 3: only one partition of an answer may exceed the bounds', async () => {
+test('only one partition of a Fetch response may exceed the limits', async () => {
   const topic = await newTopic({}, 2)
   for (const partition of [0, 1]) await produceTo(raw, topic, batchOf(['x'.repeat(500)]), { partition })
   const [asked] = fetchBody(topic).topics
   const partitions = [0, 1].map((partition) => ({ partition, fetchOffset: 0n, partitionMaxBytes: 10 }))
-  const answer = await raw.request(fetch, 11, {
+  const response = await raw.request(fetch, 11, {
     ...fetchBody(topic, { maxBytes: 10 }),
     topics: [{ topic: asked?.topic ?? '', partitions }],
   })
-  const sizes = answer.responses[0]?.partitions.map(({ records }) => (records?.length ?? 0) > 0)
+  const sizes = response.responses[0]?.partitions.map(({ records }) => (records?.length ?? 0) > 0)
   expect(sizes).toEqual([true, false])
 })
 
-test('pitfall 3: kafkajs gets over a message that is larger than its maxBytes', async () => {
+test('kafkajs consumes a message that is larger than its maxBytes', async () => {
   const topic = await newTopic()
   await produceTo(raw, topic, batchOf(['x'.repeat(50_000)]))
   await produceTo(raw, topic, batchOf(['small']))
@@ -115,7 +112,7 @@ test('pitfall 3: kafkajs gets over a message that is larger than its maxBytes', 
   expect(inbox.all.map(({ message }) => message.value?.length)).toEqual([50_000, 5])
 })
 
-test('pitfall 4: a fetch answer never begins with a batch without records', async () => {
+test('a Fetch response never starts with an empty batch', async () => {
   const topic = await newTopic({ 'cleanup.policy': 'compact' })
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
@@ -127,7 +124,7 @@ test('pitfall 4: a fetch answer never begins with a batch without records', asyn
   }
 })
 
-test('pitfall 5: a fetch inside a batch brings the whole batch, and kafkajs drops what it has seen', async () => {
+test('a fetch inside a batch returns the whole batch, and kafkajs skips the earlier records', async () => {
   const topic = await newTopic()
   await produceTo(raw, topic, batchOf(['a', 'b', 'c', 'd']))
   const batches = batchesIn((await fetchFrom(raw, topic, { offset: 2n })).records)
@@ -140,7 +137,7 @@ test('pitfall 5: a fetch inside a batch brings the whole batch, and kafkajs drop
   expect(inbox.all.slice(4).map(({ message }) => message.value?.toString())).toEqual(['c', 'd'])
 })
 
-test('pitfall 6: every batch has a right CRC-32C, and a wrong one is refused', async () => {
+test('every batch has a valid CRC-32C, and an invalid one is rejected', async () => {
   const topic = await newTopic()
   const producer = kafka.producer()
   await producer.connect()
@@ -152,7 +149,7 @@ test('pitfall 6: every batch has a right CRC-32C, and a wrong one is refused', a
   expect((await produceTo(raw, topic, damaged)).errorCode).toBe(2)
 })
 
-test('pitfall 7: old versions are told only codes that kafkajs knows', async () => {
+test('old versions return only error codes that kafkajs knows', async () => {
   const topic = await newTopic()
   const byId = await fetchFrom(raw, 'no-such-topic', { version: 11 })
   expect(byId.errorCode).toBe(3)
@@ -167,10 +164,10 @@ test('pitfall 7: old versions are told only codes that kafkajs knows', async () 
   expect((await send(3, 7, 7)).errorCode).toBe(45)
 })
 
-test('pitfall 8: Metadata answers a topic that it has just made with its leader', async () => {
+test('Metadata returns the leader of a topic that it has just auto-created', async () => {
   const name = unique('just-made')
-  const answer = await raw.request(metadata, 6, { topics: [{ name }] })
-  expect(answer.topics).toMatchObject([
+  const response = await raw.request(metadata, 6, { topics: [{ name }] })
+  expect(response.topics).toMatchObject([
     { errorCode: 0, name, partitions: [{ errorCode: 0, leaderId: 1, isrNodes: [1] }] },
   ])
   const { consumer, inbox } = await startConsumer(kafka, unique('early'), [unique('not-yet-there')])
@@ -178,22 +175,22 @@ test('pitfall 8: Metadata answers a topic that it has just made with its leader'
   expect(inbox.all).toEqual([])
 })
 
-test('pitfall 9: ApiVersions is answered first and at any version', async () => {
+test('ApiVersions gets a response as the first request, in any version', async () => {
   const fresh = await RawConnection.open(broker.port)
   expect((await fresh.request(apiVersions, 0, {})).errorCode).toBe(0)
   const unknown = Buffer.from('0000000f001200630000000500047465737400', 'hex')
   fresh.write(unknown)
-  const refused = await fresh.answer(apiVersions, 0, 5)
-  expect(refused).toMatchObject({ errorCode: 35, apiKeys: [{ apiKey: 18, minVersion: 0 }] })
+  const rejected = await fresh.response(apiVersions, 0, 5)
+  expect(rejected).toMatchObject({ errorCode: 35, apiKeys: [{ apiKey: 18, minVersion: 0 }] })
   expect((await fresh.request(apiVersions, 2, {})).errorCode).toBe(0)
   fresh.close()
 })
 
-test('pitfall 10: what is not served of SASL is not told, and asking for it ends the connection', async () => {
+test('SASL APIs are not advertised, and requesting one closes the connection', async () => {
   const { apiKeys } = await raw.request(apiVersions, 2, {})
-  const told = apiKeys.map(({ apiKey }) => apiKey)
+  const reported = apiKeys.map(({ apiKey }) => apiKey)
   for (const api of [saslHandshake, addPartitionsToTxn]) {
-    if (told.includes(api.key)) continue
+    if (reported.includes(api.key)) continue
     const fresh = await RawConnection.open(broker.port)
     const frame = Buffer.alloc(4 + 10)
     frame.writeInt32BE(10, 0)
@@ -202,10 +199,10 @@ test('pitfall 10: what is not served of SASL is not told, and asking for it ends
     fresh.write(frame)
     await fresh.closed
   }
-  expect(told.filter((key) => apiByKey(key) === undefined)).toEqual([])
+  expect(reported.filter((key) => apiByKey(key) === undefined)).toEqual([])
 })
 
-test('pitfall 11: nobody is throttled without a quota', async () => {
+test('no client is throttled without a quota', async () => {
   const topic = await newTopic()
   const throttled = [
     (await raw.request(metadata, 6, { topics: [] })).throttleTimeMs,
@@ -224,7 +221,7 @@ const join = (groupId: string, memberId: string, metadataBytes: Buffer) => ({
   protocols: [{ name: 'RoundRobinAssigner', metadata: metadataBytes }],
 })
 
-test('pitfall 12: no session is forced on a client, and the bytes of members pass unread', async () => {
+test('fetch sessions are optional, and member metadata is opaque', async () => {
   const topic = await newTopic()
   for (let round = 0; round < 2; round++)
     expect((await raw.request(fetch, 11, fetchBody(topic))).sessionId).toBe(0)
@@ -245,7 +242,7 @@ test('pitfall 12: no session is forced on a client, and the bytes of members pas
   expect(synced).toMatchObject({ errorCode: 0, assignment })
 })
 
-test('pitfall 12: a leader may assign nothing to a member', async () => {
+test('a group leader may give a member an empty assignment', async () => {
   const groupId = unique('empty')
   await raw.request(findCoordinator, 2, { key: groupId })
   const { memberId } = await raw.request(joinGroup, 5, join(groupId, '', Buffer.alloc(0)))
@@ -254,14 +251,14 @@ test('pitfall 12: a leader may assign nothing to a member', async () => {
   expect(synced).toMatchObject({ errorCode: 0, assignment: Buffer.alloc(0) })
 })
 
-test('pitfall 13: JoinGroup 0 has no rebalance time-out and joins all the same', async () => {
+test('JoinGroup 0 succeeds without a rebalance timeout', async () => {
   const groupId = unique('oldest')
   await raw.request(findCoordinator, 0, { key: groupId })
   const joined = await raw.request(joinGroup, 0, join(groupId, '', Buffer.alloc(0)))
   expect(joined).toMatchObject({ errorCode: 0, generationId: 1, leader: joined.memberId })
 })
 
-test('pitfall 14: a member that is stuck in a message keeps its place while its session lasts', async () => {
+test('a member that is stuck on a message stays in the group until its session expires', async () => {
   const topic = await newTopic()
   await produceTo(raw, topic, batchOf(['slow', 'next']))
   const groupId = unique('slow')
@@ -280,44 +277,44 @@ test('pitfall 14: a member that is stuck in a message keeps its place while its 
     },
   })
   await inbox.count(1)
-  const told = await raw.request(describeGroups, 2, { groups: [groupId] })
-  expect(told.groups[0]).toMatchObject({ groupState: 'Stable', members: [{ clientId: 'test' }] })
+  const reported = await raw.request(describeGroups, 2, { groups: [groupId] })
+  expect(reported.groups[0]).toMatchObject({ groupState: 'Stable', members: [{ clientId: 'test' }] })
   goOn()
   await inbox.count(2)
   await consumer.disconnect()
   expect(joins).toBe(1)
 })
 
-test('pitfall 15: a parked fetch holds back what was asked after it, in order', async () => {
+test('a delayed fetch holds back later responses, which stay in order', async () => {
   const topic = await newTopic()
   const fresh = await RawConnection.open(broker.port)
   const first = fresh.post(fetch, 11, fetchBody(topic, { maxWaitMs: 100, minBytes: 1 }))
   const second = fresh.post(metadata, 6, { topics: [{ name: topic }] })
   const third = fresh.post(apiVersions, 2, {})
-  expect((await fresh.answer(fetch, 11, first)).responses[0]?.partitions[0]?.errorCode).toBe(0)
-  expect((await fresh.answer(metadata, 6, second)).topics.length).toBe(1)
-  expect((await fresh.answer(apiVersions, 2, third)).errorCode).toBe(0)
+  expect((await fresh.response(fetch, 11, first)).responses[0]?.partitions[0]?.errorCode).toBe(0)
+  expect((await fresh.response(metadata, 6, second)).topics.length).toBe(1)
+  expect((await fresh.response(apiVersions, 2, third)).errorCode).toBe(0)
   fresh.close()
 })
 
-test('pitfall 16: gzip, which needs no plug-in, is read as another client packed it', async () => {
+test('kafkajs reads gzip batches that another client compressed', async () => {
   const topic = await newTopic()
   await produceTo(raw, topic, batchOf(['packed'], { compression: 'gzip' }))
   const [received] = await readTopic(kafka, topic, 1)
   expect(received?.message.value?.toString()).toBe('packed')
 })
 
-test('pitfall 17: with no initial delay a lone member is in its group at once', async () => {
+test('without an initial delay, a single member joins immediately', async () => {
   const topic = await newTopic()
-  const began = Date.now()
+  const startedMs = Date.now()
   const { consumer, joined } = await startConsumer(kafka, unique('prompt'), [topic])
   await joined
-  expect(Date.now() - began).toBeLessThan(1_500)
+  expect(Date.now() - startedMs).toBeLessThan(1_500)
   await consumer.disconnect()
 })
 
-test('transactions are refused in words that kafkajs understands', async () => {
-  const told = (await raw.request(apiVersions, 2, {})).apiKeys.map(({ apiKey }) => apiKey)
+test('transactions fail with an error that kafkajs understands', async () => {
+  const reported = (await raw.request(apiVersions, 2, {})).apiKeys.map(({ apiKey }) => apiKey)
   const producer = kafka.producer({
     transactionalId: unique('tx'),
     maxInFlightRequests: 1,
@@ -328,10 +325,10 @@ test('transactions are refused in words that kafkajs understands', async () => {
     (transaction) => transaction.abort(),
     (error: unknown) => error,
   )
-  if (!told.includes(addPartitionsToTxn.key)) expect(outcome).toBeInstanceOf(kafkajs.KafkaJSError)
+  if (!reported.includes(addPartitionsToTxn.key)) expect(outcome).toBeInstanceOf(kafkajs.KafkaJSError)
   await producer.disconnect()
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

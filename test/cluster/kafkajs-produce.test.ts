@@ -1,7 +1,4 @@
-/**
- * What kafkajs produces to a running broker comes back as it was sent: every codec, every shape of a message, every
- * kind of acknowledgement, and refusals as kafkajs shows them.
- */
+/** Round-trips kafkajs messages through a broker process, with every codec, message shape and acks level. */
 import kafkajs, { type Admin, type Kafka, type Producer } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts'
@@ -43,16 +40,16 @@ async function newTopic(configs: Readonly<Record<string, string>> = {}, partitio
   return topic
 }
 
-/** What kafkajs throws, as far as users look at it. */
-async function refusal(attempt: Promise<unknown>): Promise<{ type?: string; code?: number }> {
+/** Returns the fields of a kafkajs error that users inspect. */
+async function errorOf(attempt: Promise<unknown>): Promise<{ type?: string; code?: number }> {
   const error: unknown = await attempt.then(
     () => null,
     (reason: unknown) => reason,
   )
-  if (!(error instanceof Error)) throw new Error('nothing was refused')
+  if (!(error instanceof Error)) throw new Error('Expected the call to fail')
   const { type, code, cause } = error as Error & { type?: string; code?: number; cause?: Error }
   if (type !== undefined && code !== undefined) return { type, code }
-  return cause === undefined ? { type: error.message } : refusal(Promise.reject(cause))
+  return cause === undefined ? { type: error.message } : errorOf(Promise.reject(cause))
 }
 
 test.each([
@@ -61,7 +58,7 @@ test.each([
   ['snappy', CompressionTypes.Snappy],
   ['lz4', CompressionTypes.LZ4],
   ['zstd', CompressionTypes.ZSTD],
-])('pitfall 16: %s batches are kept as they were packed', async (codec, compression) => {
+])('%s batches keep their compression', async (codec, compression) => {
   const topic = await newTopic()
   const values = Array.from({ length: 100 }, (_, index) => `message ${index} ${'x'.repeat(index)}`)
   await producer.send({ topic, compression, messages: values.map((value) => ({ value })) })
@@ -74,7 +71,7 @@ test.each([
   expect(read.map(({ message }) => message.value?.toString())).toEqual(values)
 })
 
-test('observed 23: null, empty and repeated parts of a message come back as sent', async () => {
+test('null, empty and repeated fields of a message round-trip', async () => {
   const topic = await newTopic()
   await producer.send({
     topic,
@@ -107,38 +104,38 @@ test('observed 23: null, empty and repeated parts of a message come back as sent
   expect(read.slice(0, 4).map(({ headers }) => headers)).toEqual([{}, {}, {}, {}])
 })
 
-test('observed 10: acks 0, 1 and -1 all end in the log; only 0 tells no offset', async () => {
+test('acks 0, 1 and -1 all append, and only acks 0 returns no offset', async () => {
   const topic = await newTopic()
   const none = await producer.send({ topic, acks: 0, messages: [{ value: 'none' }] })
   const leader = await producer.send({ topic, acks: 1, messages: [{ value: 'leader' }] })
   const all = await producer.send({ topic, acks: -1, messages: [{ value: 'all' }] })
-  expect(none.filter((answer) => answer.baseOffset !== undefined)).toEqual([])
-  const told = { topicName: topic, partition: 0, errorCode: 0, logAppendTime: '-1', logStartOffset: '0' }
-  expect(leader).toEqual([{ ...told, baseOffset: '1' }])
-  expect(all).toEqual([{ ...told, baseOffset: '2' }])
+  expect(none.filter((response) => response.baseOffset !== undefined)).toEqual([])
+  const reported = { topicName: topic, partition: 0, errorCode: 0, logAppendTime: '-1', logStartOffset: '0' }
+  expect(leader).toEqual([{ ...reported, baseOffset: '1' }])
+  expect(all).toEqual([{ ...reported, baseOffset: '2' }])
   const read = await readTopic(kafka, topic, 3)
   expect(read.map(({ message }) => message.value?.toString())).toEqual(['none', 'leader', 'all'])
 })
 
-test('pitfall 15: answers meet their requests with unanswered ones in between', async () => {
+test('responses match their requests when acks=0 requests are interleaved', async () => {
   const topic = await newTopic()
   const answers = await Promise.all(
     Array.from({ length: 30 }, (_, index) =>
       producer.send({ topic, acks: index % 3 === 1 ? 0 : -1, messages: [{ value: `${index}` }] }),
     ),
   )
-  // kafkajs itself may write two concurrent sends in another order; each must be told its own offset.
+  // kafkajs may reorder concurrent sends, but each must get its own offset.
   await producer.send({ topic, messages: [{ value: 'all before are committed' }] })
   const values = valuesOf(await batchesOf(raw, topic))
   expect(values.length).toBe(31)
-  const told = answers.map(([answer]) => answer?.baseOffset)
-  const wrong = told.filter((offset, index) =>
+  const reported = answers.map(([response]) => response?.baseOffset)
+  const wrong = reported.filter((offset, index) =>
     index % 3 === 1 ? offset !== undefined : values[Number(offset)] !== `${index}`,
   )
   expect(wrong).toEqual([])
 })
 
-test('pitfall 15: on one socket, acks 0 leaves no gap and no stray answer', async () => {
+test('acks=0 leaves no gap and no stray response on a connection', async () => {
   const topic = await newTopic()
   const body = (value: string, acks: number) => ({
     acks,
@@ -151,17 +148,17 @@ test('pitfall 15: on one socket, acks 0 leaves no gap and no stray answer', asyn
   raw.post(produce, 7, body('d', 0))
   const third = raw.post(metadata, 6, { topics: [{ name: topic }] })
   const fourth = raw.post(produce, 7, body('e', -1))
-  const offsetIn = (answer: {
+  const offsetIn = (response: {
     responses: readonly { partitionResponses: readonly { baseOffset: bigint }[] }[]
-  }) => answer.responses[0]?.partitionResponses[0]?.baseOffset
-  expect(offsetIn(await raw.answer(produce, 7, first))).toBe(0n)
-  expect(offsetIn(await raw.answer(produce, 7, second))).toBe(2n)
-  expect((await raw.answer(metadata, 6, third)).topics[0]?.name).toBe(topic)
-  expect(offsetIn(await raw.answer(produce, 7, fourth))).toBe(4n)
+  }) => response.responses[0]?.partitionResponses[0]?.baseOffset
+  expect(offsetIn(await raw.response(produce, 7, first))).toBe(0n)
+  expect(offsetIn(await raw.response(produce, 7, second))).toBe(2n)
+  expect((await raw.response(metadata, 6, third)).topics[0]?.name).toBe(topic)
+  expect(offsetIn(await raw.response(produce, 7, fourth))).toBe(4n)
   expect(valuesOf(await batchesOf(raw, topic))).toEqual(['a', 'b', 'c', 'd', 'e'])
 })
 
-test('an idempotent producer gets an id of its own and counts its batches', async () => {
+test('an idempotent producer gets a producer id and numbers its batches', async () => {
   const topic = await newTopic()
   const idempotent = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
   await idempotent.connect()
@@ -178,7 +175,7 @@ test('an idempotent producer gets an id of its own and counts its batches', asyn
   ])
 })
 
-test('two idempotent producers have two ids', async () => {
+test('two idempotent producers get different ids', async () => {
   const topic = await newTopic()
   const two = [1, 2].map(() => kafka.producer({ idempotent: true, maxInFlightRequests: 1 }))
   for (const one of two) {
@@ -192,7 +189,7 @@ test('two idempotent producers have two ids', async () => {
 
 test('several topics and partitions in one request', async () => {
   const topics = [await newTopic({}, 4), await newTopic({}, 3)]
-  const answer = await producer.sendBatch({
+  const response = await producer.sendBatch({
     topicMessages: topics.map((topic, topicIndex) => ({
       topic,
       messages: Array.from({ length: 12 }, (_, index) => ({
@@ -201,7 +198,7 @@ test('several topics and partitions in one request', async () => {
       })),
     })),
   })
-  expect(answer.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])).toEqual(
+  expect(response.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])).toEqual(
     Array.from({ length: 7 }, () => [0, '0']),
   )
   const [first, second] = topics as [string, string]
@@ -222,7 +219,7 @@ test('messages of one key keep their order in one partition', async () => {
   expect(read.map(({ message }) => message.value?.toString())).toEqual(values)
 })
 
-test('a message of a million bytes passes', async () => {
+test('a message of a million bytes is accepted', async () => {
   const topic = await newTopic()
   const value = Buffer.alloc(1_000_000, 'sluice')
   await producer.send({ topic, messages: [{ key: 'large', value }] })
@@ -230,15 +227,15 @@ test('a message of a million bytes passes', async () => {
   expect(received?.message.value?.equals(value)).toBe(true)
 })
 
-test('observed 23: a batch above max.message.bytes is refused with 10 and nothing is written', async () => {
+test('a batch above max.message.bytes returns 10 and appends nothing', async () => {
   const topic = await newTopic()
   const small = await newTopic({ 'max.message.bytes': '2000' })
   const large = { value: Buffer.alloc(1_100_000) }
-  expect(await refusal(producer.send({ topic, messages: [large] }))).toEqual({
+  expect(await errorOf(producer.send({ topic, messages: [large] }))).toEqual({
     type: 'MESSAGE_TOO_LARGE',
     code: 10,
   })
-  expect(await refusal(producer.send({ topic: small, messages: [{ value: Buffer.alloc(2_000) }] }))).toEqual({
+  expect(await errorOf(producer.send({ topic: small, messages: [{ value: Buffer.alloc(2_000) }] }))).toEqual({
     type: 'MESSAGE_TOO_LARGE',
     code: 10,
   })
@@ -247,10 +244,10 @@ test('observed 23: a batch above max.message.bytes is refused with 10 and nothin
   expect((await batchesOf(raw, small)).length).toBe(1)
 })
 
-test('observed 23: a message without a key on a compacted topic is refused with 87', async () => {
+test('a message without a key on a compacted topic returns 87', async () => {
   const topic = await newTopic({ 'cleanup.policy': 'compact' })
   const messages = [{ key: 'a', value: '1' }, { value: '2' }]
-  expect(await refusal(producer.send({ topic, messages }))).toEqual({ type: 'INVALID_RECORD', code: 87 })
+  expect(await errorOf(producer.send({ topic, messages }))).toEqual({ type: 'INVALID_RECORD', code: 87 })
   await producer.send({
     topic,
     messages: [
@@ -259,12 +256,12 @@ test('observed 23: a message without a key on a compacted topic is refused with 
     ],
   })
   expect(valuesOf(await batchesOf(raw, topic))).toEqual(['1', '2'])
-  const refused = await produceTo(raw, topic, batchOf(['x', 'y']))
-  expect(refused.errorCode).toBe(87)
-  expect(refused.recordErrors.map(({ batchIndex }) => batchIndex)).toEqual([0, 1])
+  const rejected = await produceTo(raw, topic, batchOf(['x', 'y']))
+  expect(rejected.errorCode).toBe(87)
+  expect(rejected.recordErrors.map(({ batchIndex }) => batchIndex)).toEqual([0, 1])
 })
 
-test('timestamps are those of the client', async () => {
+test("the client's timestamps are kept", async () => {
   const topic = await newTopic()
   const before = Date.now()
   await producer.send({
@@ -281,10 +278,10 @@ test('timestamps are those of the client', async () => {
   expect(now).toBeLessThanOrEqual(Date.now())
 })
 
-test('observed 23: LogAppendTime replaces the times of the client', async () => {
+test("LogAppendTime replaces the client's timestamps", async () => {
   const topic = await newTopic({ 'message.timestamp.type': 'LogAppendTime' })
   const before = Date.now()
-  const [answer] = await producer.send({
+  const [response] = await producer.send({
     topic,
     messages: [
       { value: 'a', timestamp: '1500000000000' },
@@ -293,18 +290,18 @@ test('observed 23: LogAppendTime replaces the times of the client', async () => 
   })
   const after = Date.now()
   const times = (await readTopic(kafka, topic, 2)).map(({ message }) => Number(message.timestamp))
-  expect(new Set([...times, Number(answer?.logAppendTime)]).size).toBe(1)
+  expect(new Set([...times, Number(response?.logAppendTime)]).size).toBe(1)
   expect(times[0]).toBeGreaterThanOrEqual(before)
   expect(times[0]).toBeLessThanOrEqual(after)
 })
 
-test('a time too far from now is refused with 32 where the topic forbids it', async () => {
+test("a timestamp outside the topic's allowed range returns 32", async () => {
   const topic = await newTopic({ 'message.timestamp.before.max.ms': '60000' })
   const messages = [{ value: 'old', timestamp: '1500000000000' }]
-  expect(await refusal(producer.send({ topic, messages }))).toEqual({ type: 'INVALID_TIMESTAMP', code: 32 })
+  expect(await errorOf(producer.send({ topic, messages }))).toEqual({ type: 'INVALID_TIMESTAMP', code: 32 })
 })
 
-test('observed 23: a compression.type other than producer packs batches again', async () => {
+test('a compression.type other than producer recompresses batches', async () => {
   const topic = await newTopic({ 'compression.type': 'gzip' })
   await producer.send({ topic, messages: [{ value: 'plain' }] })
   await producer.send({ topic, compression: CompressionTypes.ZSTD, messages: [{ value: 'zstd' }] })
@@ -316,16 +313,16 @@ test('observed 23: a compression.type other than producer packs batches again', 
   expect(valuesOf(batches)).toEqual(['plain', 'zstd'])
 })
 
-test('observed 5, pitfall 8: the first message to a topic that is not there creates it', async () => {
+test('the first message to an unknown topic creates it', async () => {
   const topic = unique('created-on-use')
-  const [answer] = await producer.send({ topic, messages: [{ value: 'first' }] })
-  expect(answer).toMatchObject({ topicName: topic, errorCode: 0, baseOffset: '0' })
+  const [response] = await producer.send({ topic, messages: [{ value: 'first' }] })
+  expect(response).toMatchObject({ topicName: topic, errorCode: 0, baseOffset: '0' })
   const configs = await raw.request(describeConfigs, 4, {
     resources: [{ resourceType: 2, resourceName: topic, configurationKeys: ['retention.ms'] }],
   })
   expect(configs.results[0]?.errorCode).toBe(0)
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,4 +1,4 @@
-/** Thousands of partitions in one request, on real processes: nobody takes a node that makes them for a dead one. */
+/** A node that is busy creating thousands of partitions must not be considered dead. */
 import { expect, test } from 'vitest'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
@@ -9,22 +9,22 @@ const PARTITIONS = 1_500
 
 async function leaderEpoch(connection: RawConnection): Promise<number> {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await connection.request(describeQuorum, 2, { topics })
-  return answer.topics[0]?.partitions[0]?.leaderEpoch ?? -1
+  const response = await connection.request(describeQuorum, 2, { topics })
+  return response.topics[0]?.partitions[0]?.leaderEpoch ?? -1
 }
 
-test('a request for thousands of partitions costs no node its place in the quorum', async () => {
+test('no node drops out of the quorum while creating thousands of partitions', async () => {
   const cluster = await BrokerCluster.start()
   try {
     const connection = await RawConnection.open(cluster.portOf(1))
     const before = await leaderEpoch(connection)
-    const answer = await connection.request(createTopics, 7, {
+    const response = await connection.request(createTopics, 7, {
       topics: [
         { name: 'wide', numPartitions: PARTITIONS, replicationFactor: 3, assignments: [], configs: [] },
       ],
       timeoutMs: 60_000,
     })
-    expect(answer.topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([['wide', 0]])
+    expect(response.topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([['wide', 0]])
     expect(await leaderEpoch(connection)).toBe(before)
     connection.close()
   } finally {

@@ -1,4 +1,7 @@
-/** `/metrics` of three real brokers: the names that Kafka's dashboards ask for, and what they tell when a node dies. */
+/**
+ * `/metrics` on three broker processes: the names that Kafka dashboards use, and their values after a node
+ * dies.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
@@ -15,7 +18,7 @@ const RAFT = 'kafka_server_raftmetrics_'
 const REPLICAS = 'kafka_server_replicamanager_'
 const TOPICS = 'kafka_server_brokertopicmetrics_'
 
-/** As Kafka's own names come out of its exporter (`kafka.controller:type=KafkaController,name=…`). */
+/** The names that the JMX exporter gives Kafka's metrics (`kafka.controller:type=KafkaController,name=…`). */
 const NAMES = [
   ...[
     'activebrokercount',
@@ -73,10 +76,10 @@ let cluster: BrokerCluster
 let client: Cluster
 const ports = new Map<number, number>()
 
-/** Every series of a node, by its name with labels. */
+/** Returns a node's series, keyed by name and labels. */
 async function scrape(node: number): Promise<ReadonlyMap<string, number>> {
-  const answer = await fetch(`http://127.0.0.1:${ports.get(node)}/metrics`)
-  const series = (await answer.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
+  const response = await fetch(`http://127.0.0.1:${ports.get(node)}/metrics`)
+  const series = (await response.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
   return new Map(
     series.map((line) => [
       line.slice(0, line.lastIndexOf(' ')),
@@ -107,7 +110,7 @@ afterAll(async () => {
 })
 
 describe('metrics of three brokers', () => {
-  test('every node tells all of them', async () => {
+  test('every node exports all metrics', async () => {
     for (const metrics of await scrapeAll(NODES)) {
       const names = new Set([...metrics.keys()].map((key) => key.replace(/\{.*/, '')))
       expect(NAMES.filter((name) => !names.has(name))).toEqual([])
@@ -141,9 +144,9 @@ describe('metrics of three brokers', () => {
     }
   })
 
-  test('those that live tell what the death of a node did', async () => {
+  test('the surviving nodes report the effects of a node failure', async () => {
     await cluster.kill(3)
-    const seen = await until('the death was noticed', 20_000, async () => {
+    const seen = await until('the failure is detected', 20_000, async () => {
       const [metrics] = await scrapeAll([1])
       const isFenced = metrics?.get(`${CONTROLLER}fencedbrokercount`) === 1
       return isFenced &&

@@ -1,4 +1,4 @@
-/** Real nodes whose quorum speaks mutual TLS: they form a cluster, and nobody else gets in. */
+/** Broker processes with mutual TLS in the quorum form a cluster and reject untrusted nodes. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -30,7 +30,7 @@ function storesOf({ store }: Certificate, trusted: Authority): Readonly<Record<s
   }
 }
 
-/** PEM in the settings themselves, of a key that is encrypted. */
+/** Inline PEM configs with an encrypted key. */
 function inlineOf(issued: Certificate): Readonly<Record<string, string>> {
   return {
     ...SECURE,
@@ -43,8 +43,8 @@ function inlineOf(issued: Certificate): Readonly<Record<string, string>> {
   }
 }
 
-/** A node of its own that is not to get in: what it says until the words come, or until it ends. */
-async function saysUntil(words: RegExp, settings: Readonly<Record<string, string>>): Promise<string> {
+/** Starts a node that should be rejected, and returns its output once it matches or the node exits. */
+async function outputUntil(words: RegExp, settings: Readonly<Record<string, string>>): Promise<string> {
   const port = await freePort()
   const quorum = [1, 2, 3].map((node) => `${node}@${cluster.quorumAddressOf(node)}`)
   const options = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`])
@@ -57,17 +57,17 @@ async function saysUntil(words: RegExp, settings: Readonly<Record<string, string
     { stdio: ['ignore', 'ignore', 'pipe'] },
   )
   const ended = new Promise((done) => child.once('exit', done))
-  let said = ''
+  let output = ''
   await new Promise<void>((done) => {
     child.stderr?.on('data', (text: Buffer) => {
-      said += text.toString()
-      if (words.test(said)) done()
+      output += text.toString()
+      if (words.test(output)) done()
     })
     void ended.then(() => done())
   })
   child.kill('SIGKILL')
   await ended
-  return said
+  return output
 }
 
 beforeAll(async () => {
@@ -89,8 +89,8 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-describe('three nodes whose quorum speaks TLS', () => {
-  test('are one cluster, and take in a fourth with a certificate', async () => {
+describe('three nodes with TLS in the quorum', () => {
+  test('form a cluster and accept a fourth node with a valid certificate', async () => {
     expect(await cluster.addNode()).toBe(4)
     const admin = kafkaOf(cluster).admin()
     await admin.connect()
@@ -105,24 +105,24 @@ describe('three nodes whose quorum speaks TLS', () => {
     await producer.disconnect()
   })
 
-  test('refuse a node that speaks no TLS, which says so', async () => {
+  test('reject a node without TLS, which logs the reason', async () => {
     const words = /If it uses TLS, enable TLS on this node/
-    expect(await saysUntil(words, {})).toMatch(words)
+    expect(await outputUntil(words, {})).toMatch(words)
   })
 
-  test('refuse a certificate of another authority, and its node says so', async () => {
+  test('reject a certificate from another CA, and that node logs the reason', async () => {
     const words = /Check that it trusts this node's certificate/
-    expect(await saysUntil(words, storesOf(strangers.issue('stranger'), authority))).toMatch(words)
+    expect(await outputUntil(words, storesOf(strangers.issue('stranger'), authority))).toMatch(words)
   })
 
-  test('are refused by a node that does not trust them', async () => {
+  test('are rejected by a node that does not trust them', async () => {
     const words = /the peer's certificate is not trusted/
-    expect(await saysUntil(words, storesOf(strangers.issue('doubter'), strangers))).toMatch(words)
+    expect(await outputUntil(words, storesOf(strangers.issue('doubter'), strangers))).toMatch(words)
   })
 
-  test('are not joined by a node whose store is not PEM: it names PEM and ends', async () => {
-    const said = await saysUntil(/PEM/, { ...SECURE, 'ssl.keystore.location': '/etc/node.jks' })
-    expect(said).toContain(
+  test('are not joined by a node with a JKS store, which exits and recommends PEM', async () => {
+    const output = await outputUntil(/PEM/, { ...SECURE, 'ssl.keystore.location': '/etc/node.jks' })
+    expect(output).toContain(
       'JKS stores are not read here; convert the store to PEM and set ssl.keystore.type=PEM',
     )
   })

@@ -1,6 +1,6 @@
 /**
- * What was observed of groups on a running Kafka, by number, asked of a running broker of ours in bare frames; and
- * what of its files can be seen from outside.
+ * Group behaviour observed on Kafka, checked against a broker process with raw requests. Also checks two file
+ * formats.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -42,7 +42,7 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** A subscription of version 0 to one topic. */
+/** A version 0 subscription to one topic. */
 function subscriptionTo(name: string): Buffer {
   const bytes = Buffer.alloc(2 + 4 + 2 + name.length + 4)
   bytes.writeInt32BE(1, 2)
@@ -66,7 +66,7 @@ const joinBody = (
   protocols: [{ name: 'range', metadata: subscriptionTo(topic) }],
 })
 
-/** Joins alone and syncs. */
+/** Joins and syncs as the only member. */
 async function stableGroup(groupId: string, more: Parameters<typeof joinBody>[2] = {}) {
   const { memberId } = await raw.request(joinGroup, 7, joinBody(groupId, '', more))
   const joined = await raw.request(joinGroup, 7, joinBody(groupId, memberId, more))
@@ -87,30 +87,30 @@ function commitBody(groupId: string, memberId: string, generationId: number, com
   return { groupId, memberId, generationIdOrMemberEpoch: generationId, topics: [{ name: topic, partitions }] }
 }
 
-describe('observed 12: joining', () => {
-  test('79 carries the new id, which begins with the client id', async () => {
-    const refused = await raw.request(joinGroup, 4, joinBody(unique('g'), ''))
-    expect([refused.errorCode, refused.memberId.startsWith('raw-')]).toEqual([79, true])
+describe('joining a group', () => {
+  test('MEMBER_ID_REQUIRED returns a member id that starts with the client id', async () => {
+    const rejected = await raw.request(joinGroup, 4, joinBody(unique('g'), ''))
+    expect([rejected.errorCode, rejected.memberId.startsWith('raw-')]).toEqual([79, true])
     const old = await raw.request(joinGroup, 3, joinBody(unique('g'), ''))
     expect([old.errorCode, old.generationId]).toEqual([0, 1])
   })
 
-  test('a lone member is answered at once', async () => {
-    const began = Date.now()
+  test('a single member gets its response immediately', async () => {
+    const startedMs = Date.now()
     expect((await stableGroup(unique('lone'))).errors).toEqual([0, 0])
-    expect(Date.now() - began).toBeLessThan(1_000)
+    expect(Date.now() - startedMs).toBeLessThan(1_000)
   })
 
   test.each([0, 1])(
-    'better: a rebalance time-out of %i ms leaves time to sync',
+    'unlike in Kafka, a rebalance timeout of %i ms leaves time to sync',
     async (rebalanceTimeoutMs) => {
       expect((await stableGroup(unique('hasty'), { rebalanceTimeoutMs })).errors).toEqual([0, 0])
     },
   )
 })
 
-describe('observed 13: in a group', () => {
-  test('SyncGroup 5 without its protocol type is 23', async () => {
+describe('a stable group', () => {
+  test('SyncGroup 5 without a protocol type returns 23', async () => {
     const groupId = unique('g')
     const { memberId, generationId } = await stableGroup(groupId)
     const body = { groupId, generationId, memberId, assignments: [] }
@@ -118,7 +118,7 @@ describe('observed 13: in a group', () => {
     expect((await raw.request(syncGroup, 4, body)).errorCode).toBe(0)
   })
 
-  test('LeaveGroup puts the error into the member from version 3 on', async () => {
+  test('LeaveGroup returns per-member errors from version 3', async () => {
     const groupId = unique('g')
     await stableGroup(groupId)
     expect((await raw.request(leaveGroup, 2, { groupId, memberId: 'nobody' })).errorCode).toBe(25)
@@ -126,7 +126,7 @@ describe('observed 13: in a group', () => {
     expect(left).toMatchObject({ errorCode: 0, members: [{ memberId: 'nobody', errorCode: 25 }] })
   })
 
-  test('a live group is not deleted (68); one that has been left is', async () => {
+  test('DeleteGroups returns 68 until the group is empty', async () => {
     const groupId = unique('g')
     const { memberId } = await stableGroup(groupId)
     const remove = () => raw.request(deleteGroups, 2, { groupsNames: [groupId] })
@@ -136,7 +136,7 @@ describe('observed 13: in a group', () => {
     expect((await remove()).results[0]?.errorCode).toBe(69)
   })
 
-  test('filters of ListGroups compare without case', async () => {
+  test('ListGroups filters are case-insensitive', async () => {
     const groupId = unique('listed')
     await stableGroup(groupId)
     const named = async (statesFilter: string[], typesFilter: string[]) =>
@@ -149,7 +149,7 @@ describe('observed 13: in a group', () => {
     expect(await named([], ['share'])).toBe(false)
   })
 
-  test('any leader epoch is kept and given back; metadata is never null', async () => {
+  test('OffsetFetch returns any committed leader epoch, and never null metadata', async () => {
     const groupId = unique('g')
     const committed = await raw.request(offsetCommit, 8, commitBody(groupId, '', -1, 4_711))
     expect(committed.topics[0]?.partitions[0]?.errorCode).toBe(0)
@@ -162,8 +162,8 @@ describe('observed 13: in a group', () => {
   })
 })
 
-describe('observed 26: from outside', () => {
-  test('an unknown group is Dead to old versions and 69 to new ones', async () => {
+describe('requests from non-members', () => {
+  test('an unknown group is Dead in old versions and error 69 in new ones', async () => {
     const groups = ['no-such-group']
     expect((await raw.request(describeGroups, 5, { groups })).groups[0]).toMatchObject({
       errorCode: 0,
@@ -172,7 +172,7 @@ describe('observed 26: from outside', () => {
     expect((await raw.request(describeGroups, 6, { groups })).groups[0]?.errorCode).toBe(69)
   })
 
-  test('a commit by an outsider is 25 in each partition, of another generation 22', async () => {
+  test('OffsetCommit returns 25 for an unknown member and 22 for a wrong generation', async () => {
     const groupId = unique('g')
     const { memberId, generationId } = await stableGroup(groupId)
     const codes = async (member: string, generation: number) =>
@@ -184,7 +184,7 @@ describe('observed 26: from outside', () => {
     expect(await codes(memberId, generationId)).toBe(0)
   })
 
-  test('offsets of a topic that the group reads are not deleted (86)', async () => {
+  test('OffsetDelete returns 86 for a subscribed topic', async () => {
     const groupId = unique('g')
     const { memberId, generationId } = await stableGroup(groupId)
     await raw.request(offsetCommit, 8, commitBody(groupId, memberId, generationId))
@@ -194,7 +194,7 @@ describe('observed 26: from outside', () => {
     expect((await raw.request(offsetDelete, 0, body)).topics[0]?.partitions[0]?.errorCode).toBe(0)
   })
 
-  test('a static member that comes back under its name keeps its generation and its share', async () => {
+  test('a static member that rejoins keeps its generation and assignment', async () => {
     const groupId = unique('g')
     const groupInstanceId = 'desk-1'
     const first = await raw.request(joinGroup, 7, joinBody(groupId, '', { groupInstanceId }))
@@ -218,7 +218,7 @@ describe('observed 26: from outside', () => {
   })
 })
 
-test('observed 27: settings of a group are kept before the group exists', async () => {
+test('group configs can be set before the group exists', async () => {
   const configs = [{ name: 'consumer.session.timeout.ms', configOperation: 0, value: '50000' }]
   const resources = [{ resourceType: 32, resourceName: 'group-to-come', configs }]
   const changed = await raw.request(incrementalAlterConfigs, 1, { resources, validateOnly: false })
@@ -227,15 +227,15 @@ test('observed 27: settings of a group are kept before the group exists', async 
   expect(listed.configResources).toEqual([{ resourceName: 'group-to-come', resourceType: 32 }])
 })
 
-test('observed 30: authorized operations are filled when asked for, and only then', async () => {
-  const asked = await raw.request(metadata, 10, {
+test('authorized operations are returned only on request', async () => {
+  const requested = await raw.request(metadata, 10, {
     topics: [{ name: topic }],
     includeTopicAuthorizedOperations: true,
     includeClusterAuthorizedOperations: true,
   })
   const notAsked = -2_147_483_648
-  expect(asked.topics[0]?.topicAuthorizedOperations).toBeGreaterThan(0)
-  expect(asked.clusterAuthorizedOperations).toBeGreaterThan(0)
+  expect(requested.topics[0]?.topicAuthorizedOperations).toBeGreaterThan(0)
+  expect(requested.clusterAuthorizedOperations).toBeGreaterThan(0)
   expect(
     (await raw.request(metadata, 10, { topics: [{ name: topic }] })).topics[0]?.topicAuthorizedOperations,
   ).toBe(notAsked)
@@ -243,7 +243,7 @@ test('observed 30: authorized operations are filled when asked for, and only the
   expect(cluster.clusterAuthorizedOperations).toBe(notAsked)
 })
 
-test('observed 18: partition.metadata has no final newline, and the clean stop leaves its mark with the epoch', async () => {
+test('partition.metadata has no final newline, and the clean shutdown marker has the broker epoch', async () => {
   const first = await startBroker()
   const connection = await RawConnection.open(first.port)
   const id = await createTopic(connection, 'kept')
@@ -257,6 +257,6 @@ test('observed 18: partition.metadata has no final newline, and the clean stop l
   await first.close()
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

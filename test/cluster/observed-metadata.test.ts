@@ -1,7 +1,4 @@
-/**
- * Points 6, 9 and 29 of what was observed on a running Kafka: a client finds what it created on its next
- * request, over any connection; lists keep the order asked; settings tell where their values come from.
- */
+/** Metadata and config behaviour observed on Kafka, checked against a broker process. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createPartitions } from '../../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
@@ -37,39 +34,39 @@ afterAll(async () => {
 })
 
 async function create(topic: string): Promise<void> {
-  const answer = await writer.request(createTopics, 7, {
+  const response = await writer.request(createTopics, 7, {
     topics: [{ name: topic, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
   })
-  expect(answer.topics[0]?.errorCode).toBe(0)
+  expect(response.topics[0]?.errorCode).toBe(0)
 }
 
 async function partitionsSeen(topic: string): Promise<number> {
-  const answer = await reader.request(metadata, 12, {
+  const response = await reader.request(metadata, 12, {
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,
   })
-  const [found] = answer.topics
+  const [found] = response.topics
   return found?.errorCode === 0 ? found.partitions.filter(({ leaderId }) => leaderId >= 0).length : -1
 }
 
 async function alter(type: number, name: string, key: string, value: string | null): Promise<void> {
   const configs = [{ name: key, configOperation: value === null ? DELETE : SET, value }]
-  const answer = await writer.request(incrementalAlterConfigs, 1, {
+  const response = await writer.request(incrementalAlterConfigs, 1, {
     resources: [{ resourceType: type, resourceName: name, configs }],
     validateOnly: false,
   })
-  expect(answer.responses[0]?.errorCode).toBe(0)
+  expect(response.responses[0]?.errorCode).toBe(0)
 }
 
 async function describeOf(type: number, name: string, keys: readonly string[]) {
-  const answer = await reader.request(describeConfigs, 4, {
+  const response = await reader.request(describeConfigs, 4, {
     resources: [{ resourceType: type, resourceName: name, configurationKeys: keys }],
     includeSynonyms: true,
   })
-  return answer.results[0]?.configs ?? []
+  return response.results[0]?.configs ?? []
 }
 
-test('observed 6: topics, partitions, settings and deletions are there for the next request of anybody', async () => {
+test('changes to topics, partitions and configs are visible to the next request on any connection', async () => {
   for (let round = 0; round < ROUNDS; round++) {
     const topic = unique('read-your-writes')
     await create(topic)
@@ -89,19 +86,19 @@ test('observed 6: topics, partitions, settings and deletions are there for the n
   }
 })
 
-test('observed 9: settings are answered in the order in which they were asked for', async () => {
+test('configs are returned in request order', async () => {
   const topic = unique('ordered')
   await create(topic)
-  const asked = ['segment.bytes', 'cleanup.policy', 'retention.ms', 'compression.type']
-  expect((await describeOf(TOPIC, topic, asked)).map(({ name }) => name)).toEqual(asked)
+  const requested = ['segment.bytes', 'cleanup.policy', 'retention.ms', 'compression.type']
+  expect((await describeOf(TOPIC, topic, requested)).map(({ name }) => name)).toEqual(requested)
 })
 
-test('observed 29: each setting tells its source, and its synonyms in order of precedence', async () => {
+test('each config has its source, and its synonyms in order of precedence', async () => {
   const topic = unique('sourced')
   await create(topic)
   const source = async (): Promise<number | undefined> =>
     (await describeOf(TOPIC, topic, ['retention.ms']))[0]?.configSource
-  // 4: the properties of the broker, through log.retention.hours.
+  // Source 4 is the static broker config log.retention.hours.
   expect(await source()).toBe(4)
   await alter(BROKER, '', 'log.retention.ms', '5000')
   expect(await source()).toBe(3)
@@ -119,6 +116,6 @@ test('observed 29: each setting tells its source, and its synonyms in order of p
   await alter(BROKER, '', 'log.retention.ms', null)
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,7 +1,6 @@
 /**
- * What was observed on a running Kafka, by number, asked of a running broker of ours in bare frames of exact versions.
- *
- * Where the notes say "better", the better is asked for. Security, transactions and further nodes have no place here.
+ * Protocol behaviour observed on Kafka, checked against a single broker process with raw requests of exact
+ * versions.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
@@ -49,7 +48,7 @@ async function newTopic(configs: Readonly<Record<string, string>> = {}, partitio
   return topic
 }
 
-/** A request header of version 1 for any key and version, and nothing behind it. */
+/** A frame with a version 1 request header for any API key and version, followed by `tail`. */
 function bareFrame(apiKey: number, apiVersion: number, tail = Buffer.alloc(0)): Buffer {
   const frame = Buffer.alloc(14)
   frame.writeInt32BE(10 + tail.length, 0)
@@ -60,13 +59,13 @@ function bareFrame(apiKey: number, apiVersion: number, tail = Buffer.alloc(0)): 
   return Buffer.concat([frame, tail])
 }
 
-describe('observed 1: versions', () => {
+describe('API versions', () => {
   test.each([
     ['an unknown API', 4711, 0],
     ['a retired API', 4, 0],
     ['a version below the served ones', 1, 3],
     ['a version above the served ones', 3, 99],
-    ['a Produce version that is told but not served', 0, 2],
+    ['a Produce version that is advertised but not served', 0, 2],
   ])('%s closes the connection', async (_, key, version) => {
     const fresh = await RawConnection.open(broker.port)
     fresh.write(bareFrame(key, version))
@@ -74,11 +73,11 @@ describe('observed 1: versions', () => {
     expect(fresh.isClosed).toBe(true)
   })
 
-  test('ApiVersions 99: version 0, error 35, one entry, and the connection stays', async () => {
+  test('ApiVersions 99 returns a version 0 response with error 35 and one entry, and keeps the connection', async () => {
     const fresh = await RawConnection.open(broker.port)
     fresh.write(bareFrame(18, 99, Buffer.from([0])))
-    const refused = await fresh.answer(apiVersions, 0, 9)
-    expect([refused.errorCode, refused.apiKeys.map(({ apiKey }) => apiKey)]).toEqual([35, [18]])
+    const rejected = await fresh.response(apiVersions, 0, 9)
+    expect([rejected.errorCode, rejected.apiKeys.map(({ apiKey }) => apiKey)]).toEqual([35, [18]])
     expect(
       (await fresh.request(apiVersions, 4, { clientSoftwareName: 'a', clientSoftwareVersion: '1' }))
         .errorCode,
@@ -87,14 +86,14 @@ describe('observed 1: versions', () => {
   })
 
   test.each(['', 'not valid!', '-x', 'x.'])(
-    'software name "%s" is refused with 42 and no list',
+    'software name "%s" returns 42 and no API list',
     async (clientSoftwareName) => {
-      const answer = await raw.request(apiVersions, 3, { clientSoftwareName, clientSoftwareVersion: '1' })
-      expect([answer.errorCode, answer.apiKeys]).toEqual([42, []])
+      const response = await raw.request(apiVersions, 3, { clientSoftwareName, clientSoftwareVersion: '1' })
+      expect([response.errorCode, response.apiKeys]).toEqual([42, []])
     },
   )
 
-  test('keys ascend, Produce first, and two answers are equal to the last byte', async () => {
+  test('API keys ascend from Produce, and repeated responses are identical', async () => {
     const frames: Buffer[] = []
     for (let round = 0; round < 2; round++) {
       raw.post(apiVersions, 4, { clientSoftwareName: 'a', clientSoftwareVersion: '1' })
@@ -115,22 +114,25 @@ describe('observed 1: versions', () => {
     expect(four.length).toBeGreaterThan(three.length)
   })
 
-  test('the level of kraft.version is that of the quorum: its log names the voters', async () => {
-    const answer = await raw.request(apiVersions, 4, { clientSoftwareName: 'a', clientSoftwareVersion: '1' })
-    const levels = answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])
+  test("kraft.version has the quorum's level", async () => {
+    const response = await raw.request(apiVersions, 4, {
+      clientSoftwareName: 'a',
+      clientSoftwareVersion: '1',
+    })
+    const levels = response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])
     expect(levels).toContainEqual(['kraft.version', 1])
   })
 })
 
-test('observed 2: an unknown tag passes through', async () => {
-  const answer = await raw.request(metadata, 12, {
+test('an unknown tagged field is ignored', async () => {
+  const response = await raw.request(metadata, 12, {
     topics: [],
     _unknownTaggedFields: [{ tag: 4_000, data: Buffer.from('later') }],
   })
-  expect(answer.errorCode).toBe(0)
+  expect(response.errorCode).toBe(0)
 })
 
-test('observed 4: error_message is null on success', async () => {
+test('error_message is null on success', async () => {
   const name = unique('silent')
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
   expect((await raw.request(createTopics, 3, { topics })).topics[0]?.errorMessage).toBeNull()
@@ -147,7 +149,7 @@ test('observed 4: error_message is null on success', async () => {
   ).toBeNull()
 })
 
-test('observed 5: Metadata creates what is missing, unless told not to; a bad name is 17', async () => {
+test('Metadata auto-creates topics unless disabled, and returns 17 for an invalid name', async () => {
   const [made, left] = [unique('auto'), unique('auto')]
   const ask = (name: string, allowAutoTopicCreation: boolean) =>
     raw.request(metadata, 9, { topics: [{ name }], allowAutoTopicCreation })
@@ -157,22 +159,22 @@ test('observed 5: Metadata creates what is missing, unless told not to; a bad na
   expect((await ask(left, false)).topics[0]?.errorCode).toBe(3)
 })
 
-test('observed 7: CreateTopics 7 tells id, counts and settings; racks are null', async () => {
+test('CreateTopics 7 returns the id, counts and configs, and racks are null', async () => {
   const name = unique('told')
   const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] }]
   const [created] = (await raw.request(createTopics, 7, { topics })).topics
   expect(created).toMatchObject({ errorCode: 0, numPartitions: 1, replicationFactor: 1 })
   expect(created?.topicId).toMatch(/^[A-Za-z0-9_-]{22}$/)
   expect(created?.configs?.find((config) => config.name === 'cleanup.policy')?.value).toBe('delete')
-  const answer = await raw.request(metadata, 12, {
+  const response = await raw.request(metadata, 12, {
     topics: [{ name: null, topicId: created?.topicId ?? '' }],
   })
-  expect(answer.topics[0]).toMatchObject({ errorCode: 0, name })
-  expect(answer.brokers).toMatchObject([{ nodeId: answer.controllerId, rack: null }])
+  expect(response.topics[0]).toMatchObject({ errorCode: 0, name })
+  expect(response.brokers).toMatchObject([{ nodeId: response.controllerId, rack: null }])
 })
 
-describe('observed 8: settings', () => {
-  test('types and sources; synonyms only if asked; an unknown name is sensitive and null', async () => {
+describe('configs', () => {
+  test('have types and sources, synonyms on request, and a null sensitive value if unknown', async () => {
     const topic = await newTopic({ 'retention.ms': '5000' })
     const ask = async (includeSynonyms: boolean) => {
       const configurationKeys = ['cleanup.policy', 'retention.ms', 'no.such.name']
@@ -197,7 +199,7 @@ describe('observed 8: settings', () => {
     expect(synonyms?.[0]).toEqual({ name: 'retention.ms', value: '5000', source: 1 })
   })
 
-  test('another broker is 42; APPEND on a default begins with the default', async () => {
+  test('another broker id returns 42, and APPEND starts from the default', async () => {
     const foreign = [{ resourceType: 4, resourceName: '77', configurationKeys: null }]
     expect((await raw.request(describeConfigs, 4, { resources: foreign })).results[0]?.errorCode).toBe(42)
     const topic = await newTopic()
@@ -205,14 +207,14 @@ describe('observed 8: settings', () => {
     const resources = [{ resourceType: 2, resourceName: topic, configs }]
     const changed = await raw.request(incrementalAlterConfigs, 1, { resources, validateOnly: false })
     expect(changed.responses[0]).toMatchObject({ errorCode: 0, errorMessage: null })
-    const asked = [{ resourceType: 2, resourceName: topic, configurationKeys: ['cleanup.policy'] }]
-    const told = (await raw.request(describeConfigs, 4, { resources: asked })).results[0]?.configs[0]
-    expect(told?.value).toBe('delete,compact')
+    const requested = [{ resourceType: 2, resourceName: topic, configurationKeys: ['cleanup.policy'] }]
+    const reported = (await raw.request(describeConfigs, 4, { resources: requested })).results[0]?.configs[0]
+    expect(reported?.value).toBe('delete,compact')
   })
 })
 
-describe('observed 10: produce', () => {
-  test('an unknown producer may begin at 5; the same batch again answers its offset; a gap is 45', async () => {
+describe('Produce', () => {
+  test('an unknown producer may start at sequence 5, a duplicate returns its offset, and a gap returns 45', async () => {
     const topic = await newTopic()
     const { producerId } = await raw.request(initProducerId, 4, {
       transactionalId: null,
@@ -232,7 +234,7 @@ describe('observed 10: produce', () => {
     expect(valuesOf(await batchesOf(raw, topic)).length).toBe(4)
   })
 
-  test('empty records 87, acks 5 is 21, several batches at once are taken', async () => {
+  test('empty records return 87, acks=5 returns 21, and several batches are accepted', async () => {
     const topic = await newTopic()
     expect((await produceTo(raw, topic, Buffer.alloc(0))).errorCode).toBe(87)
     expect((await produceTo(raw, topic, batchOf(['x']), { acks: 5 })).errorCode).toBe(21)
@@ -242,11 +244,11 @@ describe('observed 10: produce', () => {
   })
 })
 
-describe('observed 11: fetch', () => {
-  test('an offset out of range answers 1 and -1 everywhere', async () => {
+describe('Fetch', () => {
+  test('an offset out of range returns error 1 and offsets of -1', async () => {
     const topic = await newTopic()
-    const answer = await fetchFrom(raw, topic, { offset: 5n })
-    expect(answer).toMatchObject({
+    const response = await fetchFrom(raw, topic, { offset: 5n })
+    expect(response).toMatchObject({
       errorCode: 1,
       highWatermark: -1n,
       lastStableOffset: -1n,
@@ -254,14 +256,14 @@ describe('observed 11: fetch', () => {
     })
   })
 
-  test('aborted transactions are null to who reads uncommitted, and a list to the other', async () => {
+  test('aborted transactions are null for read_uncommitted and a list for read_committed', async () => {
     const topic = await newTopic()
     await produceTo(raw, topic, batchOf(['x']))
     expect((await fetchFrom(raw, topic)).abortedTransactions).toBeNull()
     expect((await fetchFrom(raw, topic, { isolationLevel: 1 })).abortedTransactions).toEqual([])
   })
 
-  test('min_bytes: a fetch waits until there is enough, or until its time is up', async () => {
+  test('waits for min_bytes or until max_wait_ms', async () => {
     const topic = await newTopic()
     await produceTo(raw, topic, batchOf(['x'.repeat(100)]))
     const fresh = await RawConnection.open(broker.port)
@@ -269,14 +271,14 @@ describe('observed 11: fetch', () => {
     await produceTo(raw, topic, batchOf(['y'.repeat(100)]))
     await produceTo(raw, topic, batchOf(['z'.repeat(400)]))
     expect(valuesOf(batchesIn((await pending).records)).length).toBe(3)
-    const began = Date.now()
+    const startedMs = Date.now()
     const late = await fetchFrom(fresh, topic, { minBytes: 100_000, maxWaitMs: 150 })
-    expect(Date.now() - began).toBeGreaterThanOrEqual(149)
+    expect(Date.now() - startedMs).toBeGreaterThanOrEqual(149)
     expect(valuesOf(batchesIn(late.records)).length).toBe(3)
     fresh.close()
   })
 
-  test('a session tells only what is new, and ends when it is told to', async () => {
+  test('a session returns only changes, and closes on request', async () => {
     const topic = await newTopic({}, 2)
     const partitions = [0, 1].map((partition) => ({ partition, fetchOffset: 0n, partitionMaxBytes: 1_000 }))
     const base = { maxWaitMs: 0, minBytes: 0 }
@@ -297,15 +299,15 @@ describe('observed 11: fetch', () => {
   })
 })
 
-test('observed 11 and 24: ListOffsets and its special times', async () => {
+test('ListOffsets and its special timestamps', async () => {
   const topic = await newTopic()
   for (const [index, time] of [3_000, 9_000, 6_000].entries())
     await produceTo(raw, topic, batchOf([`${index}`], {}, 1_700_000_000_000 + time))
   const at = async (timestamp: bigint, version = 11) => {
     const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp }] }]
-    const answer = await raw.request(listOffsets, version, { replicaId: -1, topics })
-    const told = answer.topics[0]?.partitions[0]
-    return [told?.errorCode, told?.offset]
+    const response = await raw.request(listOffsets, version, { replicaId: -1, topics })
+    const reported = response.topics[0]?.partitions[0]
+    return [reported?.errorCode, reported?.offset]
   }
   expect(await at(-1n)).toEqual([0, 3n])
   expect(await at(-2n)).toEqual([0, 0n])
@@ -318,14 +320,14 @@ test('observed 11 and 24: ListOffsets and its special times', async () => {
   expect(await at(-99n)).toEqual([35, -1n])
 })
 
-test('observed 11 and 24: DeleteRecords', async () => {
+test('DeleteRecords', async () => {
   const topic = await newTopic()
   await produceTo(raw, topic, batchOf(['a', 'b', 'c']))
   const cut = async (offset: bigint, name = topic) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
-    const answer = await raw.request(deleteRecords, 2, { topics, timeoutMs: 1_000 })
-    const told = answer.topics[0]?.partitions[0]
-    return [told?.errorCode, told?.lowWatermark]
+    const response = await raw.request(deleteRecords, 2, { topics, timeoutMs: 1_000 })
+    const reported = response.topics[0]?.partitions[0]
+    return [reported?.errorCode, reported?.lowWatermark]
   }
   expect(await cut(2n)).toEqual([0, 2n])
   expect(await cut(1n)).toEqual([0, 2n])
@@ -335,7 +337,7 @@ test('observed 11 and 24: DeleteRecords', async () => {
   expect((await fetchFrom(raw, topic, { offset: 2n })).errorCode).toBe(1)
 })
 
-describe('observed 21 and 22: topics and the texts of refusals', () => {
+describe('topic errors', () => {
   const create = async (topic: Record<string, unknown>) => {
     const wanted = {
       name: unique('refused'),
@@ -345,11 +347,11 @@ describe('observed 21 and 22: topics and the texts of refusals', () => {
       configs: [],
       ...topic,
     }
-    const [told] = (await raw.request(createTopics, 7, { topics: [wanted] })).topics
-    return told
+    const [reported] = (await raw.request(createTopics, 7, { topics: [wanted] })).topics
+    return reported
   }
 
-  test('codes', async () => {
+  test('error codes', async () => {
     const name = await newTopic()
     expect((await create({ name }))?.errorCode).toBe(36)
     expect((await create({ replicationFactor: 99 }))?.errorCode).toBe(38)
@@ -362,7 +364,7 @@ describe('observed 21 and 22: topics and the texts of refusals', () => {
     expect(gone.responses.map(({ errorCode }) => errorCode).sort()).toEqual([100, 3])
   })
 
-  test('texts', async () => {
+  test('error messages', async () => {
     const unknown = await create({ configs: [{ name: 'x', value: '1' }] })
     expect(unknown).toMatchObject({ errorCode: 40, errorMessage: 'Unknown topic config name: x' })
     const bad = await create({ configs: [{ name: 'retention.ms', value: 'abc' }] })
@@ -378,45 +380,45 @@ describe('observed 21 and 22: topics and the texts of refusals', () => {
   })
 })
 
-describe('observed 25: a fetch at the end of the log', () => {
-  test.each([4, 11, 12])('version %i wakes at once on an append', async (version) => {
+describe('a fetch at the log end', () => {
+  test.each([4, 11, 12])('version %i completes immediately on an append', async (version) => {
     const topic = await newTopic()
     const fresh = await RawConnection.open(broker.port)
     const pending = fetchFrom(fresh, topic, { version, maxWaitMs: 9_000 })
-    const began = Date.now()
+    const startedMs = Date.now()
     await produceTo(raw, topic, batchOf(['woken']))
     expect(valuesOf(batchesIn((await pending).records))).toEqual(['woken'])
-    expect(Date.now() - began).toBeLessThan(1_000)
+    expect(Date.now() - startedMs).toBeLessThan(1_000)
     fresh.close()
   })
 
-  test('it wakes however the append and its coming meet', async () => {
+  test('completes however it races with the append', async () => {
     const topic = await newTopic()
     const fresh = await RawConnection.open(broker.port)
     const slow: number[] = []
     for (let round = 0; round < 60; round++) {
-      const began = Date.now()
+      const startedMs = Date.now()
       const produced = produceTo(raw, topic, batchOf([`${round}`]))
       const fetched = await fetchFrom(fresh, topic, { offset: BigInt(round), maxWaitMs: 1_500 })
       expect(valuesOf(batchesIn(fetched.records))).toEqual([`${round}`])
-      if (Date.now() - began > 1_000) slow.push(round)
+      if (Date.now() - startedMs > 1_000) slow.push(round)
       await produced
     }
     expect(slow).toEqual([])
     fresh.close()
   })
 
-  test('the deletion of its topic wakes it too', async () => {
+  test('completes when its topic is deleted', async () => {
     const topic = await newTopic()
     const fresh = await RawConnection.open(broker.port)
     const pending = fresh.request(fetch, 11, fetchBody(topic, { maxWaitMs: 9_000 }))
     await raw.request(deleteTopics, 5, { topicNames: [topic], timeoutMs: 1_000 })
-    const told = (await pending).responses[0]?.partitions[0]?.errorCode
-    expect([3, 6]).toContain(told)
+    const reported = (await pending).responses[0]?.partitions[0]?.errorCode
+    expect([3, 6]).toContain(reported)
     fresh.close()
   })
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })

@@ -1,6 +1,6 @@
 /**
- * @platformatic/kafka against a running broker: the client that speaks the newest, flexible versions where kafkajs
- * speaks the oldest ones. Produce with its codecs, streams in groups, administration.
+ * @platformatic/kafka against a broker process. It uses the newest, flexible versions, whereas kafkajs uses
+ * old ones.
  */
 import {
   Admin,
@@ -127,7 +127,7 @@ test('acks 0 and 1, and an idempotent producer', async () => {
   expect((await readTopic(topic, 3)).map(({ value }) => value)).toEqual(['none', 'leader', 'once'])
 })
 
-test('a topic is made on its first message', async () => {
+test('the first message auto-creates a topic', async () => {
   const topic = unique('modern-auto')
   const produced = await producer.send({ autocreateTopics: true, messages: [{ topic, value: 'first' }] })
   expect(produced.offsets).toEqual([{ topic, partition: 0, offset: 0n }])
@@ -165,7 +165,7 @@ test('two members share the partitions of a topic, and one takes over all when t
   await second.close(true)
 })
 
-test('committed offsets: the group goes on where it was, and the administrator sees it', async () => {
+test('a group resumes at its committed offsets, which the admin client can read', async () => {
   const topic = await newTopic()
   const groupId = unique('modern-commits')
   await producer.send({ messages: ['0', '1', '2', '3'].map((value) => ({ topic, value })) })
@@ -189,7 +189,7 @@ test('committed offsets: the group goes on where it was, and the administrator s
   expect(rest.all.map(({ value }) => value)).toEqual(['3'])
 })
 
-test('observed 7: topics are made with counts and settings, listed, grown and deleted', async () => {
+test('topics are created with counts and configs, listed, grown and deleted', async () => {
   const topic = unique('modern-made')
   const [made] = await admin.createTopics({
     topics: [topic],
@@ -208,7 +208,7 @@ test('observed 7: topics are made with counts and settings, listed, grown and de
   await expect(admin.deleteTopics({ topics: [topic] })).rejects.toThrow()
 })
 
-test('settings are described and changed', async () => {
+test('configs are described and altered', async () => {
   const topic = await newTopic()
   const resource = { resourceType: 2, resourceName: topic } as const
   await admin.incrementalAlterConfigs({
@@ -222,7 +222,7 @@ test('settings are described and changed', async () => {
 
 test('offsets are listed and records deleted', async () => {
   const topic = await newTopic()
-  // Only what the high watermark has passed can be deleted, and this client asks for acks 1 by default.
+  // Only records below the high watermark can be deleted, and this client defaults to acks=1.
   await producer.send({ acks: -1, messages: ['a', 'b', 'c'].map((value) => ({ topic, value })) })
   const deleted = await admin.deleteRecords({
     topics: [{ name: topic, partitions: [{ partition: 0, offset: 2n }] }],
@@ -258,7 +258,7 @@ test('groups are listed, described and deleted', async () => {
   expect((await admin.listGroups()).has(groupId)).toBe(false)
 })
 
-test('no request failed by a bug', () => {
+test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('Request failed with an internal error')
 })
 

@@ -1,17 +1,17 @@
 /**
- * A bare connection for tests: any frame out, any frame in, versions exactly as told.
+ * A raw connection that sends any frame at an exact version.
  *
- * Unlike the product's own client it agrees on nothing, retries nothing and hides nothing: a test sees every
- * answer, their order, and when the broker hangs up.
+ * Unlike Sluice's client, it does not negotiate or retry, so a test sees every response, their order and
+ * every disconnect.
  */
 import { connect, type Socket } from 'node:net'
 import { decodeResponse, encodeRequest } from '../../src/protocol/header.ts'
 import type { Fields, StructInput, StructValue } from '../../src/protocol/schema/field.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
 
-export class HungUp extends Error {
+export class ConnectionClosed extends Error {
   constructor() {
-    super('the broker closed the connection')
+    super('The broker closed the connection')
     this.name = 'HungUp'
   }
 }
@@ -27,7 +27,7 @@ export class RawConnection {
   readonly #socket: Socket
   readonly #frames: Buffer[] = []
   readonly #readers: Reader[] = []
-  /** Resolves when the broker, or this side, has closed. */
+  /** Resolves when either side closes the connection. */
   readonly closed: Promise<void>
   #received: Buffer = Buffer.alloc(0)
   #isClosed = false
@@ -40,7 +40,7 @@ export class RawConnection {
     this.closed = new Promise((resolve) => {
       socket.once('close', () => {
         this.#isClosed = true
-        for (const reader of this.#readers.splice(0)) reader.failed(new HungUp())
+        for (const reader of this.#readers.splice(0)) reader.failed(new ConnectionClosed())
         resolve()
       })
     })
@@ -61,39 +61,38 @@ export class RawConnection {
     return this.#isClosed
   }
 
-  /** Bytes as they are. */
   write(bytes: Buffer): void {
     this.#socket.write(bytes)
   }
 
-  /** Sends a request and waits for nothing; the answer is its correlation id. */
+  /** Sends a request without waiting, and returns its correlation id. */
   post<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, body: StructInput<Q>): number {
     const correlationId = this.#nextCorrelationId++
     this.write(Buffer.concat(encodeRequest(api, version, correlationId, CLIENT_ID, body)))
     return correlationId
   }
 
-  /** The next frame, without its size; rejects with `HungUp` when there will be none. */
+  /** Returns the next frame without its size prefix. Rejects with `ConnectionClosed` if none will arrive. */
   frame(): Promise<Buffer> {
     const frame = this.#frames.shift()
     if (frame !== undefined) return Promise.resolve(frame)
-    if (this.#isClosed) return Promise.reject(new HungUp())
+    if (this.#isClosed) return Promise.reject(new ConnectionClosed())
     return new Promise((taken, failed) => this.#readers.push({ taken, failed }))
   }
 
-  /** The next answer, which must be that to a request of this API, version and correlation id, and whole. */
-  async answer<Q extends Fields, R extends Fields>(
+  /** Reads the next response, and checks its correlation id and that it decodes completely. */
+  async response<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     version: number,
     correlationId: number,
   ): Promise<StructValue<R>> {
     const frame = await this.frame()
     const decoded = decodeResponse(api, version, frame)
-    if (!decoded.ok) throw new Error(`${api.name} ${version} cannot be read: ${decoded.error.message}`)
+    if (!decoded.ok) throw new Error(`Cannot decode ${api.name} ${version}: ${decoded.error.message}`)
     if (decoded.position !== frame.length)
-      throw new Error(`${api.name} ${version}: ${frame.length - decoded.position} bytes too many`)
+      throw new Error(`${api.name} ${version}: ${frame.length - decoded.position} trailing bytes`)
     if (decoded.value.correlationId !== correlationId)
-      throw new Error(`answer ${decoded.value.correlationId} where ${correlationId} was due`)
+      throw new Error(`Expected correlation id ${correlationId}, but received ${decoded.value.correlationId}`)
     return decoded.value.body
   }
 
@@ -102,7 +101,7 @@ export class RawConnection {
     version: number,
     body: StructInput<Q>,
   ): Promise<StructValue<R>> {
-    return this.answer(api, version, this.post(api, version, body))
+    return this.response(api, version, this.post(api, version, body))
   }
 
   close(): void {

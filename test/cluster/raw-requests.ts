@@ -1,4 +1,4 @@
-/** Everyday requests on a bare connection, for tests that look at batches and answers themselves. */
+/** Common requests on a raw connection, for tests that inspect batches and responses. */
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
@@ -11,14 +11,14 @@ const BATCH_BYTES_MAX = 64 * 1024 * 1024
 
 export type Batch = Extract<ReadBatch, { readonly magic: 2 }>
 
-/** Creates a topic and answers its id; a refusal is an error of the test. */
+/** Creates a topic and returns its id. Throws on an error. */
 export async function createTopic(
   connection: RawConnection,
   name: string,
   numPartitions = 1,
   configs: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const answer = await connection.request(createTopics, 7, {
+  const response = await connection.request(createTopics, 7, {
     topics: [
       {
         name,
@@ -30,13 +30,12 @@ export async function createTopic(
     ],
     timeoutMs: TIMEOUT_MS,
   })
-  const [topic] = answer.topics
+  const [topic] = response.topics
   if (topic === undefined || topic.errorCode !== 0)
     throw new Error(`${name}: error ${topic?.errorCode} ${topic?.errorMessage}`)
   return topic.topicId
 }
 
-/** One batch of records with these values. */
 export function batchOf(
   values: readonly string[],
   options: Parameters<typeof buildBatch>[1] = {},
@@ -46,20 +45,20 @@ export function batchOf(
   return buildBatch(records, options)
 }
 
-/** Produces to one partition; the answer is that partition's. */
+/** Produces to one partition and returns that partition's response. */
 export async function produceTo(
   connection: RawConnection,
   topic: string,
   records: Buffer | null,
   options: { readonly partition?: number; readonly acks?: number; readonly version?: number } = {},
 ) {
-  const answer = await connection.request(produce, options.version ?? 8, {
+  const response = await connection.request(produce, options.version ?? 8, {
     acks: options.acks ?? -1,
     timeoutMs: TIMEOUT_MS,
     topicData: [{ name: topic, partitionData: [{ index: options.partition ?? 0, records }] }],
   })
-  const partition = answer.responses[0]?.partitionResponses[0]
-  if (partition === undefined) throw new Error('a produce answer without a partition')
+  const partition = response.responses[0]?.partitionResponses[0]
+  if (partition === undefined) throw new Error('The Produce response has no partition')
   return partition
 }
 
@@ -74,7 +73,7 @@ export interface FetchOptions {
   readonly isolationLevel?: number
 }
 
-/** The body of a fetch of one partition, without a session. */
+/** A sessionless Fetch request for one partition. */
 export function fetchBody(topic: string, options: FetchOptions = {}) {
   return {
     maxWaitMs: options.maxWaitMs ?? 0,
@@ -96,30 +95,30 @@ export function fetchBody(topic: string, options: FetchOptions = {}) {
   }
 }
 
-/** Fetches one partition; the answer is that partition's. */
+/** Fetches one partition and returns that partition's response. */
 export async function fetchFrom(connection: RawConnection, topic: string, options: FetchOptions = {}) {
-  const answer = await connection.request(fetch, options.version ?? 11, fetchBody(topic, options))
-  const partition = answer.responses[0]?.partitions[0]
-  if (partition === undefined) throw new Error('a fetch answer without a partition')
+  const response = await connection.request(fetch, options.version ?? 11, fetchBody(topic, options))
+  const partition = response.responses[0]?.partitions[0]
+  if (partition === undefined) throw new Error('The Fetch response has no partition')
   return partition
 }
 
-/** The batches of a record set, every one of magic 2 and whole. */
+/** Decodes a record set. Throws unless every batch is complete, valid and has magic 2. */
 export function batchesIn(records: Buffer | null): Batch[] {
   const set = readRecordSet(records ?? Buffer.alloc(0), BATCH_BYTES_MAX)
   if (!set.ok) throw new Error(set.error.message)
-  if (set.value.trailingBytes !== 0) throw new Error(`${set.value.trailingBytes} bytes of a cut batch`)
+  if (set.value.trailingBytes !== 0) throw new Error(`${set.value.trailingBytes} bytes of a partial batch`)
   return set.value.batches.map((batch) => {
-    if (batch.magic !== 2) throw new Error(`a batch of magic ${batch.magic}`)
-    if (batch.records === null) throw new Error('a batch with a wrong checksum')
+    if (batch.magic !== 2) throw new Error(`Unexpected magic ${batch.magic}`)
+    if (batch.records === null) throw new Error('Invalid batch checksum')
     return batch
   })
 }
 
-/** All batches of a partition from its first record on. */
+/** Fetches all batches of a partition. */
 export async function batchesOf(connection: RawConnection, topic: string, partition = 0): Promise<Batch[]> {
-  const answer = await fetchFrom(connection, topic, { partition })
-  return batchesIn(answer.records)
+  const response = await fetchFrom(connection, topic, { partition })
+  return batchesIn(response.records)
 }
 
 export function valuesOf(batches: readonly Batch[]): string[] {

@@ -1,4 +1,4 @@
-/** A node that waits for its cluster is told to stop: no failure, and no second signal is needed. */
+/** One signal gracefully stops a node that is still waiting for its quorum. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,7 +15,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-it('ends in order', async () => {
+it('shuts down gracefully', async () => {
   const ports = await Promise.all([freePort(), freePort(), freePort()])
   const quorum = ports.map((port, index) => `${index + 1}@127.0.0.1:${port}`).join(',')
   const options = ['--node-id', '1', '--quorum', quorum, '--listen', '127.0.0.1:0', '--data-dir', directory]
@@ -23,16 +23,16 @@ it('ends in order', async () => {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   child = started
-  let told = ''
+  let reported = ''
   const looksForOthers = new Promise<void>((resolve) => {
     started.stderr.on('data', (chunk: Buffer) => {
-      told += chunk.toString()
-      if (told.includes('no stream to a node of the quorum')) resolve()
+      reported += chunk.toString()
+      if (reported.includes('no stream to a node of the quorum')) resolve()
     })
   })
   const ended = new Promise<number | null>((resolve) => started.once('close', resolve))
   await Promise.race([looksForOthers, ended])
   started.kill('SIGTERM')
   expect(await ended).toBe(0)
-  expect(told).not.toContain('sluice:')
+  expect(reported).not.toContain('sluice:')
 }, 30_000)

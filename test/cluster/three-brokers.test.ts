@@ -1,4 +1,4 @@
-/** Three real broker processes as one cluster: stock kafkajs apps go on when any of them dies. */
+/** A cluster of three broker processes. Stock kafkajs applications keep working when any node dies. */
 
 import { once } from 'node:events'
 import { renameSync, rmSync } from 'node:fs'
@@ -23,18 +23,18 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-/** Asks one node. */
-async function ask<T>(node: number, question: (connection: RawConnection) => Promise<T>): Promise<T> {
+/** Runs requests on a new connection to one node. */
+async function withConnection<T>(node: number, use: (connection: RawConnection) => Promise<T>): Promise<T> {
   const connection = await RawConnection.open(cluster.portOf(node))
   try {
-    return await question(connection)
+    return await use(connection)
   } finally {
     connection.close()
   }
 }
 
 function createTopic(node: number, name: string, replicas: readonly (readonly number[])[]) {
-  return ask(node, (connection) =>
+  return withConnection(node, (connection) =>
     connection.request(createTopics, 7, {
       topics: [
         {
@@ -51,16 +51,18 @@ function createTopic(node: number, name: string, replicas: readonly (readonly nu
 }
 
 async function partitionsOf(node: number, name: string) {
-  const answer = await ask(node, (connection) => connection.request(metadata, 12, { topics: [{ name }] }))
-  return answer.topics[0]?.partitions ?? []
+  const response = await withConnection(node, (connection) =>
+    connection.request(metadata, 12, { topics: [{ name }] }),
+  )
+  return response.topics[0]?.partitions ?? []
 }
 
 describe('three brokers', () => {
-  test('observed 6: what is made through one node is found on the next request to any other', async () => {
+  test('make a change through one node visible to the next request on any other', async () => {
     for (const [index, node] of [1, 2, 3].entries()) {
       const name = `made-on-${node}`
-      const answer = await createTopic(node, name, [[1, 2, 3]])
-      expect(answer.topics[0]?.errorCode).toBe(0)
+      const response = await createTopic(node, name, [[1, 2, 3]])
+      expect(response.topics[0]?.errorCode).toBe(0)
       for (const other of [1, 2, 3]) {
         const [partition] = await partitionsOf(other, name)
         expect([index, other, partition?.errorCode, partition?.leaderId]).toEqual([index, other, 0, 1])
@@ -68,11 +70,13 @@ describe('three brokers', () => {
     }
   })
 
-  test('tell of their quorum, with the disks of its voters', async () => {
+  test("describe their quorum, including the voters' directory ids", async () => {
     const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
     const row = await until('every voter has a directory', 20_000, async () => {
-      const answer = await ask(2, (connection) => connection.request(describeQuorum, 2, { topics }))
-      const found = answer.topics[0]?.partitions[0]
+      const response = await withConnection(2, (connection) =>
+        connection.request(describeQuorum, 2, { topics }),
+      )
+      const found = response.topics[0]?.partitions[0]
       const known = found?.currentVoters.every(
         ({ replicaDirectoryId }) => replicaDirectoryId !== 'AAAAAAAAAAAAAAAAAAAAAA',
       )
@@ -82,7 +86,7 @@ describe('three brokers', () => {
     expect([1, 2, 3]).toContain(row?.leaderId)
   })
 
-  test('lose nothing that a kafkajs producer was told is written, whoever dies, and keep its consumers', async () => {
+  test('keep all acknowledged kafkajs records and their consumers, whichever node dies', async () => {
     await createTopic(1, 'orders', [
       [1, 2, 3],
       [2, 3, 1],
@@ -126,7 +130,7 @@ describe('three brokers', () => {
           : null
       })
     }
-    await until('everything is read', 60_000, async () =>
+    await until('all records are consumed', 60_000, async () =>
       sent.every((value) => seen.has(value)) ? true : null,
     )
     await producer.disconnect()
@@ -136,12 +140,14 @@ describe('three brokers', () => {
     await reader.connect()
     await reader.subscribe({ topic: 'orders', fromBeginning: true })
     await reader.run({ eachMessage: async ({ message }) => void all.push(message.value?.toString() ?? '') })
-    await until('everything is read once more', 60_000, async () => (all.length >= sent.length ? true : null))
+    await until('all records are consumed again', 60_000, async () =>
+      all.length >= sent.length ? true : null,
+    )
     await reader.disconnect()
     expect([...all].sort()).toEqual([...sent].sort())
   }, 240_000)
 
-  test('survive the loss of one disk after the other', async () => {
+  test('survive losing their disks one after another', async () => {
     await createTopic(1, 'kept', [[1, 2, 3]])
     const kafka = kafkaOf(cluster)
     const producer = kafka.producer()
@@ -151,12 +157,15 @@ describe('three brokers', () => {
       await cluster.kill(node)
       rmSync(cluster.dataDirectory(node), { recursive: true, force: true })
       await cluster.startNode(node)
-      // Each new disk votes before the next one is lost: no majority of the old ones is left at the end.
-      await until(`node ${node} votes with its new disk, and has everything`, 30_000, async () => {
+      // Each replaced disk becomes a voter before the next is lost. In the end no majority of the original
+      // disks remains.
+      await until(`node ${node} is a voter with its new disk and has caught up`, 30_000, async () => {
         const [partition] = await partitionsOf(node, 'kept')
         const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-        const answer = await ask(node, (connection) => connection.request(describeQuorum, 2, { topics }))
-        const row = answer.topics[0]?.partitions[0]
+        const response = await withConnection(node, (connection) =>
+          connection.request(describeQuorum, 2, { topics }),
+        )
+        const row = response.topics[0]?.partitions[0]
         const votes = row?.currentVoters.some(
           ({ replicaId, logEndOffset }) => replicaId === node && logEndOffset >= (row?.highWatermark ?? 0n),
         )
@@ -168,30 +177,30 @@ describe('three brokers', () => {
     expect(values.sort()).toEqual(['before-1', 'before-2', 'before-3'])
   }, 120_000)
 
-  test('move a partition to another node and let the old one go', async () => {
+  test('reassign a partition to another node and remove the old replica', async () => {
     await createTopic(3, 'moving', [[1, 2]])
-    const move = await ask(2, (connection) =>
+    const move = await withConnection(2, (connection) =>
       connection.request(alterPartitionReassignments, 0, {
         timeoutMs: 10_000,
         topics: [{ name: 'moving', partitions: [{ partitionIndex: 0, replicas: [3, 2] }] }],
       }),
     )
     expect(move.responses[0]?.partitions[0]?.errorCode).toBe(0)
-    await until('the partition has moved', 20_000, async () => {
+    await until('the reassignment is complete', 20_000, async () => {
       const [partition] = await partitionsOf(1, 'moving')
       return partition?.replicaNodes.join() === '3,2' && partition.isrNodes.length === 2 ? true : null
     })
   })
 })
 
-test('a broker that is killed is replaced in a moment, and comes back', async () => {
+test('a killed broker fails over quickly and rejoins', async () => {
   const rounds = await measureFailover('kill', 3, () => {})
   expect(rounds).toHaveLength(3)
-  // How long the gaps are is the fault script's to print; here each of them has ended.
+  // The fault script reports the exact gaps. This only checks that each one ends.
   for (const round of rounds) expect(round.gaps.get('raw')?.ledMs).toBeLessThan(2_000)
 }, 120_000)
 
-test('a broker whose metadata log is lost halts, and says why', async () => {
+test('a broker that loses its metadata log halts and logs the reason', async () => {
   const own = await BrokerCluster.start()
   try {
     const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
@@ -204,7 +213,7 @@ test('a broker whose metadata log is lost halts, and says why', async () => {
     renameSync(folder, `${folder}.lost`)
     const broker = own.node(struck)
     const ended = once(broker.process, 'exit')
-    // Its vote is needed now, and cannot be written down.
+    // The election needs its vote, which it cannot persist.
     await own.kill(controller)
     expect(await ended).toEqual([1, null])
     expect(broker.errors()).toContain('Halting: this node can no longer take part in the quorum')

@@ -1,7 +1,6 @@
 /**
- * One everyday request for each API, spelt for each of its versions, about a topic and a group that exist.
- *
- * It decides nothing about answers. What a version lacks is left out, as a client of that time would.
+ * One typical request per API and version, for an existing topic and group. Fields that a version lacks are
+ * omitted.
  */
 import { encodeToBuffer } from '../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../src/protocol/consumer-protocol.ts'
@@ -48,7 +47,7 @@ import type { Fields, StructInput } from '../../src/protocol/schema/field.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'
 
-/** What the requests speak of; all of it exists. */
+/** The existing resources that the requests refer to. */
 export interface Subject {
   readonly topic: string
   readonly topicId: string
@@ -57,11 +56,11 @@ export interface Subject {
 
 export interface TypicalRequest {
   readonly api: Api
-  /** The body for a version; `unique` is a word that no other request has. */
+  /** Builds the body for a version. `unique` differs for every request. */
   readonly body: (version: number, subject: Subject, unique: string) => Record<string, unknown>
 }
 
-/** Keeps the body's type while it is written, and forgets it for the list. */
+/** Type-checks the body, then erases its type so that all requests fit in one list. */
 function typical<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   body: (version: number, subject: Subject, unique: string) => StructInput<Q>,
@@ -151,8 +150,8 @@ const groupRequests: readonly TypicalRequest[] = [
   })),
   typical(offsetFetch, (version, { group, topic, topicId }) => {
     if (version < 8) return { groupId: group, topics: [{ name: topic, partitionIndexes: [0] }] }
-    const asked = { ...(version >= 10 ? { topicId } : { name: topic }), partitionIndexes: [0] }
-    return { groups: [{ groupId: group, topics: [asked] }] }
+    const requested = { ...(version >= 10 ? { topicId } : { name: topic }), partitionIndexes: [0] }
+    return { groups: [{ groupId: group, topics: [requested] }] }
   }),
   typical(describeGroups, (version, { group }) => ({
     groups: [group],

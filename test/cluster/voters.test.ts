@@ -1,4 +1,4 @@
-/** Voters of the quorum come and go while it runs. */
+/** Adding and removing voters in a running quorum. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addRaftVoter } from '../../src/protocol/messages/add-raft-voter.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
@@ -26,14 +26,14 @@ afterAll(async () => {
 
 async function quorum() {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await connection.request(describeQuorum, 2, { topics })
-  const row = answer.topics[0]?.partitions[0]
-  if (row === undefined) throw new Error('an answer without the quorum')
+  const response = await connection.request(describeQuorum, 2, { topics })
+  const row = response.topics[0]?.partitions[0]
+  if (row === undefined) throw new Error('The response has no quorum')
   return row
 }
 
-test('a node becomes a voter only where it answers', async () => {
-  const observer = await until('the node follows the quorum', 20_000, async () => {
+test('a node becomes a voter only at a reachable address', async () => {
+  const observer = await until('the node is an observer', 20_000, async () => {
     const { observers } = await quorum()
     return observers.find(({ replicaId }) => replicaId === second) ?? null
   })

@@ -97,7 +97,7 @@ class History {
     if (topic === undefined || partition === undefined) throw new Error('no partition')
     const { leaderEpoch, partitionEpoch, leader } = partition
     const newIsrWithEpochs = isr.map((brokerId) => ({ brokerId, brokerEpoch: this.#epoch(brokerId) }))
-    const asked = {
+    const requested = {
       partitionIndex: 0,
       leaderEpoch,
       newIsr: [],
@@ -105,7 +105,7 @@ class History {
       leaderRecoveryState: 0,
       partitionEpoch,
     }
-    const topics = [{ topicId: topic.id, partitions: [asked] }]
+    const topics = [{ topicId: topic.id, partitions: [requested] }]
     const request = { brokerId: leader, brokerEpoch: this.#epoch(leader), topics }
     this.image = applied(
       this.image,
@@ -117,8 +117,8 @@ class History {
   set(resourceType: number, resourceName: string, name: string, value: string): string {
     const configs = [{ name, configOperation: 0, value }]
     const request = { resources: [{ resourceType, resourceName, configs }], validateOnly: false }
-    const asked = { ...node, nodeId: Number(resourceName) || 1 }
-    const { records, reply } = decideIncrementalAlterConfigs(this.image, request, asked)
+    const requested = { ...node, nodeId: Number(resourceName) || 1 }
+    const { records, reply } = decideIncrementalAlterConfigs(this.image, request, requested)
     expect(reply.responses[0]?.errorMessage).toBeNull()
     this.image = applied(this.image, records)
     return this.state

@@ -206,8 +206,10 @@ describe('reassignments', () => {
 
   it('wait for all target replicas if the replication factor decreases', () => {
     const shrinking = partition({ replicas: [2, 3, 1], isr: [1, 2], leader: 1, removingReplicas: [1] })
-    const asked = { replicas: [2, 3, 1], removingReplicas: [1] }
-    expect(changes(partition({ isr: [1, 2] }), asked, facts([1, 2]))).toMatchObject({ removingReplicas: [1] })
+    const requested = { replicas: [2, 3, 1], removingReplicas: [1] }
+    expect(changes(partition({ isr: [1, 2] }), requested, facts([1, 2]))).toMatchObject({
+      removingReplicas: [1],
+    })
     expect(changes(shrinking, { isr: [2] }, facts([2]))).toEqual({ isr: [2], leader: 2 })
     expect(changes(shrinking, { isr: [1, 2, 3] }, facts([1, 2, 3]))).toMatchObject({
       replicas: [2, 3],

@@ -108,9 +108,9 @@ describe('BrokerHeartbeat', () => {
   it('moves leaderships in a controlled shutdown, then permits the broker to stop', () => {
     const pair = withTopic(cluster(null, null), 't', { assignments: [[1, 2]] })
     const image = withTopic(pair, 'alone', { assignments: [[1]] })
-    const asked = decideBrokerHeartbeat(image, heartbeat(1, 1n, { shutDown: true }), node)
-    expect(asked.reply).toMatchObject({ shouldShutDown: false, isFenced: false })
-    const moving = applied(image, asked.records)
+    const requested = decideBrokerHeartbeat(image, heartbeat(1, 1n, { shutDown: true }), node)
+    expect(requested.reply).toMatchObject({ shouldShutDown: false, isFenced: false })
+    const moving = applied(image, requested.records)
     expect([...leaders(moving, 't'), ...leaders(moving, 'alone')]).toEqual(['2@1 [2]', '1@0 [1]'])
     const done = decideBrokerHeartbeat(moving, heartbeat(1, 1n, { shutDown: true }), node)
     expect(done.reply).toMatchObject({ shouldShutDown: true, isFenced: true })
@@ -121,9 +121,9 @@ describe('BrokerHeartbeat', () => {
 
   it('lets the only broker stop at once', () => {
     const image = withTopic(cluster(null), 't')
-    const asked = decideBrokerHeartbeat(image, heartbeat(1, 1n, { shutDown: true }), node)
-    expect(asked.reply.shouldShutDown).toBe(true)
-    expect(leaders(applied(image, asked.records), 't')).toEqual(['-1@1 []'])
+    const requested = decideBrokerHeartbeat(image, heartbeat(1, 1n, { shutDown: true }), node)
+    expect(requested.reply.shouldShutDown).toBe(true)
+    expect(leaders(applied(image, requested.records), 't')).toEqual(['-1@1 []'])
   })
 
   it('places no replicas on a fully cordoned broker, and deletes the cordon on unregistration', () => {
@@ -155,9 +155,9 @@ describe('BrokerHeartbeat', () => {
   })
 
   it('fences on request', () => {
-    const asked = decideBrokerHeartbeat(cluster(null), heartbeat(1, 1n, { fence: true }), node)
-    expect(asked.reply.isFenced).toBe(true)
-    expect(applied(cluster(null), asked.records).brokers.get(1)?.fenced).toBe(true)
+    const requested = decideBrokerHeartbeat(cluster(null), heartbeat(1, 1n, { fence: true }), node)
+    expect(requested.reply.isFenced).toBe(true)
+    expect(applied(cluster(null), requested.records).brokers.get(1)?.fenced).toBe(true)
   })
 })
 

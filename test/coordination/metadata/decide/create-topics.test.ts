@@ -6,7 +6,7 @@ import { applied, cluster, creation, requestedTopic, uuid, withTopic } from '../
 
 type Options = Parameters<typeof requestedTopic>[1]
 
-function refusal(name: string, options: Options = {}) {
+function rejection(name: string, options: Options = {}) {
   const image = withTopic(withTopic(cluster(null), 'plain'), 'a.b')
   const { reply, records } = creation(image, [requestedTopic(name, options)])
   expect(records).toEqual([])
@@ -39,7 +39,7 @@ describe('CreateTopics', () => {
     ['a_b', 17, "Topic 'a_b' collides with existing topic: a.b"],
     ['__cluster_metadata', 42, 'Creation of internal topic __cluster_metadata is prohibited.'],
   ])('rejects the name %s as Kafka does', (name, code, text) => {
-    expect(refusal(name)).toEqual([code, text])
+    expect(rejection(name)).toEqual([code, text])
   })
 
   it.each<[string, Options, number, string]>([
@@ -118,7 +118,7 @@ describe('CreateTopics', () => {
       'A manual partition assignment was specified, but numPartitions was not set to -1.',
     ],
   ])('rejects %s as Kafka does', (_, options, code, text) => {
-    expect(refusal('t', options)).toEqual([code, text])
+    expect(rejection('t', options)).toEqual([code, text])
   })
 
   it('requires manual assignments to be unique and numbered from 0', () => {

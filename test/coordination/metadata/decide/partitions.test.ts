@@ -28,25 +28,25 @@ interface Asked {
   index?: number
 }
 
-function alter(image: MetadataImage, asked: Asked) {
-  const leader = asked.leader ?? 1
-  const isr = asked.isr ?? [[1, 1n] as const, [2, 2n] as const]
+function alter(image: MetadataImage, requested: Asked) {
+  const leader = requested.leader ?? 1
+  const isr = requested.isr ?? [[1, 1n] as const, [2, 2n] as const]
   return decideAlterPartition(
     image,
     {
       brokerId: leader,
-      brokerEpoch: asked.brokerEpoch ?? BigInt(leader),
+      brokerEpoch: requested.brokerEpoch ?? BigInt(leader),
       topics: [
         {
-          topicId: asked.topicId ?? topicByName(image, 't')?.id ?? '',
+          topicId: requested.topicId ?? topicByName(image, 't')?.id ?? '',
           partitions: [
             {
-              partitionIndex: asked.index ?? 0,
-              leaderEpoch: asked.leaderEpoch ?? 0,
+              partitionIndex: requested.index ?? 0,
+              leaderEpoch: requested.leaderEpoch ?? 0,
               newIsr: [],
               newIsrWithEpochs: isr.map(([brokerId, brokerEpoch]) => ({ brokerId, brokerEpoch })),
-              leaderRecoveryState: asked.recovery ?? 0,
-              partitionEpoch: asked.partitionEpoch ?? 0,
+              leaderRecoveryState: requested.recovery ?? 0,
+              partitionEpoch: requested.partitionEpoch ?? 0,
             },
           ],
         },
@@ -56,8 +56,8 @@ function alter(image: MetadataImage, asked: Asked) {
   )
 }
 
-function codeOf(image: MetadataImage, asked: Asked): number | undefined {
-  const { reply, records } = alter(image, asked)
+function codeOf(image: MetadataImage, requested: Asked): number | undefined {
+  const { reply, records } = alter(image, requested)
   if (reply.errorCode !== 0) return reply.errorCode
   expect(records).toEqual([])
   return reply.topics[0]?.partitions[0]?.errorCode
@@ -126,8 +126,8 @@ describe('AlterPartition', () => {
       },
       107,
     ],
-  ])('rejects %s', (_, image, asked, code) => {
-    expect(codeOf(image, asked)).toBe(code)
+  ])('rejects %s', (_, image, requested, code) => {
+    expect(codeOf(image, requested)).toBe(code)
   })
 
   it('permanently rejects a request with a fenced replica, but accepts a new one after unfencing', () => {
@@ -138,9 +138,9 @@ describe('AlterPartition', () => {
     ] as const
     const { reply, records } = alter(fenced, { partitionEpoch: 1, isr })
     expect(reply.topics[0]?.partitions[0]?.errorCode).toBe(107)
-    const refused = applied(fenced, records)
-    expect(only(refused)).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0 })
-    const back = applied(refused, decideBrokerHeartbeat(refused, heartbeat(3, 3n), node).records)
+    const rejected = applied(fenced, records)
+    expect(only(rejected)).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0 })
+    const back = applied(rejected, decideBrokerHeartbeat(rejected, heartbeat(3, 3n), node).records)
     // The leader has stopped waiting for broker 3 by now.
     expect(codeOf(back, { partitionEpoch: 1, isr })).toBe(95)
     const { partitionEpoch } = only(back)
@@ -369,13 +369,13 @@ describe('AlterPartitionReassignments', () => {
 })
 
 describe('ElectLeaders', () => {
-  const elect = (image: MetadataImage, electionType: number, asked: readonly number[] | null = [0]) =>
+  const elect = (image: MetadataImage, electionType: number, requested: readonly number[] | null = [0]) =>
     decideElectLeaders(
       image,
       {
         electionType,
         timeoutMs: 1000,
-        topicPartitions: asked === null ? null : [{ topic: 't', partitions: asked }],
+        topicPartitions: requested === null ? null : [{ topic: 't', partitions: requested }],
       },
       node,
     )

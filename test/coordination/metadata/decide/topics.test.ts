@@ -142,9 +142,9 @@ describe('CreatePartitions', () => {
 
   it('uses the target replication factor of partition 0 during a reassignment', () => {
     const topics = [{ name: 'plain', partitions: [{ partitionIndex: 0, replicas: [1, 3] }] }]
-    const asked = { timeoutMs: 1000, allowReplicationFactorChange: true, topics }
+    const requested = { timeoutMs: 1000, allowReplicationFactorChange: true, topics }
     const still = withTopic(cluster(null, null, null), 'plain', { assignments: [[1, 2]] })
-    const moving = applied(still, decideAlterPartitionReassignments(still, asked, node).records)
+    const moving = applied(still, decideAlterPartitionReassignments(still, requested, node).records)
     expect(topicByName(moving, 'plain')?.partitions.get(0)?.replicas).toEqual([1, 3, 2])
     const request = { topics: [{ name: 'plain', count: 2, assignments: null }], timeoutMs: 1000 }
     const { records } = decideCreatePartitions(moving, { ...request, validateOnly: false })

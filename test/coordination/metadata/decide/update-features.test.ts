@@ -13,7 +13,7 @@ const update = (feature: string, maxVersionLevel: number, upgradeType = 1, allow
   allowDowngrade,
 })
 
-function ask(updates: readonly ReturnType<typeof update>[], validateOnly = false, version = 2) {
+function send(updates: readonly ReturnType<typeof update>[], validateOnly = false, version = 2) {
   return decideUpdateFeatures(
     image,
     { timeoutMs: 0, featureUpdates: updates, validateOnly },
@@ -50,7 +50,7 @@ describe('UpdateFeatures', () => {
     ['a lower metadata.version', [update('metadata.version', 20, 3)]],
     ['one invalid update among valid ones', [update('metadata.version', 30), update('group.version', 99)]],
   ])('rejects %s', (_, updates) => {
-    const { records, reply } = ask(updates)
+    const { records, reply } = send(updates)
     expect([reply.errorCode, records]).toEqual([95, []])
   })
 
@@ -76,25 +76,25 @@ describe('UpdateFeatures', () => {
       'Unsupported metadata.version downgrade from 30 to 25. Refusing to perform the requested downgrade because it might delete metadata information.',
     ],
   ])("returns Kafka's error messages", (one, why) => {
-    expect(ask([one]).reply.errorMessage).toBe(
+    expect(send([one]).reply.errorMessage).toBe(
       `The update failed for all features since the following feature had an error: ${why}`,
     )
   })
 
   it('rejects a duplicate feature', () => {
-    expect(ask([update('metadata.version', 30), update('metadata.version', 30)]).reply.errorCode).toBe(42)
+    expect(send([update('metadata.version', 30), update('metadata.version', 30)]).reply.errorCode).toBe(42)
   })
 
   it('writes nothing for an unchanged level, and returns results by API version', () => {
-    const { records, reply } = ask([update('metadata.version', 30)], false, 1)
+    const { records, reply } = send([update('metadata.version', 30)], false, 1)
     expect([reply.errorCode, records]).toEqual([0, []])
     expect(reply.results).toEqual([{ feature: 'metadata.version', errorCode: 0, errorMessage: null }])
-    expect(ask([update('metadata.version', 30)]).reply).not.toHaveProperty('results')
+    expect(send([update('metadata.version', 30)]).reply).not.toHaveProperty('results')
   })
 
   it('accepts the current kraft.version among other features, and writes no record for it', () => {
     const release = [update('kraft.version', 1), update('eligible.leader.replicas.version', 1)]
-    expect(ask(release)).toMatchObject({ records: [], reply: { errorCode: 0 } })
+    expect(send(release)).toMatchObject({ records: [], reply: { errorCode: 0 } })
     const featureUpdates = [update('kraft.version', 1)]
     const request = { timeoutMs: 0, featureUpdates, validateOnly: false }
     const { records, reply } = decideUpdateFeatures(image, request, { ...context, kraftVersion: 0 })

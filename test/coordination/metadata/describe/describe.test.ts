@@ -25,7 +25,7 @@ const view: MetadataView = {
   clusterOperations,
 }
 
-const asked = {
+const requested = {
   allowAutoTopicCreation: false,
   includeClusterAuthorizedOperations: false,
   includeTopicAuthorizedOperations: false,
@@ -36,7 +36,7 @@ function metadata(
   topics: { name: string | null; topicId: string }[] | null,
   on = view,
 ) {
-  return describeMetadata(image, { ...asked, topics }, 13, on)
+  return describeMetadata(image, { ...requested, topics }, 13, on)
 }
 
 function named(...names: (string | null)[]) {
@@ -85,7 +85,7 @@ describe('Metadata', () => {
   it('returns no topics for an empty list, except in version 0', () => {
     const image = withTopic(cluster(null), 't')
     expect(metadata(image, []).topics).toEqual([])
-    expect(describeMetadata(image, { ...asked, topics: [] }, 0, view).topics).toHaveLength(1)
+    expect(describeMetadata(image, { ...requested, topics: [] }, 0, view).topics).toHaveLength(1)
   })
 
   it('includes authorized operations on request', () => {
@@ -148,13 +148,13 @@ describe('DescribeTopicPartitions', () => {
 
 describe('DescribeCluster', () => {
   it('supports only the broker endpoint type', () => {
-    const ask = (endpointType: number) =>
+    const send = (endpointType: number) =>
       describeCluster(
         cluster(null),
         { endpointType, includeClusterAuthorizedOperations: false, includeFencedBrokers: false },
         view,
       )
-    expect([ask(2).errorCode, ask(9).errorCode, ask(9).errorMessage]).toEqual([
+    expect([send(2).errorCode, send(9).errorCode, send(9).errorMessage]).toEqual([
       114,
       115,
       'Unsupported endpoint type 9',
@@ -208,7 +208,7 @@ describe('DescribeConfigs of brokers', () => {
   })
 
   it('merges the keys of duplicate resources', () => {
-    const asked = (...pieces: Array<string[] | null>) => {
+    const requested = (...pieces: Array<string[] | null>) => {
       const resources = pieces.map((keys) => ({
         resourceType: 4,
         resourceName: '1',
@@ -219,8 +219,8 @@ describe('DescribeConfigs of brokers', () => {
         configs.map(({ name }) => name),
       )
     }
-    expect(asked(['node.id'], ['log.dirs', 'node.id'])).toEqual([['node.id', 'log.dirs']])
-    expect(asked(['node.id'], null, ['log.dirs'])).toEqual(asked(null))
+    expect(requested(['node.id'], ['log.dirs', 'node.id'])).toEqual([['node.id', 'log.dirs']])
+    expect(requested(['node.id'], null, ['log.dirs'])).toEqual(requested(null))
   })
 
   it('hides the values of sensitive and unknown configs', () => {

@@ -83,8 +83,10 @@ const KAFKAS_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.session.timeout.ms': '9000',
 }
 
-function withKafkasDefaults(answer: ReturnType<typeof describeConfigs>): ReturnType<typeof describeConfigs> {
-  const results = answer.results.map((result) => ({
+function withKafkasDefaults(
+  response: ReturnType<typeof describeConfigs>,
+): ReturnType<typeof describeConfigs> {
+  const results = response.results.map((result) => ({
     ...result,
     configs: result.configs.map((row) => {
       const value = KAFKAS_DEFAULTS[row.name]
@@ -92,7 +94,7 @@ function withKafkasDefaults(answer: ReturnType<typeof describeConfigs>): ReturnT
       return { ...row, value, synonyms: (row.synonyms ?? []).map((synonym) => ({ ...synonym, value })) }
     }),
   }))
-  return { ...answer, results }
+  return { ...response, results }
 }
 
 const image = recordedCluster()
