@@ -5,7 +5,7 @@ import type { QuorumConfig } from './quorum-config.ts'
 export interface BrokerConfig {
   readonly nodeId: number
   readonly rack: string | null
-  /** Endpoints that clients connect to; none where this node is only a controller. */
+  /** The client listeners. Empty on a dedicated controller. */
   readonly listeners: readonly Endpoint[]
   /** Listener for replication. A broker that lacks it is reached on its first listener. */
   readonly interBrokerListener: string
@@ -19,7 +19,7 @@ export interface BrokerConfig {
   readonly metadataLogDirectory: string | null
   /** If null, the id comes from the quorum or is generated at the first start. Stored in `meta.properties`. */
   readonly clusterId: string | null
-  /** Port of `/metrics`, `/livez` and `/readyz`; null: not served. */
+  /** The endpoint of `/metrics`, `/livez` and `/readyz`, or null if disabled. */
   readonly observability: Endpoint | null
   /** Every static config, by Kafka's name. */
   readonly statics: ReadonlyMap<string, string>

@@ -1,19 +1,18 @@
 /**
- * Which log directories of this broker take no new replicas: what `cordoned.log.dirs` says (KIP-1066).
+ * `cordoned.log.dirs`: the log directories that accept no new replicas (KIP-1066).
  *
- * It names directories as `log.dirs` does, or all of them with `*`. The broker tells the controller, which places nothing
- * on a broker that has no other; what lies there already stays and is served.
+ * It lists entries of `log.dirs`, or `*` for all. The controller places no replicas on a broker whose
+ * directories are all cordoned. Existing replicas are still served.
  */
 const ALL = '*'
 
-/** The cordoned ones among `paths`, in their order. */
-export function cordonedAmong(named: readonly string[], paths: readonly string[]): readonly string[] {
-  return named.includes(ALL) ? paths : paths.filter((path) => named.includes(path))
+export function cordonedAmong(configured: readonly string[], paths: readonly string[]): readonly string[] {
+  return configured.includes(ALL) ? paths : paths.filter((path) => configured.includes(path))
 }
 
-/** Why directories cannot be cordoned, in Kafka's words; null when they can. */
-export function cordonProblem(named: readonly string[], paths: readonly string[]): string | null {
-  const missing = named.filter((name) => name !== ALL && !paths.includes(name))
+/** Kafka's error message for an invalid list, or null. */
+export function cordonProblem(configured: readonly string[], paths: readonly string[]): string | null {
+  const missing = configured.filter((name) => name !== ALL && !paths.includes(name))
   if (missing.length === 0) return null
   const rule = 'All entries in cordoned.log.dirs must be present in log.dirs or log.dir'
   return `requirement failed: ${rule}. Missing entries : ${missing.join(', ')}`

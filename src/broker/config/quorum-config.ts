@@ -26,7 +26,6 @@ export interface QuorumConfig {
   readonly bootstrapServers: readonly Address[]
   /** The controller listener to bind, if any. */
   readonly listener: Endpoint | null
-  /** Name of the controller's listener. */
   readonly listenerName: string
   /** Mutual TLS between nodes; null for PLAINTEXT. */
   readonly tls: TlsSettings | null
@@ -97,7 +96,7 @@ export function quorumConfig(
   }
 }
 
-/** The quorum's TLS is mutual, whatever Kafka's default for clients is. */
+/** TLS in the quorum is always mutual, regardless of Kafka's default for clients. */
 function quorumTls(
   statics: ReadonlyMap<string, string>,
   listenerName: string,

@@ -1,8 +1,6 @@
 /**
- * The values of settings as they hold now on this broker: dynamic before static before default, read from
- * the newest metadata image whenever somebody asks.
- *
- * It also turns a topic's settings into those of its logs.
+ * The effective broker and topic configs, resolved against the latest metadata image: dynamic, then static,
+ * then default.
  */
 import {
   brokerDefinition,
@@ -32,11 +30,11 @@ export class Settings {
   readonly #statics: ReadonlyMap<string, string>
   #image: MetadataImage = emptyImage
   #layers: BrokerConfigLayers
-  /** What was asked for since a setting changed: some is wanted for every read of a socket, or every fetch. */
+  /** Cached until a config changes. Some values are needed for every socket read or fetch. */
   readonly #numbers = new Map<string, number>()
-  readonly #known = new Map<string, ResolvedConfig>()
-  /** What topics without settings of their own have; made anew when a broker setting changes. */
-  #plainTopic: LogConfig | null = null
+  readonly #resolvedByName = new Map<string, ResolvedConfig>()
+  /** The cached config of topics without overrides. */
+  #defaultLogConfig: LogConfig | null = null
 
   constructor(nodeId: number, statics: ReadonlyMap<string, string>) {
     this.#nodeId = nodeId
@@ -44,14 +42,14 @@ export class Settings {
     this.#layers = this.#layersOf(emptyImage)
   }
 
-  /** Sees the settings of this image from now on. */
+  /** Applies the dynamic configs of the image. */
   follow(image: MetadataImage): void {
     if (image.configs === this.#image.configs && image.brokers.size === this.#image.brokers.size) return
     this.#image = image
     this.#layers = this.#layersOf(image)
-    this.#plainTopic = null
+    this.#defaultLogConfig = null
     this.#numbers.clear()
-    this.#known.clear()
+    this.#resolvedByName.clear()
   }
 
   get layers(): BrokerConfigLayers {
@@ -83,22 +81,16 @@ export class Settings {
     return listValue(this.#resolved(name))
   }
 
-  /** A topic's settings as its logs need them. */
   logConfig(topic: string): LogConfig {
     const own = configsOf(this.#image, { type: configResourceType.topic, name: topic })
     if (own.size > 0) return this.#logConfigOf(own)
-    this.#plainTopic ??= this.#logConfigOf(NO_CONFIGS)
-    return this.#plainTopic
+    this.#defaultLogConfig ??= this.#logConfigOf(NO_CONFIGS)
+    return this.#defaultLogConfig
   }
 
-  /** What a leader of the topic's partitions holds to. */
   leaderSettings(topic: string): LeaderSettings {
     const own = configsOf(this.#image, { type: configResourceType.topic, name: topic })
-    const resolve = (name: string): ResolvedConfig => {
-      const definition = topicDefinitions.get(name)
-      if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
-      return resolveTopicConfig(definition, own, this.#layers)
-    }
+    const resolve = (name: string): ResolvedConfig => this.#resolveTopicConfig(name, own)
     return {
       insyncReplicasMin: numberValue(resolve('min.insync.replicas')),
       allowsUnclean: booleanValue(resolve('unclean.leader.election.enable')),
@@ -120,21 +112,23 @@ export class Settings {
   }
 
   #resolved(name: string): ResolvedConfig {
-    const known = this.#known.get(name)
+    const known = this.#resolvedByName.get(name)
     if (known !== undefined) return known
     const definition = brokerDefinition(name)
-    if (definition === undefined) throw new Error(`no broker setting is called ${name}`)
+    if (definition === undefined) throw new Error(`Unknown broker config ${name}`)
     const resolved = resolveBrokerConfig(definition, this.#layers)
-    this.#known.set(name, resolved)
+    this.#resolvedByName.set(name, resolved)
     return resolved
   }
 
+  #resolveTopicConfig(name: string, overrides: ConfigLookup): ResolvedConfig {
+    const definition = topicDefinitions.get(name)
+    if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
+    return resolveTopicConfig(definition, overrides, this.#layers)
+  }
+
   #logConfigOf(own: ConfigLookup): LogConfig {
-    const of = (name: string): ResolvedConfig => {
-      const definition = topicDefinitions.get(name)
-      if (definition === undefined) throw new Error(`no topic setting is called ${name}`)
-      return resolveTopicConfig(definition, own, this.#layers)
-    }
+    const of = (name: string): ResolvedConfig => this.#resolveTopicConfig(name, own)
     const flushPolicy = configuredFlushPolicy(own, this.#layers)
     const policies = listValue(of('cleanup.policy'))
     const compression = textValue(of('compression.type')) ?? 'producer'

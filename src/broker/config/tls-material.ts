@@ -1,7 +1,7 @@
 /**
- * Key, certificates and authorities as bytes, from where the settings say that they stand.
+ * Reads the private key, certificate chain and trusted certificates from PEM files or inline configs.
  *
- * It takes PEM apart and complains in words for people; whether a key fits its certificate is the transport's to say.
+ * The transport checks that the key matches the certificate.
  */
 import { type Disk, DiskError } from '../../runtime/disk.ts'
 import type { PeerTls } from '../../runtime/peers.ts'
@@ -11,16 +11,16 @@ import type { PemSource, TlsSettings } from './tls-settings.ts'
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)-----END \1-----/g
 const LINE_CHARACTERS = 64
 
-/** Mutual TLS between nodes. Throws an error for people that names the setting. */
+/** Loads the material for mutual TLS between nodes. Errors name the config. */
 export function readPeerTls(disk: Disk, settings: TlsSettings): PeerTls {
   const { key, certificateChain, authorities, keyPassword, verifiesHostName } = settings
   if (authorities === null)
-    throw new Error(
-      'ssl.truststore.location: nodes show each other certificates, so their authority must be named',
-    )
+    throw new Error('ssl.truststore.location: mutual TLS in the quorum requires a trust store')
   const privateKey = blocksOf(disk, key, 'ssl.keystore', /PRIVATE KEY$/)
   if (privateKey.length !== 1)
-    throw new Error(`ssl.keystore: ${named(key)} holds ${privateKey.length} private keys instead of one`)
+    throw new Error(
+      `ssl.keystore: ${describeSource(key)} holds ${privateKey.length} private keys instead of one`,
+    )
   return {
     privateKey: Buffer.from(privateKey.join('')),
     certificate: Buffer.from(blocksOf(disk, certificateChain, 'ssl.keystore', /^CERTIFICATE$/).join('')),
@@ -30,16 +30,19 @@ export function readPeerTls(disk: Disk, settings: TlsSettings): PeerTls {
   }
 }
 
-/** PEM blocks of that kind; at least one. */
+/** The PEM blocks of that kind. Throws if there is none. */
 function blocksOf(disk: Disk, source: PemSource, store: string, kind: RegExp): string[] {
   const text = 'text' in source ? source.text : fileText(disk, source.file, store)
   const blocks = [...text.matchAll(BLOCK)].filter(([, label = '']) => kind.test(label))
   const what = kind.test('CERTIFICATE') ? 'certificate' : 'private key'
-  if (blocks.length === 0) throw new Error(`${store}: there is no PEM ${what} in ${named(source)}`)
+  if (blocks.length === 0) throw new Error(`${store}: there is no PEM ${what} in ${describeSource(source)}`)
   return blocks.map(([, label = '', body = '']) => rewrapped(label, body))
 }
 
-/** Settings have their PEM on one line, with blanks or with none; headers of old encrypted keys keep theirs. */
+/**
+ * Inline PEM is on one line and needs rewrapping. Legacy encrypted keys have headers and keep their line
+ * breaks.
+ */
 function rewrapped(label: string, body: string): string {
   const lines = body.includes(':')
     ? body.trim()
@@ -47,8 +50,8 @@ function rewrapped(label: string, body: string): string {
   return `-----BEGIN ${label}-----\n${lines}\n-----END ${label}-----\n`
 }
 
-function named(source: PemSource): string {
-  return 'file' in source ? source.file : 'the setting'
+function describeSource(source: PemSource): string {
+  return 'file' in source ? source.file : 'the config'
 }
 
 function fileText(disk: Disk, path: string, store: string): string {

@@ -8,10 +8,10 @@ import type { Parsed } from './endpoints.ts'
 export type PemSource = { readonly file: string } | { readonly text: string }
 
 export interface TlsSettings {
-  /** May be one file with both. */
+  /** The key and the chain may be in the same file. */
   readonly key: PemSource
   readonly certificateChain: PemSource
-  /** Of a key that is encrypted. */
+  /** For an encrypted key. */
   readonly keyPassword: string | null
   /** The trust store, if configured. */
   readonly authorities: PemSource | null
@@ -53,20 +53,20 @@ function authoritiesOf(of: Lookup): PemSource | null {
   return location === null && text === null ? null : sourceOf(location, text)
 }
 
-/** Both stores: PEM only, in a file or in the setting, never with a password of its own. */
+/** A store must be PEM, either in a file or inline, and has no password. */
 function storeProblem(of: Lookup, store: 'key' | 'trust'): string | null {
   const name = `ssl.${store}store`
   const inline = store === 'key' ? [`${name}.key`, `${name}.certificate.chain`] : [`${name}.certificates`]
   const location = of(`${name}.location`)
-  const isInline = inline.some((setting) => of(setting) !== null)
+  const isInline = inline.some((config) => of(config) !== null)
   if (location === null && !isInline) return null
   const type = of(`${name}.type`)
   if (type !== 'PEM')
     return `${name}.type: ${type} stores are not read here; convert the store to PEM and set ${name}.type=PEM`
   if (location !== null && isInline)
-    return `${name}.location: ${inline.join(' and ')} say it too; leave one of them`
+    return `${name}.location: cannot be combined with ${inline.join(' and ')}; remove one of them`
   if (of(`${name}.password`) !== null)
-    return `${name}.password: a PEM store has none; only its key may (ssl.key.password)`
+    return `${name}.password: a PEM store has no password; use ssl.key.password for an encrypted key`
   return null
 }
 
@@ -75,7 +75,7 @@ function keyProblem(of: Lookup): string | null {
   const [key, chain] = [of('ssl.keystore.key'), of('ssl.keystore.certificate.chain')]
   if (key === null && chain === null)
     return 'ssl.keystore.location: SSL needs a key and a certificate, as PEM (ssl.keystore.type=PEM)'
-  if (key === null) return 'ssl.keystore.key: the certificate chain is there, its key is missing'
-  if (chain === null) return 'ssl.keystore.certificate.chain: the key is there, its certificates are missing'
+  if (key === null) return 'ssl.keystore.key: required when ssl.keystore.certificate.chain is set'
+  if (chain === null) return 'ssl.keystore.certificate.chain: required when ssl.keystore.key is set'
   return null
 }

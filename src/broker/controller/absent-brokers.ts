@@ -44,7 +44,7 @@ export class AbsentBrokers {
   #runningIds(): number[] {
     const nowMs = this.#clock.wallMs()
     return this.#unregisteredVoters()
-      .filter(({ lastHeardMs }) => lastHeardMs >= 0 && nowMs - lastHeardMs < CONTACT_TIMEOUT_MS)
+      .filter(({ lastResponseMs }) => lastResponseMs >= 0 && nowMs - lastResponseMs < CONTACT_TIMEOUT_MS)
       .map(({ id }) => id)
   }
 

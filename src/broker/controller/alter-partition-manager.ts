@@ -32,7 +32,7 @@ const SETTLED_BY_METADATA: ReadonlySet<number> = new Set([
 
 const RETRY_MS = 50
 
-type Resignation = Parameters<PartitionController['giveUp']>[0]
+type Resignation = Parameters<PartitionController['resign']>[0]
 
 export interface IsrProposalsDependencies {
   readonly controller: Pick<Controller, 'call'>
@@ -77,7 +77,7 @@ export class AlterPartitionManager implements PartitionController {
    * Removes this broker from the ISR of a partition it cannot serve. If it is the leader, that triggers an
    * election.
    */
-  giveUp({ topic, topicId, partition, leaderEpoch, reason }: Resignation): void {
+  resign({ topic, topicId, partition, leaderEpoch, reason }: Resignation): void {
     const { brokerId, image, log } = this.#dependencies
     // A pending proposal goes first. The caller repeats this call until the partition changes.
     const key = keyOf(topicId, partition)
@@ -97,14 +97,14 @@ export class AlterPartitionManager implements PartitionController {
     // Eligible leader replicas also have every committed record (KIP-966).
     const others = inSync.length > 0 ? inSync : known.eligibleLeaderReplicas.filter((id) => this.#isAlive(id))
     const isr = others.map((id) => ({ brokerId: id, brokerEpoch: image().brokers.get(id)?.epoch ?? -1n }))
-    const refused = (code: number): void =>
+    const onRejected = (code: number): void =>
       log.error(`The controller refused to remove this broker from the ISR of ${topic}-${partition}`, {
         topic,
         partition,
         code,
       })
     const { partitionEpoch } = known
-    this.proposeIsr({ topic, topicId, partition, leaderEpoch, partitionEpoch, isr, lost: [], refused })
+    this.proposeIsr({ topic, topicId, partition, leaderEpoch, partitionEpoch, isr, lost: [], onRejected })
   }
 
   #isAlive(id: number): boolean {
@@ -183,7 +183,7 @@ export class AlterPartitionManager implements PartitionController {
     for (const proposal of batch) {
       const code = codes.get(keyOf(proposal.topicId, proposal.partition)) ?? errorCode.UNKNOWN_SERVER_ERROR
       if (code === errorCode.NOT_CONTROLLER) this.#requeue([proposal])
-      else if (!SETTLED_BY_METADATA.has(code)) proposal.refused(code)
+      else if (!SETTLED_BY_METADATA.has(code)) proposal.onRejected(code)
     }
   }
 

@@ -97,7 +97,7 @@ export function decisionCommand<Q extends Fields, R extends Fields>(
         // But a request that changed nothing waits only briefly for an unresponsive broker.
         const budgetMs = timeoutMs(request) * APPLY_WAIT_SHARE
         const waitMs = hasChanges ? budgetMs : Math.min(budgetMs, limits.noopCommandApplyWaitMs)
-        await quorum.whenServed(quorum.appliedOffset, () => liveBrokers(quorum.image), waitMs)
+        await quorum.whenApplied(quorum.appliedOffset, () => liveBrokers(quorum.image), waitMs)
       }
       return reply
     },

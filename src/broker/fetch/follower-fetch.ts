@@ -94,7 +94,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     }
     const nowMs = this.#nowMs()
     this.#deadlineMs = nowMs + Math.max(0, request.maxWaitMs)
-    if (image?.brokers.has(replica.id) === true) replication.contact.asked(replica.id, nowMs)
+    if (image?.brokers.has(replica.id) === true) replication.contact.onFetch(replica.id, nowMs)
     this.#offsetsDelayMs = isFollowerFetchingEnabled(call.broker.settings)
       ? limits.highWatermarkDelayMsFollowerFetching
       : limits.highWatermarkDelayMs
@@ -155,14 +155,14 @@ export class FollowerFetch implements ParkedFollowerFetch {
     const { id, brokerEpoch } = this.#replica
     const logEndOffset = Number(wanted.fetchOffset)
     if (this.#follower.takeUpdated(wanted))
-      partition.followerFetched({
+      partition.onFollowerFetched({
         replica: id,
         brokerEpoch,
         persistedOffset: Number(wanted.persistedOffset),
         logEndOffset,
         logStartOffset: Number(wanted.logStartOffset),
         nowMs: this.#nowMs(),
-        order: this.#sequence,
+        sequence: this.#sequence,
       })
     return partition.leader?.isTrustedWrongly(id, logEndOffset) === true ? errorCode.INELIGIBLE_REPLICA : 0
   }
@@ -185,7 +185,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#respondAt(this.#deadlineMs)
     if (hasChanges) this.wakeSoon()
     if (this.#wokenWhileReading) this.wake()
-    const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.freeInMs
+    const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.delayMs
     if (throttledMs > 0 && outcome.parts.some((part) => part.hasMore))
       this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
   }
@@ -224,7 +224,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     }
     this.#follower.onResponded(outcome)
     const { replication } = this.#call.broker.partitions
-    replication.sentToReplica(this.#replica.id, parts)
+    replication.recordSent(this.#replica.id, parts)
     this.#call.reply(
       {
         throttleTimeMs: 0,

@@ -47,7 +47,7 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
       world.log.info(`Follower ${replica} ${isSilent ? 'stopped' : 'resumed'} fetching`, {
         follower: replica,
       })
-      for (const partition of this.#watched.keys()) partition.followerSilent(replica, isSilent)
+      for (const partition of this.#watched.keys()) partition.setFollowerSilent(replica, isSilent)
     })
   }
 
@@ -101,19 +101,19 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     this.#parked = null
   }
 
-  partitionGrew(partition: Partition): void {
+  onAppended(partition: Partition): void {
     this.#markDirty(partition)
     this.#parked?.wake()
   }
 
-  marksMoved(partition: Partition): void {
+  onOffsetsMoved(partition: Partition): void {
     this.#markDirty(partition)
     this.#parked?.wakeSoon()
   }
 
-  partitionChanged(partition: Partition): void {
+  onPartitionChanged(partition: Partition): void {
     // The leader state of a new epoch does not know yet that the follower is silent.
-    if (this.#silence.isSilent) partition.followerSilent(this.#replica, true)
+    if (this.#silence.isSilent) partition.setFollowerSilent(this.#replica, true)
     this.#markDirty(partition)
     this.#parked?.wake()
   }

@@ -19,7 +19,7 @@ export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, (request, c
       for (const partitionIndex of partitions)
         results.set(partitionIndex, {
           partitionIndex,
-          errorCode: call.broker.moves.begin(name, partitionIndex, path),
+          errorCode: call.broker.logDirectoryMoves.start(name, partitionIndex, path),
         })
     }
   }

@@ -23,7 +23,7 @@ function replicaRow(replica: QuorumReplica, hasNodes: boolean): PartitionRow['cu
     replicaId: replica.id,
     ...(hasNodes && { replicaDirectoryId: replica.directoryId }),
     logEndOffset: BigInt(replica.logEndOffset),
-    lastFetchTimestamp: BigInt(replica.lastHeardMs),
+    lastFetchTimestamp: BigInt(replica.lastResponseMs),
     lastCaughtUpTimestamp: BigInt(replica.lastCaughtUpMs),
   }
 }

@@ -114,7 +114,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
     })
   }
 
-  partitionAdvanced(partition: Partition): void {
+  onAdvanced(partition: Partition): void {
     const watched = this.#watched.get(partition)
     if (watched === undefined) return
     const { sizeBytes, hadUnreadable, highWatermark, leaderEpoch } = watched
@@ -259,7 +259,7 @@ function followerSessionOf(
   if (session === null) return created
   followerSessions.set(session, created)
   const unsubscribeClose = connection.onClosed(() => {
-    broker.leaderDoubts.beginBriefly(replica.id)
+    broker.suspectedLeaders.suspectBriefly(replica.id)
     broker.fetchSessions.end(session.id, replica.id)
   })
   session.onClosed = () => {

@@ -30,7 +30,7 @@ export const findCoordinatorHandler = serve(findCoordinator, (request, call) => 
   const respond = (): void => {
     const response = (): FindCoordinatorResponseInput =>
       find(broker.quorum.image, request, apiVersion, clientView(call))
-    broker.leaderDoubts.reply(call, response, coordinatorsIn)
+    broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }
   if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)
   else respond()

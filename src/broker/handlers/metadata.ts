@@ -80,5 +80,5 @@ export const metadataHandler = serve(metadata, (request, call) => {
     replyAsync(call, createAndDescribe(request, missing, call))
     return
   }
-  call.broker.leaderDoubts.reply(call, () => describe(request, call), leadersIn)
+  call.broker.suspectedLeaders.reply(call, () => describe(request, call), leadersIn)
 })

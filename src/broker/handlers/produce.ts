@@ -176,7 +176,10 @@ class ProduceInFlight {
       part.message = outcome.message
       // This error is fatal to a producer, and a deposed leader may only be missing sequences that the new
       // leader has.
-      if (outcome.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && !partitions.surelyLeads(partition))
+      if (
+        outcome.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
+        !partitions.isConfirmedLeader(partition)
+      )
         part.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
       part.recordErrors = outcome.recordErrors
       return
@@ -184,7 +187,7 @@ class ProduceInFlight {
     part.baseOffset = outcome.baseOffset
     part.logAppendTimeMs = outcome.logAppendTimeMs
     part.logStartOffset = outcome.logStartOffset
-    this.#call.broker.partitions.produced(partition, outcome)
+    this.#call.broker.partitions.recordProduced(partition, outcome)
     if (this.#acks === ACKS_NONE) return
     this.#unsettled++
     part.isWaiting = true

@@ -11,7 +11,7 @@ import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { updateRaftVoter } from '../../protocol/messages/update-raft-voter.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerContext } from '../controller/command.ts'
-import { VotersRefused } from '../quorum/errors.ts'
+import { VoterChangeRejected } from '../quorum/errors.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
 import { serveByController } from './common/handler.ts'
 
@@ -35,7 +35,7 @@ interface VoterRequest {
 }
 
 /** Transient failures get a retriable error code, as in Kafka. */
-function isRetriable({ reason }: VotersRefused): boolean {
+function isRetriable({ reason }: VoterChangeRejected): boolean {
   return reason === 'not-leader' || reason === 'change-in-progress' || reason === 'not-caught-up'
 }
 
@@ -63,7 +63,7 @@ async function change(
       )
       return DONE
     } catch (error) {
-      if (!(error instanceof VotersRefused)) throw error
+      if (!(error instanceof VoterChangeRejected)) throw error
       const isLagging = error.reason === 'not-caught-up'
       if (!(isLagging && (await awaitCatchUp(attempts))))
         return failure(
@@ -115,7 +115,7 @@ async function waitForCatchUp(
   attempts: number,
 ): Promise<boolean> {
   if (attempts >= CATCH_UP_ATTEMPTS_MAX) return false
-  await quorum.whenServed(quorum.status.highWatermark, () => [voterId], timeoutMs / CATCH_UP_ATTEMPTS_MAX)
+  await quorum.whenApplied(quorum.status.highWatermark, () => [voterId], timeoutMs / CATCH_UP_ATTEMPTS_MAX)
   return true
 }
 

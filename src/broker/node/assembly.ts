@@ -1,6 +1,4 @@
-/**
- * Puts the parts of a node together: who gets what of whom. It starts nothing and decides nothing.
- */
+/** Constructs a node's services and wires them together. */
 import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
@@ -20,18 +18,18 @@ import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
-import { ReplicaMoves } from '../partitions/replica-moves.ts'
+import { LogDirectoryMoves } from '../partitions/replica-moves.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
-import { LeaderDoubts } from '../replication/suspected-leaders.ts'
+import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
 
-/** How long a node that shall vote has to take a connection. */
-const REACH_MS = 3_000
+/** The connect timeout for the check that a new voter is reachable. */
+const VOTER_PROBE_TIMEOUT_MS = 3_000
 
-export interface NodeFacts {
+export interface NodeContext {
   readonly config: BrokerConfig
   readonly world: World
   readonly metrics: MetricsRegistry
@@ -42,19 +40,19 @@ export interface NodeFacts {
 
 export interface BrokerParts {
   readonly services: BrokerServices
-  /** Ends what asks others: replica fetchers and proposals. */
+  /** Stops the replica fetchers, the partition ticks and the AlterPartition requests. */
   close(): void
 }
 
-/** `brokerEpoch` tells this broker's life; -1 until it is registered. */
-export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): BrokerParts {
-  const { config, world, metrics, settings, storage, quorum } = facts
-  const controller = controllerOf(facts)
+/** `brokerEpoch` returns -1 until the broker is registered. */
+export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): BrokerParts {
+  const { config, world, metrics, settings, storage, quorum } = context
+  const controller = createController(context)
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
-  const proposals = createAlterPartitionManager(facts, controller, brokerEpoch)
+  const proposals = createAlterPartitionManager(context, controller, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
-  const leaderDoubts = new LeaderDoubts(world.clock)
-  quorum.onPeerLost((nodeId) => leaderDoubts.beginBriefly(nodeId))
+  const suspectedLeaders = new SuspectedLeaders(world.clock)
+  quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
   const fetchers = new ReplicaFetchers({
     nodeId: config.nodeId,
     world,
@@ -62,7 +60,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     metrics,
     brokerEpoch,
     interBrokerListener: () => config.interBrokerListener,
-    leaderDoubts,
+    suspectedLeaders,
   })
   const replication = { controller: proposals, following: fetchers }
   const partitions = new PartitionRegistry(
@@ -84,14 +82,14 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
     controller,
     controllerLease: new ControllerLease(
       () => quorum.appliedOffset,
-      (nowMs, sessionMs) => majority.followedLately(nowMs, ownControllerLeaseMs(sessionMs)),
+      (nowMs, sessionMs) => majority.hasRecentMajority(nowMs, ownControllerLeaseMs(sessionMs)),
     ),
     partitions,
     logs: storage.manager,
-    moves: new ReplicaMoves(storage.manager, partitions, world),
+    logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     groups: new GroupCoordinators(() => services),
-    leaderDoubts,
+    suspectedLeaders,
     fetchSessions: new FetchSessions(world.random, () =>
       Math.min(limits.fetchSessionsMax, settings.number('max.incremental.fetch.session.cache.slots')),
     ),
@@ -107,7 +105,7 @@ export function assembleParts(facts: NodeFacts, brokerEpoch: () => bigint): Brok
 }
 
 function createAlterPartitionManager(
-  { config, world, quorum }: NodeFacts,
+  { config, world, quorum }: NodeContext,
   controller: Controller,
   brokerEpoch: () => bigint,
 ): AlterPartitionManager {
@@ -131,7 +129,7 @@ function createAlterPartitionManager(
   return manager
 }
 
-function controllerOf({ config, world, settings, quorum }: NodeFacts): Controller {
+function createController({ config, world, settings, quorum }: NodeContext): Controller {
   const node = { nodeId: config.nodeId, statics: config.statics }
   const duties = new ControllerDuties(quorum, node, world, {
     sessionTimeoutMs: () => settings.number('broker.session.timeout.ms'),
@@ -141,7 +139,7 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
     interBrokerListener: config.interBrokerListener,
   })
   const { voters, listener, listenerName } = config.quorum
-  // A quorum that began with one voter may have more by now.
+  // A quorum that started with one voter may have grown since.
   if (listener !== null) {
     const configured = voters.map(({ id, host, port }) => [id, [{ name: listenerName, host, port }]] as const)
     new VoterRepairer(quorum, world, new Map(configured)).start()
@@ -155,7 +153,8 @@ function controllerOf({ config, world, settings, quorum }: NodeFacts): Controlle
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)
         : undefined,
-      canReach: async (host, port) => (await world.peers.probe({ host, port }, REACH_MS)) === 'listening',
+      canReach: async (host, port) =>
+        (await world.peers.probe({ host, port }, VOTER_PROBE_TIMEOUT_MS)) === 'listening',
       hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
       renewSession: (brokerId, brokerEpoch) => duties.renewSession({ brokerId, brokerEpoch }),
     },

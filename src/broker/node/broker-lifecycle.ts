@@ -1,8 +1,9 @@
 /**
- * A broker's life in its cluster: it registers, beats, is unfenced when it has caught up, and leaves in order.
+ * A broker's registration, heartbeats and controlled shutdown (KIP-631).
  *
- * One incarnation for each process; the epoch that the controller gives it stands in all that it says to others. A broker
- * that was forgotten or overruled registers again. It never decides whether it is alive: the controller does (KIP-631).
+ * Each process is one incarnation, identified to other nodes by the broker epoch that the controller assigns.
+ * The broker registers again if the controller no longer knows that epoch. Only the controller decides
+ * whether the broker is fenced.
  */
 import { supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
@@ -19,7 +20,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Endpoint } from '../config/endpoints.ts'
+import { type Endpoint, isWildcardHost } from '../config/endpoints.ts'
 import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-lifecycle-commands.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
@@ -27,15 +28,13 @@ import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const PLAINTEXT = 0
-const EVERY_ADDRESS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::'])
-/** Between two tries while no controller takes the registration. */
 const REGISTRATION_RETRY_MS = 50
-/** How long a voter has to take a connection that shows this broker its own address. */
-const OWN_ADDRESS_MS = 1_000
-/** Between two heartbeats of a broker that waits to be unfenced, or to be let go. */
-const IMPATIENT_MS = 20
+/** The connect timeout when the broker determines its own address by connecting to a voter. */
+const ADDRESS_PROBE_TIMEOUT_MS = 1_000
+/** The heartbeat interval while the broker waits to be unfenced or to shut down. */
+const FAST_HEARTBEAT_MS = 20
 
-export interface LifeFacts {
+export interface LifecycleOptions {
   readonly config: BrokerConfig
   readonly quorum: Pick<ClusterQuorum, 'clusterId' | 'appliedOffset' | 'isActive'>
   readonly controller: Pick<Controller, 'call'>
@@ -43,92 +42,97 @@ export interface LifeFacts {
   readonly world: Pick<World, 'clock' | 'random' | 'log' | 'network'>
   readonly opened: readonly Endpoint[]
   readonly directoryIds: readonly string[]
-  /** Epoch of the life that was stopped in order before this one; -1 when there was none. */
+  /** The previous incarnation's epoch if it shut down cleanly, otherwise -1. */
   readonly previousBrokerEpoch: bigint
-  /** Directories that shall take no new replicas now. */
+  /** Directories that accept no new replicas. */
   readonly cordonedDirectoryIds: () => readonly string[]
   /** `broker.heartbeat.interval.ms` */
   readonly heartbeatIntervalMs: () => number
 }
 
 export class BrokerLifecycle {
-  readonly #facts: LifeFacts
+  readonly #options: LifecycleOptions
   readonly #incarnationId: string
   #epoch = -1n
   #fenced = true
-  #phase: 'living' | 'leaving' | 'gone' = 'living'
+  #phase: 'running' | 'shutting-down' | 'stopped' = 'running'
   #timer: Timer | null = null
   #wakeUp: (() => void) | null = null
   #unfenced: (() => void)[] = []
   #ended: Promise<void> = Promise.resolve()
 
-  constructor(facts: LifeFacts) {
-    this.#facts = facts
-    this.#incarnationId = randomUuid(facts.world.random)
+  constructor(options: LifecycleOptions) {
+    this.#options = options
+    this.#incarnationId = randomUuid(options.world.random)
   }
 
-  /** What the controller calls this life; -1 before it is registered. */
+  /** -1 until the broker is registered. */
   get epoch(): bigint {
     return this.#epoch
   }
 
   /**
-   * Registers, and resolves when clients may be sent here, or when it has left before. Rejects with a sentence for people
-   * when no controller will ever take it.
+   * Registers, and resolves when the broker is unfenced or has stopped. Rejects if the controller refuses it
+   * permanently.
    */
   async join(): Promise<void> {
     await this.#register()
     const unfenced = new Promise<void>((resolve) => this.#unfenced.push(resolve))
-    this.#ended = this.#live()
+    this.#ended = this.#heartbeatLoop()
     await unfenced
   }
 
-  /** Hands over what it leads; resolves when the controller lets it go, or after `withinMs`. */
+  /**
+   * Runs a controlled shutdown. Resolves when the controller allows the broker to stop, or after `withinMs`.
+   */
   async leave(withinMs: number): Promise<void> {
-    if (this.#phase !== 'living') return
-    this.#phase = this.#epoch === -1n || this.#fenced ? 'gone' : 'leaving'
-    const { clock } = this.#facts.world
+    if (this.#phase !== 'running') return
+    this.#phase = this.#epoch === -1n || this.#fenced ? 'stopped' : 'shutting-down'
+    const { clock } = this.#options.world
     const deadline = clock.schedule(withinMs, () => this.end())
     this.#wake()
     await this.#ended
     deadline.cancel()
   }
 
-  /** Tells the cluster nothing more, and waits for nothing. */
+  /** Stops the heartbeats without a controlled shutdown. */
   end(): void {
-    this.#phase = 'gone'
+    this.#phase = 'stopped'
     this.#wake()
   }
 
-  /** The controller is another one now, or this broker has something to tell it. */
-  beatSoon(): void {
+  /** Call when the controller has changed, or the broker has news for it. */
+  heartbeatNow(): void {
     this.#wake()
   }
 
-  async #live(): Promise<void> {
-    while (this.#phase !== 'gone') {
-      const reply = await this.#beat()
-      const isForgotten = this.#isForgotten(reply.errorCode)
-      // Nothing is left to hand over either where the cluster knows this life no more.
-      const isLetGo =
-        reply.shouldShutDown === true || isForgotten || reply.errorCode === errorCode.REQUEST_TIMED_OUT
-      if (isLetGo && this.#phase === 'leaving') this.#phase = 'gone'
-      else if (isForgotten) await this.#register()
-      else await this.#pause(this.#isImpatient() ? IMPATIENT_MS : this.#facts.heartbeatIntervalMs())
+  async #heartbeatLoop(): Promise<void> {
+    while (this.#phase !== 'stopped') {
+      const reply = await this.#sendHeartbeat()
+      const isUnregistered = this.#isUnregistered(reply.errorCode)
+      // An incarnation that the controller no longer knows has no partitions to hand over.
+      const mayShutDown =
+        reply.shouldShutDown === true || isUnregistered || reply.errorCode === errorCode.REQUEST_TIMED_OUT
+      if (mayShutDown && this.#phase === 'shutting-down') this.#phase = 'stopped'
+      else if (isUnregistered) await this.#register()
+      else
+        await this.#pause(
+          this.#needsFastHeartbeats() ? FAST_HEARTBEAT_MS : this.#options.heartbeatIntervalMs(),
+        )
     }
     this.#endJoin()
   }
 
-  #isImpatient(): boolean {
-    return this.#fenced || this.#phase === 'leaving'
+  #needsFastHeartbeats(): boolean {
+    return this.#fenced || this.#phase === 'shutting-down'
   }
 
-  #isForgotten(code: number): boolean {
+  #isUnregistered(code: number): boolean {
     return code === errorCode.STALE_BROKER_EPOCH || code === errorCode.BROKER_ID_NOT_REGISTERED
   }
 
-  async #beat(): Promise<BrokerHeartbeatResponseInput> {
-    const { controller, config, quorum, lease, world, cordonedDirectoryIds } = this.#facts
+  async #sendHeartbeat(): Promise<BrokerHeartbeatResponseInput> {
+    const { controller, config, quorum, lease, world, cordonedDirectoryIds } = this.#options
     const sentMs = world.clock.monotonicMs()
     const wasController = quorum.isActive
     const reply = await controller.call(brokerHeartbeatCommand, brokerHeartbeat.versions.max, {
@@ -136,21 +140,21 @@ export class BrokerLifecycle {
       brokerEpoch: this.#epoch,
       currentMetadataOffset: BigInt(quorum.appliedOffset - 1),
       wantFence: false,
-      wantShutDown: this.#phase === 'leaving',
+      wantShutDown: this.#phase === 'shutting-down',
       offlineLogDirs: [],
       cordonedLogDirs: cordonedDirectoryIds(),
     })
     if (reply.errorCode !== 0) return reply
-    this.#noteFence(reply.isFenced ?? true)
-    // What this node tells itself proves nothing.
+    this.#setFenced(reply.isFenced ?? true)
+    // A response from this node's own controller does not prove contact with the quorum.
     if (!this.#fenced && !wasController && !quorum.isActive)
       lease.renew(sentMs, Number(readTaggedInt64(reply._unknownTaggedFields) ?? 0n))
     return reply
   }
 
-  #noteFence(isFenced: boolean): void {
-    if (isFenced !== this.#fenced && this.#phase === 'living')
-      this.#facts.world.log.info(isFenced ? 'this broker is fenced' : 'this broker is unfenced', {
+  #setFenced(isFenced: boolean): void {
+    if (isFenced !== this.#fenced && this.#phase === 'running')
+      this.#options.world.log.info(isFenced ? 'This broker is fenced' : 'This broker is unfenced', {
         epoch: this.#epoch,
       })
     this.#fenced = isFenced
@@ -163,10 +167,10 @@ export class BrokerLifecycle {
   }
 
   async #register(): Promise<void> {
-    const { controller, world } = this.#facts
-    for (let told = false; ; ) {
+    const { controller, world } = this.#options
+    for (let hasWarned = false; ; ) {
       const registration = await this.#registration()
-      if (this.#phase !== 'living') return
+      if (this.#phase !== 'running') return
       const reply = await controller.call(
         brokerRegistrationCommand,
         brokerRegistration.versions.max,
@@ -176,29 +180,31 @@ export class BrokerLifecycle {
         this.#epoch = reply.brokerEpoch ?? -1n
         return
       }
-      if (isFinal(reply.errorCode))
-        throw new Error(`the registration was refused: ${errorName(reply.errorCode)}`)
-      if (!told)
-        world.log.warn('no controller registers this broker yet', { reason: errorName(reply.errorCode) })
-      told = true
+      if (isFatal(reply.errorCode))
+        throw new Error(`The controller rejected this broker's registration: ${errorName(reply.errorCode)}`)
+      if (!hasWarned)
+        world.log.warn('Cannot register with the controller yet; retrying', {
+          reason: errorName(reply.errorCode),
+        })
+      hasWarned = true
       await this.#pause(REGISTRATION_RETRY_MS)
     }
   }
 
   async #registration(): Promise<BrokerRegistrationRequest> {
-    const { config, quorum, opened, directoryIds, previousBrokerEpoch } = this.#facts
-    const told = opened.map(({ name, host, port }) => ({
+    const { config, quorum, opened, directoryIds, previousBrokerEpoch } = this.#options
+    const advertised = opened.map(({ name, host, port }) => ({
       name,
       ...(config.advertised.get(name) ?? { host, port }),
     }))
-    const ownHost = told.some(({ host }) => EVERY_ADDRESS.has(host)) ? await this.#ownHost() : ''
+    const ownHost = advertised.some(({ host }) => isWildcardHost(host)) ? await this.#ownHost() : ''
     return {
       brokerId: config.nodeId,
       clusterId: quorum.clusterId,
       incarnationId: this.#incarnationId,
-      listeners: told.map(({ name, host, port }) => ({
+      listeners: advertised.map(({ name, host, port }) => ({
         name,
-        host: EVERY_ADDRESS.has(host) ? ownHost : host,
+        host: isWildcardHost(host) ? ownHost : host,
         port,
         securityProtocol: PLAINTEXT,
       })),
@@ -216,26 +222,26 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Where others find who listens on every address of its machine, for they would dial themselves: where the list of voters has
-   * it, or, as it need not vote, at the address from which it reaches one of them.
+   * The host to register for a wildcard listener, which other nodes could not connect to. A voter uses its
+   * host in the voter list. Another broker uses the local address of a connection to a voter.
    */
   async #ownHost(): Promise<string> {
-    const { config, world } = this.#facts
+    const { config, world } = this.#options
     const { voters } = config.quorum
     const own = voters.find(({ id }) => id === config.nodeId)
     if (own !== undefined) return own.host
-    const looks = voters.map(async ({ host, port }) => {
-      const connection = await world.network.connect(host, port, OWN_ADDRESS_MS)
+    const probes = voters.map(async ({ host, port }) => {
+      const connection = await world.network.connect(host, port, ADDRESS_PROBE_TIMEOUT_MS)
       connection.destroy()
       return connection.localAddress
     })
-    return Promise.any(looks).catch(() => 'localhost')
+    return Promise.any(probes).catch(() => 'localhost')
   }
 
   #pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#wakeUp = resolve
-      this.#timer = this.#facts.world.clock.schedule(delayMs, () => this.#wake())
+      this.#timer = this.#options.world.clock.schedule(delayMs, () => this.#wake())
     })
   }
 
@@ -247,8 +253,8 @@ export class BrokerLifecycle {
   }
 }
 
-/** No later try will be taken: the cluster is another one, or cannot use this version. */
-function isFinal(code: number): boolean {
+/** Errors that a retry cannot fix: a different cluster, an invalid registration or an unsupported version. */
+function isFatal(code: number): boolean {
   return (
     code === errorCode.INCONSISTENT_CLUSTER_ID ||
     code === errorCode.INVALID_REGISTRATION ||

@@ -1,12 +1,12 @@
 /**
- * A change of the metadata in pieces that are followed one after the other, with turns of the event loop between them.
+ * Splits a metadata delta into slices that are applied in separate event loop turns.
  *
- * A partition that is new here has folders and files made; thousands of them at once would hold up votes, heartbeats and
- * everybody else's requests for seconds. What changes about known partitions is cheap, and stays together.
+ * Each new partition creates a directory and files. Thousands at once would block votes, heartbeats and
+ * requests for seconds. Changes to existing partitions are cheap and do not start a new slice.
  */
 import type { MetadataDelta, PartitionChange } from '../../coordination/metadata/delta.ts'
 
-const NOTHING: MetadataDelta = {
+const EMPTY_DELTA: MetadataDelta = {
   topicsCreated: [],
   topicsDeleted: [],
   partitionsChanged: [],
@@ -22,8 +22,8 @@ const NOTHING: MetadataDelta = {
 }
 
 /**
- * In order; none has more than `newPartitionsMax` new partitions. Settings are in the last: a partition must not be judged by
- * newer ones than its in-sync set. All else is in the first.
+ * Each slice has at most `newPartitionsMax` new partitions. Config changes go in the last slice, so that no
+ * partition is checked against configs newer than its ISR. Everything else goes in the first.
  */
 export function* deltaSlices(delta: MetadataDelta, newPartitionsMax: number): Generator<MetadataDelta> {
   const { configsChanged } = delta
@@ -33,7 +33,7 @@ export function* deltaSlices(delta: MetadataDelta, newPartitionsMax: number): Ge
   for (const change of delta.partitionsChanged) {
     if (change.before === undefined && newPartitions === newPartitionsMax) {
       yield { ...rest, partitionsChanged: slice }
-      rest = NOTHING
+      rest = EMPTY_DELTA
       slice = []
       newPartitions = 0
     }

@@ -21,7 +21,7 @@ import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import { Listeners } from '../network/listeners.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
-import { deletedMeanwhile } from '../quorum/log/deleted-topics.ts'
+import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
 import { Dispatcher } from '../requests/dispatcher.ts'
@@ -35,11 +35,11 @@ import { openNodeQuorum } from './node-quorum.ts'
 import { serveObservability } from './observability.ts'
 import { checkRejoin } from './rejoin-check.ts'
 
-/** How long a stop waits for requests under way. */
+/** How long a shutdown waits for requests in flight. */
 const STOP_GRACE_MS = 5_000
-/** How long a stop waits until others lead what this broker led. */
-const LEAVE_MS = 5_000
-/** How long a start waits for groups to be read; later ones are read while others are served. */
+/** How long a shutdown waits for leadership to move to other brokers. */
+const CONTROLLED_SHUTDOWN_MS = 5_000
+/** How long startup waits for groups to load. The rest load while the broker serves. */
 const GROUP_LOAD_MS_MAX = 1_000
 const QUORUM_WARNING_INTERVAL_MS = 5_000
 
@@ -69,7 +69,7 @@ export class Node {
   #lifecycle: BrokerLifecycle | null = null
   #listeners: Listeners | null = null
   #observability: Listener | null = null
-  #failed: (error: Error) => void = () => {}
+  #onFailed: (error: Error) => void = () => {}
   #ready = false
   #stopped: Promise<void> | null = null
 
@@ -91,9 +91,9 @@ export class Node {
       const failure = new Promise<never>((_, reject) => this.onFailed(reject))
       await Promise.race([this.#start(), failure])
     } catch (error) {
-      // A port that was taken must not cost the logs the marker of their last clean stop.
+      // A failure such as a busy port must not cost the logs their clean-shutdown marker.
       await this.stop().catch((reason: unknown) =>
-        this.#world.log.warn('a node that did not start has not let go in order', { reason: String(reason) }),
+        this.#world.log.warn('Cleanup after the failed startup also failed', { reason: String(reason) }),
       )
       throw error
     }
@@ -114,7 +114,7 @@ export class Node {
     const needsVoters =
       this.#rejoin !== null || stored.directories.every(({ metadataLog }) => metadataLog !== 'present')
     this.#config = await resolveBootstrapServers(config, this.#world, needsVoters, () =>
-      this.#goOnUnlessStopped(),
+      this.#throwIfStopped(),
     )
     this.#storage = await openStorage(this.#config, this.#settings, this.#world, stored, this.#rejoin)
     return this.#storage
@@ -130,23 +130,23 @@ export class Node {
     )
     this.#quorum = quorum
     if (quorum.failure !== null) throw quorum.failure
-    quorum.onFailed((error) => this.#failed(error))
+    quorum.onFailed((error) => this.#onFailed(error))
     return quorum
   }
 
-  /** After each wait of a start: what is opened behind the back of a stop is closed by nobody. */
-  #goOnUnlessStopped(): void {
-    if (this.#stopped !== null) throw new Error('the node was stopped while it started')
+  /** Call after each await during startup. Nothing would close a resource that is opened after `stop`. */
+  #throwIfStopped(): void {
+    if (this.#stopped !== null) throw new Error('The node was stopped during startup')
   }
 
   async #start(): Promise<void> {
     this.#openingStorage = this.#openStorage()
     const storage = await this.#openingStorage
     const config = this.#config
-    this.#goOnUnlessStopped()
+    this.#throwIfStopped()
     this.#openingQuorum = this.#openQuorum(storage)
     const quorum = await this.#openingQuorum
-    this.#goOnUnlessStopped()
+    this.#throwIfStopped()
     const raftMetrics = new RaftMetrics(this.#metrics, quorum, this.#world.clock)
     const { leaderKnown } = this.#options
     if (leaderKnown !== undefined) quorum.onLeaderKnown(leaderKnown)
@@ -155,23 +155,23 @@ export class Node {
       () => this.#lifecycle?.epoch ?? -1n,
     )
     this.#parts = parts
-    // What was deleted while this node was away must not be opened again, so nothing is before it has caught up.
+    // Catch up before opening partitions, so that topics deleted during the downtime are not reopened.
     await this.#catchUp(quorum)
-    this.#goOnUnlessStopped()
+    this.#throwIfStopped()
     if (quorum.history !== null) storage.bindTo(quorum.history)
-    this.#countCluster(quorum, () => raftMetrics.lagMs)
-    const deleted = await deletedMeanwhile(storage.manager, storage.metadata.log, quorum, this.#world.log)
-    this.#goOnUnlessStopped()
+    this.#registerClusterMetrics(quorum, () => raftMetrics.lagMs)
+    const deleted = await findDeletedTopics(storage.manager, storage.metadata.log, quorum, this.#world.log)
+    this.#throwIfStopped()
     storage.logs.deleteTopics(deleted)
-    await quorum.follow((image, delta) => this.#follow(parts, image, delta))
-    this.#goOnUnlessStopped()
+    await quorum.follow((image, delta) => this.#applyMetadata(parts, image, delta))
+    this.#throwIfStopped()
     const { partitions } = parts.services
     storage.logs.removeUnassigned(partitions)
-    parts.services.moves.resume()
+    parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum)
     storage.startMaintenance()
     this.#ready = true
-    this.#world.log.info('broker started', {
+    this.#world.log.info('Broker started', {
       nodeId: config.nodeId,
       clusterId: storage.clusterId,
       partitions: partitions.count,
@@ -193,7 +193,7 @@ export class Node {
   }
 
   onFailed(listener: (error: Error) => void): void {
-    this.#failed = listener
+    this.#onFailed = listener
   }
 
   stop(): Promise<void> {
@@ -201,27 +201,28 @@ export class Node {
     return this.#stopped
   }
 
-  async #follow(parts: BrokerParts, image: MetadataImage, delta: MetadataDelta): Promise<void> {
+  async #applyMetadata(parts: BrokerParts, image: MetadataImage, delta: MetadataDelta): Promise<void> {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
-    if (delta.configsChanged.length > 0) this.#lifecycle?.beatSoon()
+    if (delta.configsChanged.length > 0) this.#lifecycle?.heartbeatNow()
     const { partitions } = parts.services
-    // At the start the logs are open already, and nobody relies on this node yet.
+    // At startup the logs are already open, and no other node depends on this one yet.
     const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
     for (const slice of slices) {
-      partitions.follow(image, slice)
-      // Everything else that waits has its turn.
+      partitions.applyDelta(image, slice)
+      // Yield to other work.
       if (slice.partitionsChanged.length < delta.partitionsChanged.length) await this.#pause(0)
     }
-    // Before it is registered it leads only what its last life led. In that epoch others may have records that it has lost, and
-    // what a coordinator wrote at their offsets would never be told from them.
+    // Before registration, the broker leads only in the epochs of its previous incarnation. Followers may
+    // have records from those epochs that this broker lost. A coordinator's writes at the same offsets would
+    // be indistinguishable from them.
     if ((this.#lifecycle?.epoch ?? -1n) >= 0n)
       parts.services.groups.follow(
         image,
         delta.topicsDeleted.map((topic) => topic.name),
       )
-    parts.services.leaderDoubts.onMetadataChanged()
+    parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
 
@@ -229,34 +230,34 @@ export class Node {
     return new Promise((resolve) => this.#world.clock.schedule(ms, resolve))
   }
 
-  /** Waits until that has come to its end, well or not, but no longer than `ms`. */
+  /** Waits until `work` settles, for at most `ms`. */
   async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
-    const late = Promise.withResolvers<void>()
-    const timer = this.#world.clock.schedule(ms, late.resolve)
-    await Promise.race([work, late.promise]).catch(() => {})
+    const timeout = Promise.withResolvers<void>()
+    const timer = this.#world.clock.schedule(ms, timeout.resolve)
+    await Promise.race([work, timeout.promise]).catch(() => {})
     timer.cancel()
   }
 
-  #countCluster(quorum: ClusterQuorum, lagMs: () => number): void {
+  #registerClusterMetrics(quorum: ClusterQuorum, lagMs: () => number): void {
     const counts = new ClusterCounts(this.#config.nodeId, () => quorum.image)
     const { roles } = this.#config.quorum
     if (roles.includes('controller')) new ControllerMetrics(this.#metrics, quorum, counts, lagMs)
     if (roles.includes('broker'))
       this.#metrics.gauge(
         'kafka_server_replicamanager_reassigningpartitions',
-        'Led partitions whose replicas are being moved.',
+        'Led partitions that are being reassigned.',
         () => counts.counts.reassigningHere,
       )
   }
 
-  /** Opens the doors, joins the cluster, and lets clients in once it is a member. */
+  /** Opens the listeners, registers the broker, and admits clients once it is unfenced. */
   async #serve(parts: BrokerParts, storage: BrokerStorage, quorum: ClusterQuorum): Promise<void> {
     const { services } = parts
     const dispatcher = new Dispatcher(services, this.#options.handlers ?? handlers)
-    const listeners = new Listeners(this.#world, this.#metrics, this.#connectionBounds(), dispatcher)
+    const listeners = new Listeners(this.#world, this.#metrics, this.#connectionLimits(), dispatcher)
     this.#listeners = listeners
     const opened = await listeners.open(this.#config.listeners)
-    this.#goOnUnlessStopped()
+    this.#throwIfStopped()
     const lifecycle = new BrokerLifecycle({
       config: this.#config,
       quorum,
@@ -270,12 +271,12 @@ export class Node {
       heartbeatIntervalMs: () => this.#settings.number('broker.heartbeat.interval.ms'),
     })
     this.#lifecycle = lifecycle
-    quorum.onLeaderKnown(() => lifecycle.beatSoon())
+    quorum.onLeaderKnown(() => lifecycle.heartbeatNow())
     await lifecycle.join()
-    this.#goOnUnlessStopped()
-    // Group clients would be told to come back; a short wait at the start spares them that.
+    this.#throwIfStopped()
+    // A short wait here spares clients a COORDINATOR_LOAD_IN_PROGRESS retry.
     await services.groups.whenLoaded(GROUP_LOAD_MS_MAX)
-    this.#goOnUnlessStopped()
+    this.#throwIfStopped()
     listeners.admit()
   }
 
@@ -289,16 +290,17 @@ export class Node {
 
   async #stop(): Promise<void> {
     this.#ready = false
-    // Logs that are just being opened were stopped in order, or are being mended: either would be for nothing.
+    // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
     await this.#openingStorage?.catch(() => {})
-    // The log of the quorum may have to wait for room on the disk, for as long as there is none.
+    // Opening the quorum blocks for as long as the disk is full, so bound the wait.
     await this.#within(STOP_GRACE_MS, this.#openingQuorum)
-    if (this.#hasCompany() && this.#quorum?.failure === null) {
-      // What it took now, others could have before its successor does, and would have to cut off again first of all.
+    if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
+      // Records appended now could reach other followers before the successor, and those would have to
+      // truncate first.
       this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
-      await this.#lifecycle?.leave(LEAVE_MS)
+      await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
       this.#listeners?.resumeProduce()
-      // Clients that have just been turned away ask who leads now, and many ask here.
+      // Many clients that were just redirected request metadata from this broker.
       await this.#pause(limits.shutdownLingerMs)
     }
     this.#lifecycle?.end()
@@ -307,16 +309,16 @@ export class Node {
     await this.#quorum?.stop()
     await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
     await this.#observability?.close()
-    this.#world.log.info('broker stopped', { nodeId: this.#config.nodeId })
+    this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
   }
 
-  /** Whether there is anybody who could take over what this broker leads. */
-  #hasCompany(): boolean {
+  /** Whether another broker could take over this broker's partitions. */
+  #hasOtherLiveBroker(): boolean {
     const brokers = this.#quorum?.image.brokers.values() ?? []
     return [...brokers].some(({ id, fenced }) => id !== this.#config.nodeId && !fenced)
   }
 
-  #connectionBounds() {
+  #connectionLimits() {
     const settings = this.#settings
     const { listeners, interBrokerListener } = this.#config
     const affordable = Math.floor(this.#world.descriptorsMax * limits.descriptorsForConnectionsShare)

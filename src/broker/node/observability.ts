@@ -1,7 +1,7 @@
 /**
- * `/metrics` for Prometheus, `/livez` and `/readyz` for whoever watches the process, on a port of their own.
+ * Serves `/metrics`, `/livez` and `/readyz` on a separate port, which is off by default.
  *
- * Live: the event loop turns. Ready: clients are served. Never on by default, never told anything secret.
+ * Live means that the event loop runs. Ready means that clients are served. No response contains a secret.
  */
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { HttpResponse, Listener, Network } from '../../runtime/network.ts'
@@ -16,7 +16,7 @@ export function serveObservability(
   metrics: MetricsRegistry,
   isReady: () => boolean,
 ): Promise<Listener> {
-  const answer = (path: string): HttpResponse => {
+  const respond = (path: string): HttpResponse => {
     switch (path) {
       case '/metrics':
         return { status: 200, contentType: EXPOSITION, body: metrics.text() }
@@ -30,5 +30,5 @@ export function serveObservability(
         return { status: 404, contentType: TEXT, body: '/metrics, /livez and /readyz are served here\n' }
     }
   }
-  return network.serveHttp(endpoint.host, endpoint.port, answer)
+  return network.serveHttp(endpoint.host, endpoint.port, respond)
 }

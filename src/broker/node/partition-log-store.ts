@@ -22,7 +22,7 @@ export class PartitionLogStore implements LogStore {
     this.#cordonedPaths = cordonedPaths
   }
 
-  get hasFailed(): boolean {
+  get hasOfflineDirectory(): boolean {
     return this.#manager.directories.some(({ isOffline }) => isOffline)
   }
 
@@ -71,11 +71,11 @@ export class PartitionLogStore implements LogStore {
   }
 
   /** Deletes logs that were reassigned to other brokers, and renames those of unknown topics to `-stray`. */
-  removeUnassigned(partitions: Pick<PartitionRegistry, 'claims' | 'isElsewhere'>): void {
+  removeUnassigned(partitions: Pick<PartitionRegistry, 'isAssigned' | 'isAssignedElsewhere'>): void {
     for (const log of this.#manager.logs()) {
       const { topic, partition, topicId } = log
-      if (topic === METADATA_TOPIC || partitions.claims(topic, partition)) continue
-      if (topicId !== null && partitions.isElsewhere(topicId, partition)) this.#deleteUnused(log)
+      if (topic === METADATA_TOPIC || partitions.isAssigned(topic, partition)) continue
+      if (topicId !== null && partitions.isAssignedElsewhere(topicId, partition)) this.#deleteUnused(log)
       else {
         this.#events.warn(`Renaming ${topic}-${partition} to -stray: its topic is not in the metadata`, {
           topic,

@@ -22,11 +22,11 @@ export class ControllerRequests {
     return this.#pending !== null
   }
 
-  proposeIsr(change: Omit<IsrProposal, keyof PartitionId | 'refused'>): void {
+  proposeIsr(change: Omit<IsrProposal, keyof PartitionId | 'onRejected'>): void {
     const proposal: IsrProposal = {
       ...this.#id,
       ...change,
-      refused: () => {
+      onRejected: () => {
         // The rejection of an older proposal says nothing about the pending one.
         if (this.#pending !== proposal) return
         this.#pending = null
@@ -46,7 +46,7 @@ export class ControllerRequests {
   resign(leaderEpoch: number, reason: string, nowMs: number): void {
     if (nowMs - this.#resignedMs < limits.resignRetryMs) return
     this.#resignedMs = nowMs
-    this.#controller.giveUp({ ...this.#id, leaderEpoch, reason })
+    this.#controller.resign({ ...this.#id, leaderEpoch, reason })
   }
 
   /** A new leader may resign without waiting for the retry interval. */

@@ -1,37 +1,36 @@
 /**
- * When followers asked this leader for records: while they go on asking, nobody else leads what they ask for.
+ * Tracks recent follower fetches, as evidence that this broker is still the leader.
  *
- * A leader that was frozen or cut off goes on as if it led, until it hears of its successor. What it would say for good in
- * that time may be wrong. One request proves little, as it may have lain in a buffer while this process stood still; two
- * within a short time are more, for the second one was sent when the first had been answered. It decides nothing else:
- * acknowledgements wait for the high watermark, which a deposed leader cannot move.
+ * A paused or partitioned leader acts as leader until it learns of its successor, so its responses may be
+ * stale. One fetch proves little, because it may have sat in a socket buffer during the pause. Two recent
+ * fetches prove more, because the follower sent the second after the response to the first. Acknowledgements
+ * do not depend on this: they wait for the high watermark, which a deposed leader cannot advance.
  */
 import { limits } from '../../runtime/limits.ts'
 
-interface Requests {
+interface FetchTimes {
   lastMs: number
-  /** The one before that. */
-  earlierMs: number
+  previousMs: number
 }
 
 export class FollowerContact {
-  /** One for each broker that is registered, or was. */
-  readonly #requests = new Map<number, Requests>()
+  /** One entry per broker that is or was registered. */
+  readonly #fetchTimes = new Map<number, FetchTimes>()
 
-  /** A follower, a registered broker, has asked for records of whatever partition. */
-  asked(replica: number, nowMs: number): void {
-    const known = this.#requests.get(replica)
+  /** Records a fetch from a registered broker, for any partition. */
+  onFetch(replica: number, nowMs: number): void {
+    const known = this.#fetchTimes.get(replica)
     if (known === undefined)
-      this.#requests.set(replica, { lastMs: nowMs, earlierMs: Number.NEGATIVE_INFINITY })
+      this.#fetchTimes.set(replica, { lastMs: nowMs, previousMs: Number.NEGATIVE_INFINITY })
     else {
-      known.earlierMs = known.lastMs
+      known.previousMs = known.lastMs
       known.lastMs = nowMs
     }
   }
 
-  /** Whether it has asked twice of late, and within `withinMs`. */
-  isSteady(replica: number, nowMs: number, withinMs: number): boolean {
-    const earlierMs = this.#requests.get(replica)?.earlierMs ?? Number.NEGATIVE_INFINITY
-    return nowMs - earlierMs <= Math.min(withinMs, limits.followerContactMs)
+  /** Whether the follower's last two fetches are both recent. */
+  hasFetchedRecently(replica: number, nowMs: number, withinMs: number): boolean {
+    const previousMs = this.#fetchTimes.get(replica)?.previousMs ?? Number.NEGATIVE_INFINITY
+    return nowMs - previousMs <= Math.min(withinMs, limits.followerContactMs)
   }
 }

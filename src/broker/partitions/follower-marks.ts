@@ -1,23 +1,22 @@
 /**
- * Where the followers' logs begin, as they last told their leader: DeleteRecords is done when none holds the records
- * any more (KIP-107).
+ * The log start offsets that followers last reported. DeleteRecords completes when every live replica has
+ * passed the requested offset (KIP-107).
  */
-export class FollowerMarks {
+export class FollowerLogStarts {
   readonly #logStarts = new Map<number, number>()
 
-  /** A follower's log begins there; -1 says nothing. */
-  note(replica: number, logStartOffset: number): void {
+  /** Ignores -1, which means unknown. */
+  update(replica: number, logStartOffset: number): void {
     if (logStartOffset >= 0) this.#logStarts.set(replica, logStartOffset)
   }
 
-  /** Forgets who is no replica any more. */
-  keepOnly(replicas: readonly number[]): void {
+  retainOnly(replicas: readonly number[]): void {
     for (const replica of this.#logStarts.keys()) {
       if (!replicas.includes(replica)) this.#logStarts.delete(replica)
     }
   }
 
-  /** The lowest of `own` and what `replicas` told; who told nothing may hold everything. */
+  /** The minimum of `own` and the offsets of `replicas`. A replica that has not reported counts as 0. */
   lowest(replicas: readonly number[], own: number): number {
     let lowest = own
     for (const replica of replicas) lowest = Math.min(lowest, this.#logStarts.get(replica) ?? 0)

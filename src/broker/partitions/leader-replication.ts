@@ -1,6 +1,4 @@
-/**
- * What this node, as a leader, counts and bounds of what its followers copy.
- */
+/** The leader-side replication state that all partitions share: throttle, follower contact and byte count. */
 import type { Clock } from '../../runtime/clock.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
 import { FollowerContact } from './follower-contact.ts'
@@ -20,12 +18,11 @@ export class LeaderReplication {
     )
   }
 
-  /** These parts are on their way to a follower. */
-  sentToReplica(replica: number, parts: readonly { partition: Partition | null; sizeBytes: number }[]): void {
+  recordSent(replica: number, parts: readonly { partition: Partition | null; sizeBytes: number }[]): void {
     for (const { partition, sizeBytes } of parts) {
       if (partition === null || sizeBytes === 0) continue
       this.#bytesOut.add(sizeBytes)
-      this.leaderThrottle.copied(partition, replica, sizeBytes)
+      this.leaderThrottle.record(partition, replica, sizeBytes)
     }
   }
 }

@@ -1,55 +1,54 @@
 /**
- * Produce requests that wait until their records count: for acks=1 until written, for acks=all until the
- * high watermark passes them.
+ * Produce requests that wait for an offset: the written offset for acks=1, the high watermark for acks=all.
  *
- * Completed in the order of offsets by whoever moves the mark; failed from an offset on when appends were
- * taken back, and wholly when the leader epoch changes (trap 11). Holds no timers: the request does.
+ * Acks complete in offset order. A rollback fails those above its offset, and a new leader epoch fails all of
+ * them. The request owns the timeout.
  */
-export interface ParkedAck {
-  /** The records count when the mark reaches this offset. */
+export interface PendingAck {
+  /** One past the last offset of the request's records. */
   readonly endOffset: number
   /** Called once, with 0 or an error code. */
   readonly settle: (errorCode: number) => void
 }
 
-export class ParkedAcks {
-  /** Ascending by `endOffset`; a retried batch may come with an older offset than the last. */
-  #waiting: ParkedAck[] = []
+export class PendingAcks {
+  /** Sorted by `endOffset`. A retried batch may arrive with a lower offset than the last entry. */
+  #waiting: PendingAck[] = []
   #head = 0
 
   get size(): number {
     return this.#waiting.length - this.#head
   }
 
-  park(ack: ParkedAck): void {
+  add(ack: PendingAck): void {
     let index = this.#waiting.length
-    while (index > this.#head && (this.#waiting[index - 1] as ParkedAck).endOffset > ack.endOffset) index--
+    while (index > this.#head && (this.#waiting[index - 1] as PendingAck).endOffset > ack.endOffset) index--
     if (index === this.#waiting.length) this.#waiting.push(ack)
     else this.#waiting.splice(index, 0, ack)
   }
 
-  /** Settles everything up to and with `markOffset`, without an error unless told. */
-  reached(markOffset: number, errorCode = 0): void {
+  /** Completes every ack that ends at or before `offset`. */
+  completeUpTo(offset: number, errorCode = 0): void {
     while (this.#head < this.#waiting.length) {
-      const ack = this.#waiting[this.#head] as ParkedAck
-      if (ack.endOffset > markOffset) break
+      const ack = this.#waiting[this.#head] as PendingAck
+      if (ack.endOffset > offset) break
       this.#head++
       ack.settle(errorCode)
     }
     this.#compact()
   }
 
-  /** Settles everything that ends behind `fromOffset` with an error. */
+  /** Fails every ack that ends after `fromOffset`. */
   failFrom(fromOffset: number, errorCode: number): void {
     for (const ack of this.takeFrom(fromOffset)) ack.settle(errorCode)
   }
 
-  /** Everything that ends behind `fromOffset`, to be settled by the caller. */
-  takeFrom(fromOffset: number): readonly ParkedAck[] {
-    const taken: ParkedAck[] = []
-    const kept: ParkedAck[] = []
+  /** Removes the acks that end after `fromOffset`. The caller must settle them. */
+  takeFrom(fromOffset: number): readonly PendingAck[] {
+    const taken: PendingAck[] = []
+    const kept: PendingAck[] = []
     for (let index = this.#head; index < this.#waiting.length; index++) {
-      const ack = this.#waiting[index] as ParkedAck
+      const ack = this.#waiting[index] as PendingAck
       if (ack.endOffset > fromOffset) taken.push(ack)
       else kept.push(ack)
     }

@@ -1,42 +1,43 @@
 /**
- * What the leader of a partition asks of the metadata quorum's active controller.
+ * The requests that a partition sends to the active controller (AlterPartition: KIP-497, KIP-903).
  *
- * Filled by whoever talks to the controller (AlterPartition, KIP-497, KIP-903). It must never answer `refused`
- * unless it is certain that the proposal was not taken and never will be: a leader that forgets a replica which
- * the quorum has let in would acknowledge records that the next leader lacks (trap 13). So a proposal whose fate
- * is unknown is asked again until it is known; the same proposal twice is harmless, its partition epoch fences it.
+ * An implementation may report a rejection only if the proposal has not committed and never will. A leader
+ * that ignored a replica which the controller had added to the ISR would acknowledge records that the next
+ * leader lacks. A proposal with an unknown outcome is therefore retried. Its partition epoch makes the retry
+ * idempotent.
  */
 import type { IsrChangeReason, IsrMember } from '../../coordination/replication/partition-leader.ts'
 
-/** An in-sync set that a leader asks for. */
 export interface IsrProposal {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
   readonly leaderEpoch: number
-  /** The partition epoch that the proposal is based on; the quorum takes it only while that is the current one. */
+  /** The controller accepts the proposal only while this is the current partition epoch. */
   readonly partitionEpoch: number
   readonly isr: readonly IsrMember[]
-  /** Followers that lack what is committed: they must not be elected from the eligible ones either. */
+  /**
+   * Followers that lack committed records. The controller also removes them from the eligible leader
+   * replicas.
+   */
   readonly lost: readonly number[]
   /** Absent when a replica removes itself. */
   readonly reason?: IsrChangeReason
   /**
-   * The controller has refused it for good, with that error code. A proposal that was taken is not answered: the
-   * next metadata image brings it. Called at most once; harmless after the leader epoch is over.
+   * Called at most once, when the controller has definitively rejected the proposal. An accepted proposal
+   * arrives with the next metadata image instead. Harmless after the leader epoch has ended.
    */
-  readonly refused: (errorCode: number) => void
+  readonly onRejected: (errorCode: number) => void
 }
 
 export interface PartitionController {
-  /** Asks for another in-sync set. Proposals that are made in one turn of the event loop may leave together. */
+  /** Proposals from the same event loop turn may share a request. */
   proposeIsr(proposal: IsrProposal): void
   /**
-   * This node is in sync in that epoch but cannot serve the partition (its log is damaged below the recovery point, or no
-   * directory has room for one): asks to be taken out of the in-sync set, and for another leader where it leads. May be
-   * called again while nothing changes.
+   * Removes this replica from the ISR and, if it leads, elects another. Used when the log is corrupt or
+   * offline, or cannot be created. Safe to repeat.
    */
-  giveUp(partition: {
+  resign(partition: {
     readonly topic: string
     readonly topicId: string
     readonly partition: number
@@ -45,12 +46,10 @@ export interface PartitionController {
   }): void
 }
 
-/** For a node that is alone: its partitions have one replica, whose in-sync set cannot change. */
+/** For a standalone node, whose partitions have one replica and a fixed ISR. */
 export const noController: PartitionController = {
   proposeIsr(proposal) {
-    throw new Error(
-      `${proposal.topic}-${proposal.partition} has one replica, whose in-sync set cannot change`,
-    )
+    throw new Error(`Cannot change the ISR of ${proposal.topic}-${proposal.partition}: it has one replica`)
   },
-  giveUp() {},
+  resign() {},
 }

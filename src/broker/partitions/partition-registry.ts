@@ -1,8 +1,9 @@
 /**
- * Every partition that this broker holds, found by name or topic id, kept as the metadata image says.
+ * The partitions hosted on this broker, indexed by topic name and id and kept in step with the metadata
+ * image.
  *
- * It alone opens, moves and deletes logs in answer to image changes, and tells who is followed; requests only look
- * partitions up. The leader machines learn of time and of brokers here.
+ * Only the registry opens and deletes logs, and starts and stops replica fetching. Request handlers only look
+ * partitions up. The registry also passes clock ticks and broker changes to the partition leaders.
  */
 import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../../coordination/metadata/image.ts'
@@ -25,11 +26,11 @@ import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
 import { ReplicationGauges } from './replication-gauges.ts'
 import { UnverifiedLog } from './unverified-log.ts'
 
-/** Where logs come from; storage's log manager fills it. */
+/** Opens and deletes logs. Backed by the log manager. */
 export interface LogStore {
   /**
-   * The log of that partition, made when it is missing; null when no directory can hold it. One that `existed`
-   * before this start is not made anew while a directory is offline, which may hold it.
+   * Opens or creates the log. Returns null if no directory can hold it. A log that `existed` earlier is not
+   * recreated while a directory is offline, because it may be in that directory.
    */
   open(
     topic: string,
@@ -43,32 +44,31 @@ export interface LogStore {
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. */
   setAside(topic: string, index: number): void
-  /** A directory has failed: while it is away nothing that existed is made anew. */
-  readonly hasFailed: boolean
+  /** Whether any log directory is offline. */
+  readonly hasOfflineDirectory: boolean
 }
 
-/** How partitions with several replicas reach the rest of the cluster. */
+/** Connects replicated partitions to the rest of the cluster. */
 export interface PartitionReplication {
   readonly controller: PartitionController
   readonly following: ReplicaFollowing
 }
 
-/** Settings as they hold now: a topic's, and the broker's own. */
+/** The current topic and broker configs. */
 export interface PartitionSettings {
   number(name: string): number
   logConfig(topic: string): LogConfig
   leaderSettings(topic: string): LeaderSettings
 }
 
-/** A partition of ours for which no directory had a place. */
-interface Homeless {
+/** A replica assigned to this broker whose log could not be opened or created. */
+interface UnplacedReplica {
   readonly topicName: string
   readonly topicId: string
   readonly index: number
 }
 
-/** How often a place is looked for. */
-const HOMELESS_RETRY_MS = 5_000
+const PLACEMENT_RETRY_MS = 5_000
 
 interface HostedTopic {
   readonly name: string
@@ -84,19 +84,18 @@ export class PartitionRegistry {
   readonly #settings: PartitionSettings
   readonly #clock: Clock
   readonly #events: Log
-  /** What followers copy from here. */
   readonly replication: LeaderReplication
   readonly #nodeId: number
   readonly #cluster: PartitionReplication
   readonly #messagesIn: Counter
   readonly #bytesIn: Counter
-  /** Partitions without a log, by topic and index. */
-  readonly #homeless = new Map<string, Homeless>()
-  #homelessRetryMs = 0
+  /** Keyed by topic name and partition index. */
+  readonly #unplaced = new Map<string, UnplacedReplica>()
+  #placementRetryMs = 0
   #image: MetadataImage | null = null
-  /** Brokers that are neither fenced nor stopping, and their epochs. */
+  /** The epochs of brokers that are neither fenced nor in controlled shutdown. */
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
-  /** Partitions with several replicas, whose leaders have to be told the time. */
+  /** Partitions with more than one replica. Only these need ticks. */
   readonly #replicated = new Set<Partition>()
   #tick: Timer | null = null
   #stopped = false
@@ -129,8 +128,11 @@ export class PartitionRegistry {
     this.#gauges = new ReplicationGauges(metrics, this)
   }
 
-  /** False when another node may lead it by now without this one knowing: not all who may be elected keep asking. */
-  surelyLeads({ isLeader, assigned }: Partition): boolean {
+  /**
+   * True if this broker leads and every electable follower has fetched recently, so no other broker can have
+   * taken over.
+   */
+  isConfirmedLeader({ isLeader, assigned }: Partition): boolean {
     if (!isLeader) return false
     const sessionMs = this.#settings.number('broker.session.timeout.ms')
     const nowMs = this.#clock.monotonicMs()
@@ -139,7 +141,7 @@ export class PartitionRegistry {
       (replica) =>
         replica === this.#nodeId ||
         !mayBeElected(assigned, replica) ||
-        contact.isSteady(replica, nowMs, sessionMs),
+        contact.hasFetchedRecently(replica, nowMs, sessionMs),
     )
   }
 
@@ -149,14 +151,14 @@ export class PartitionRegistry {
     return count
   }
 
-  /** The partition, or the error code that a client is told. */
+  /** Returns the partition, or the error code for the client. */
   byName(name: string, index: number): Partition | number {
     const found = this.#byName.get(name)?.partitions.get(index)
     if (found !== undefined) return found
     const topic = this.#image === null ? undefined : topicByName(this.#image, name)
     if (topic?.partitions.get(index) === undefined) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
-    if (!this.#homeless.has(`${name}\0${index}`)) return errorCode.NOT_LEADER_OR_FOLLOWER
-    this.#lookForHomes()
+    if (!this.#unplaced.has(`${name}\0${index}`)) return errorCode.NOT_LEADER_OR_FOLLOWER
+    this.#retryUnplaced()
     return this.#byName.get(name)?.partitions.get(index) ?? errorCode.KAFKA_STORAGE_ERROR
   }
 
@@ -168,18 +170,18 @@ export class PartitionRegistry {
       : errorCode.NOT_LEADER_OR_FOLLOWER
   }
 
-  /** Whether a log of that name belongs to a partition of ours, also while that has to do without it. */
-  claims(name: string, index: number): boolean {
-    return this.#homeless.has(`${name}\0${index}`) || this.#byName.get(name)?.partitions.has(index) === true
+  /** Whether the partition is assigned to this broker, even if it has no log. */
+  isAssigned(name: string, index: number): boolean {
+    return this.#unplaced.has(`${name}\0${index}`) || this.#byName.get(name)?.partitions.has(index) === true
   }
 
-  /** Whether others have the partition. */
-  isElsewhere(topicId: string, index: number): boolean {
+  /** Whether the partition exists and has no replica on this broker. */
+  isAssignedElsewhere(topicId: string, index: number): boolean {
     const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
     return assigned !== undefined && !assigned.replicas.includes(this.#nodeId)
   }
 
-  /** The newest image that was followed; null before the first. */
+  /** The last applied image, or null before the first. */
   get image(): MetadataImage | null {
     return this.#image
   }
@@ -189,12 +191,11 @@ export class PartitionRegistry {
     return this.#brokerEpochs
   }
 
-  /** Partitions of ours that no directory holds. */
-  get homelessCount(): number {
-    return this.#homeless.size
+  get unplacedCount(): number {
+    return this.#unplaced.size
   }
 
-  /** Tells no leader the time any more, so that none asks for anything. */
+  /** Stops the ticks, so that leaders propose no more ISR changes on their own. */
   stop(): void {
     this.#stopped = true
     this.#tick?.cancel()
@@ -215,23 +216,23 @@ export class PartitionRegistry {
       }
   }
 
-  produced(_partition: Partition, outcome: AppendSuccess): void {
+  recordProduced(_partition: Partition, outcome: AppendSuccess): void {
     this.#messagesIn.add(outcome.recordCount)
     this.#bytesIn.add(outcome.sizeBytes)
   }
 
-  /** Follows the image: after it, this broker serves the new state. */
-  follow(image: MetadataImage, delta: MetadataDelta): void {
+  /** Applies a metadata change. The broker serves the new state when this returns. */
+  applyDelta(image: MetadataImage, delta: MetadataDelta): void {
     const isStart = this.#image === null
     this.#image = image
-    this.replication.leaderThrottle.follow(image)
-    if (isStart || delta.brokersChanged.length > 0) this.#followBrokers(image)
-    for (const topic of delta.topicsDeleted) this.#delete(topic.name)
+    this.replication.leaderThrottle.applyConfigs(image)
+    if (isStart || delta.brokersChanged.length > 0) this.#updateBrokerEpochs(image)
+    for (const topic of delta.topicsDeleted) this.#deleteTopic(topic.name)
     for (const change of delta.partitionsChanged) {
       if (change.after === undefined) continue
-      // A replica that is new on this broker is in no directory, whichever has failed.
+      // A newly assigned replica cannot be in an offline directory.
       const existed = isStart || change.before?.replicas.includes(this.#nodeId) === true
-      this.#host(change.topicName, change.topicId, change.partition, change.after, existed)
+      this.#applyAssignment(change.topicName, change.topicId, change.partition, change.after, existed)
     }
     for (const name of this.#topicsToConfigure(delta)) {
       const hosted = this.#byName.get(name)
@@ -240,30 +241,30 @@ export class PartitionRegistry {
       const leaderSettings = this.#settings.leaderSettings(name)
       for (const partition of hosted.partitions.values()) {
         partition.log.updateConfig(config)
-        partition.settingsChanged(leaderSettings)
+        partition.onSettingsChanged(leaderSettings)
       }
     }
-    this.#cluster.following.followed(image)
+    this.#cluster.following.onImageApplied(image)
     this.#scheduleTick()
   }
 
-  #followBrokers(image: MetadataImage): void {
+  #updateBrokerEpochs(image: MetadataImage): void {
     const epochs = new Map<number, bigint>()
     for (const broker of image.brokers.values())
       if (!broker.fenced && !broker.inControlledShutdown) epochs.set(broker.id, broker.epoch)
     this.#brokerEpochs = epochs
-    for (const partition of this.#replicated) partition.brokersChanged(epochs)
+    for (const partition of this.#replicated) partition.onBrokersChanged(epochs)
   }
 
   #scheduleTick(): void {
     if (this.#tick !== null || this.#stopped) return
-    if (this.#replicated.size === 0 && this.#homeless.size === 0) return
+    if (this.#replicated.size === 0 && this.#unplaced.size === 0) return
     this.#tick = this.#clock.schedule(limits.isrTickMs, () => {
       this.#tick = null
       const nowMs = this.#clock.monotonicMs()
       for (const partition of this.#replicated) partition.tick(nowMs)
-      // Nobody asks a follower for what it does not have.
-      this.#lookForHomes()
+      // Clients do not send requests to followers, so a lookup would never trigger the retry.
+      this.#retryUnplaced()
       this.#scheduleTick()
     })
   }
@@ -271,40 +272,46 @@ export class PartitionRegistry {
   #topicsToConfigure(delta: MetadataDelta): Iterable<string> {
     const names = new Set<string>()
     for (const resource of delta.configsChanged) {
-      // A broker's setting is the default of every topic.
+      // A broker config is the default for every topic.
       if (resource.type === 4) return this.#byName.keys()
       if (resource.type === 2) names.add(resource.name)
     }
     return names
   }
 
-  /** A disk that was full may have room now. */
-  #lookForHomes(): void {
+  /** Retries the replicas that have no log, since a full disk may have space again. */
+  #retryUnplaced(): void {
     const nowMs = this.#clock.monotonicMs()
-    if (this.#image === null || this.#homeless.size === 0 || nowMs < this.#homelessRetryMs) return
-    if (this.#store.hasFailed) return
-    this.#homelessRetryMs = nowMs + HOMELESS_RETRY_MS
+    if (this.#image === null || this.#unplaced.size === 0 || nowMs < this.#placementRetryMs) return
+    if (this.#store.hasOfflineDirectory) return
+    this.#placementRetryMs = nowMs + PLACEMENT_RETRY_MS
     let isFull = false
-    for (const [key, homeless] of [...this.#homeless].slice(0, limits.newPartitionsAtOnce)) {
-      const { topicName, topicId, index } = homeless
+    for (const [key, replica] of [...this.#unplaced].slice(0, limits.newPartitionsAtOnce)) {
+      const { topicName, topicId, index } = replica
       const assigned = this.#image.topics.get(topicId)?.partitions.get(index)
-      if (assigned !== undefined) this.#host(topicName, topicId, index, assigned, true)
-      if (!this.#homeless.delete(key)) continue
-      // Where there is no room for one there is none for the others. Another one is the first next time.
-      this.#homeless.set(key, homeless)
+      if (assigned !== undefined) this.#applyAssignment(topicName, topicId, index, assigned, true)
+      if (!this.#unplaced.delete(key)) continue
+      // The others would fail too. Move this one to the back, so that the next retry starts with another.
+      this.#unplaced.set(key, replica)
       isFull = true
       break
     }
-    // Everything else that waits has its turn.
-    if (!isFull) this.#homelessRetryMs = nowMs + limits.isrTickMs
-    // Their leaders may have been of no interest before.
-    this.#cluster.following.followed(this.#image)
+    // Leave the rest for the next tick, so that other work can run.
+    if (!isFull) this.#placementRetryMs = nowMs + limits.isrTickMs
+    // New fetchers need their leaders' endpoints.
+    this.#cluster.following.onImageApplied(this.#image)
   }
 
-  #host(topicName: string, topicId: string, index: number, assigned: PartitionImage, existed: boolean): void {
+  #applyAssignment(
+    topicName: string,
+    topicId: string,
+    index: number,
+    assigned: PartitionImage,
+    existed: boolean,
+  ): void {
     const known = this.#byId.get(topicId)?.partitions.get(index)
     if (!assigned.replicas.includes(this.#nodeId)) {
-      this.#homeless.delete(`${topicName}\0${index}`)
+      this.#unplaced.delete(`${topicName}\0${index}`)
       if (known === undefined) return
       this.#close(known)
       this.#store.delete(topicName, index)
@@ -315,15 +322,15 @@ export class PartitionRegistry {
     if (assigned.replicas.length === 1) this.#replicated.delete(partition)
     else if (!this.#replicated.has(partition)) {
       this.#replicated.add(partition)
-      // While it had one replica nobody told it who came.
-      partition.brokersChanged(this.#brokerEpochs)
+      // A partition with one replica receives no broker changes.
+      partition.onBrokersChanged(this.#brokerEpochs)
     }
     const { following } = this.#cluster
     if (assigned.leader === this.#nodeId) following.unfollow(partition)
     const isrBefore = partition.assigned.isr
     const settings = this.#settings.leaderSettings(topicName)
-    partition.assignmentChanged(assigned, settings, this.#clock.monotonicMs())
-    if (known !== undefined && partition.isLeader) this.#gauges.isrChanged(isrBefore, assigned.isr)
+    partition.onAssignmentChanged(assigned, settings, this.#clock.monotonicMs())
+    if (known !== undefined && partition.isLeader) this.#gauges.recordIsrChange(isrBefore, assigned.isr)
     if (assigned.leader !== this.#nodeId) following.follow(partition, assigned.leader, assigned.leaderEpoch)
   }
 
@@ -337,17 +344,17 @@ export class PartitionRegistry {
     const key = `${topicName}\0${index}`
     const log = this.#store.open(topicName, topicId, index, this.#settings.logConfig(topicName), existed)
     if (log === null) {
-      this.#homeless.set(key, { topicName, topicId, index })
+      this.#unplaced.set(key, { topicName, topicId, index })
       const { isr, leaderEpoch, replicas } = assigned
-      // It has nothing to lead with, or to copy to, perhaps for days; others may, and need not wait for it.
+      // The replica may have no log for days. Leave the ISR now, so that the others need not wait for it.
       if (isr.includes(this.#nodeId) && replicas.length > 1) {
-        const reason = 'no log directory has a place for it'
+        const reason = 'no log directory can hold the log'
         const { controller } = this.#cluster
-        controller.giveUp({ topic: topicName, topicId, partition: index, leaderEpoch, reason })
+        controller.resign({ topic: topicName, topicId, partition: index, leaderEpoch, reason })
       }
       return null
     }
-    this.#homeless.delete(key)
+    this.#unplaced.delete(key)
     const partition = new Partition(log, {
       nodeId: this.#nodeId,
       topicId,
@@ -361,7 +368,7 @@ export class PartitionRegistry {
         : null,
       setAside: (replaced) => this.#setAside(replaced),
     })
-    this.#topic(topicName, topicId).partitions.set(index, partition)
+    this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)
     return partition
   }
 
@@ -370,7 +377,7 @@ export class PartitionRegistry {
     const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
     this.#close(partition)
     this.#store.setAside(topic, index)
-    if (assigned !== undefined) this.#host(topic, topicId, index, assigned, true)
+    if (assigned !== undefined) this.#applyAssignment(topic, topicId, index, assigned, true)
   }
 
   #close(partition: Partition): void {
@@ -380,7 +387,7 @@ export class PartitionRegistry {
     partition.remove(errorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  #topic(name: string, id: string): HostedTopic {
+  #getOrAddTopic(name: string, id: string): HostedTopic {
     const known = this.#byId.get(id)
     if (known !== undefined) return known
     const hosted = { name, id, partitions: new Map<number, Partition>() }
@@ -389,8 +396,8 @@ export class PartitionRegistry {
     return hosted
   }
 
-  #delete(name: string): void {
-    for (const [key, { topicName }] of this.#homeless) if (topicName === name) this.#homeless.delete(key)
+  #deleteTopic(name: string): void {
+    for (const [key, { topicName }] of this.#unplaced) if (topicName === name) this.#unplaced.delete(key)
     const hosted = this.#byName.get(name)
     if (hosted === undefined) return
     this.#byName.delete(name)

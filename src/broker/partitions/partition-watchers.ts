@@ -8,28 +8,28 @@ import { SlotSet } from '../../runtime/slot-set.ts'
 /** A delayed consumer fetch. */
 export interface PartitionWatcher<P> {
   /** The high watermark, the log start offset or the leader changed. */
-  partitionAdvanced(partition: P): void
+  onAdvanced(partition: P): void
 }
 
 /** A follower's fetch session on the leader. */
 export interface ReplicaWatcher<P> {
   /** The log has new records. */
-  partitionGrew(partition: P): void
+  onAppended(partition: P): void
   /** The high watermark or the log start offset moved. */
-  marksMoved(partition: P): void
+  onOffsetsMoved(partition: P): void
   /** The leader epoch or the assignment changed, or the partition was removed or went offline. */
-  partitionChanged(partition: P): void
+  onPartitionChanged(partition: P): void
 }
 
 /** The replica fetcher's view of a followed partition. A partition has at most one. */
-export interface PartitionCopier {
-  persistedMoved(): void
+export interface FollowerListener {
+  onPersisted(): void
   /** A truncation finished. An earlier fetcher may have started it. */
-  cutEnded(): void
+  onTruncated(): void
   /** A write failed, and the log rolled the append back. */
-  appendTakenBack(): void
+  onAppendRolledBack(): void
   /** The log directory failed permanently. */
-  logOffline(): void
+  onLogOffline(): void
 }
 
 export class PartitionWatchers<P> {
@@ -59,17 +59,16 @@ export class PartitionWatchers<P> {
   }
 
   notifyAppended(): void {
-    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.partitionGrew(this.#partition)
+    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.onAppended(this.#partition)
   }
 
   notifyAdvanced(): void {
-    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.marksMoved(this.#partition)
-    if (this.#consumers.count > 0)
-      for (const watcher of this.#consumers) watcher.partitionAdvanced(this.#partition)
+    if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.onOffsetsMoved(this.#partition)
+    if (this.#consumers.count > 0) for (const watcher of this.#consumers) watcher.onAdvanced(this.#partition)
   }
 
   /** Iterates over a copy, because a watcher may remove and add itself. */
   notifyChanged(): void {
-    for (const watcher of [...this.#replicas]) watcher.partitionChanged(this.#partition)
+    for (const watcher of [...this.#replicas]) watcher.onPartitionChanged(this.#partition)
   }
 }

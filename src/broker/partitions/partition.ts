@@ -1,8 +1,8 @@
 /**
- * One partition on this broker: its log, its part in replication, and everybody who waits on either.
+ * One partition on this broker: its log, its replication role and the requests that wait on it.
  *
- * It ties storage's events to the high watermark and to parked requests. It never decides who leads: the metadata
- * image does. Each leader epoch has its own leader machine, and its end fails what was parked under it (trap 11).
+ * The metadata image decides who leads. Each leader epoch gets its own `PartitionLeader`. Pending acks fail
+ * when the epoch ends, because the next leader may truncate their records.
  */
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
@@ -19,14 +19,13 @@ import { type AppendOptions, type AppendOutcome, appendFailure } from '../../sto
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'
-import { FollowerMarks } from './follower-marks.ts'
-import { type ParkedAck, ParkedAcks } from './parked-acks.ts'
+import { FollowerLogStarts } from './follower-marks.ts'
+import { type PendingAck, PendingAcks } from './parked-acks.ts'
 import type { PartitionController } from './partition-controller.ts'
-import { type PartitionCopier, PartitionWatchers } from './partition-watchers.ts'
+import { type FollowerListener, PartitionWatchers } from './partition-watchers.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
 
-/** What a partition must know beside its log. */
-export interface PartitionFacts {
+export interface PartitionOptions {
   readonly nodeId: number
   readonly topicId: string
   readonly assigned: LeaderPartition
@@ -41,18 +40,18 @@ export interface PartitionFacts {
   readonly setAside?: (partition: Partition) => void
 }
 
-/** One fetch of a follower, as far as the leader believes it. */
+/** The position that a follower reported in one fetch. */
 export interface FollowerFetched {
   readonly replica: number
   readonly brokerEpoch: bigint
-  /** It has persisted everything before. */
+  /** The follower has persisted everything below this offset. */
   readonly persistedOffset: number
   readonly logEndOffset: number
-  /** -1 when it does not say. */
+  /** -1 if not reported. */
   readonly logStartOffset: number
   readonly nowMs: number
-  /** Which of its fetches this is; 0 when it does not say. */
-  readonly order: number
+  /** The follower's fetch sequence number, or 0 if not reported. */
+  readonly sequence: number
 }
 
 export class Partition implements LogListener {
@@ -64,38 +63,37 @@ export class Partition implements LogListener {
   #assigned: LeaderPartition
   #settings: LeaderSettings
   #brokerEpochs: ReadonlyMap<number, bigint>
-  #gone = false
+  #isRemoved = false
   readonly #nodeId: number
   readonly #requests: ControllerRequests
-  /** Set while this node leads and the log is ready for it. */
   #leader: PartitionLeader | null = null
-  #isCutting = false
+  #isTruncating = false
   /** Verification has found a fuller log, but a pending ISR proposal keeps the leader from resigning. */
   #isYielding = false
   #unverified: UnverifiedLog | null
-  readonly #setAside: PartitionFacts['setAside']
-  #copier: PartitionCopier | null = null
-  readonly #followerMarks = new FollowerMarks()
-  readonly #writtenAcks = new ParkedAcks()
-  readonly #committedAcks = new ParkedAcks()
+  readonly #setAside: PartitionOptions['setAside']
+  #follower: FollowerListener | null = null
+  readonly #followerLogStarts = new FollowerLogStarts()
+  readonly #writtenAcks = new PendingAcks()
+  readonly #committedAcks = new PendingAcks()
 
-  constructor(log: PartitionLog, facts: PartitionFacts) {
+  constructor(log: PartitionLog, options: PartitionOptions) {
     this.topic = log.topic
-    this.topicId = facts.topicId
+    this.topicId = options.topicId
     this.index = log.partition
     this.#log = log
-    this.#nodeId = facts.nodeId
+    this.#nodeId = options.nodeId
     const id = { topic: this.topic, topicId: this.topicId, partition: this.index }
-    this.#requests = new ControllerRequests(facts.controller, id, () =>
-      this.#receive({ type: 'isr-refused' }),
+    this.#requests = new ControllerRequests(options.controller, id, () =>
+      this.#receive({ type: 'isr-rejected' }),
     )
-    this.#assigned = facts.assigned
-    this.#settings = facts.settings
-    this.#brokerEpochs = facts.brokerEpochs
-    this.#unverified = facts.unverified ?? null
-    this.#setAside = facts.setAside
+    this.#assigned = options.assigned
+    this.#settings = options.settings
+    this.#brokerEpochs = options.brokerEpochs
+    this.#unverified = options.unverified ?? null
+    this.#setAside = options.setAside
     log.setListener(this)
-    this.#lead(facts.nowMs)
+    this.#maybeBecomeLeader(options.nowMs)
     if (this.#leader === null) this.#persistAll()
   }
 
@@ -107,13 +105,13 @@ export class Partition implements LogListener {
     return this.#assigned.leaderEpoch
   }
 
-  /** As the committed metadata has it. */
+  /** The assignment in the committed metadata. */
   get assigned(): LeaderPartition {
     return this.#assigned
   }
 
-  /** Whether this replica may be elected, as the committed metadata has it. */
-  get isTrusted(): boolean {
+  /** Whether the committed metadata allows this replica to be elected. */
+  get isElectable(): boolean {
     return mayBeElected(this.#assigned, this.#nodeId)
   }
 
@@ -121,47 +119,47 @@ export class Partition implements LogListener {
     return this.#leader !== null
   }
 
-  /** The leader machine; null while another node leads. */
+  /** Null unless this broker is elected and its log is ready. */
   get leader(): PartitionLeader | null {
     return this.#leader
   }
 
-  /** 0, or the code with which an acks=all append is refused before it is made: too few replicas are in sync. */
+  /** The error that rejects an acks=all request before the append, or 0. */
   get acksAllError(): number {
-    return this.#leader === null ? errorCode.NOT_LEADER_OR_FOLLOWER : this.#leader.appendRefusal
+    return this.#leader === null ? errorCode.NOT_LEADER_OR_FOLLOWER : this.#leader.appendError
   }
 
   /**
-   * True while the high watermark is not known to have reached what earlier leaders committed: what is latest cannot
-   * be told yet.
+   * True while the high watermark may be below what earlier leaders committed, so the latest offset is
+   * unknown.
    */
   get isHighWatermarkBehind(): boolean {
     return this.#leader !== null && this.#leader.epochStartOffset > this.#log.highWatermark
   }
 
-  /** 0, or why a client's request for the current leader cannot be served here. */
+  /** The error for a request that only the leader may serve, or 0. */
   leaderError(currentLeaderEpoch: number): number {
     const code = this.replicaError(currentLeaderEpoch)
     if (code === 0 && (this.#leader === null || this.#isYielding)) return errorCode.NOT_LEADER_OR_FOLLOWER
     return code
   }
 
-  /** 0, or why a request that any replica may serve cannot be served here (KIP-392). */
+  /** The error for a request that any replica may serve (KIP-392), or 0. */
   replicaError(currentLeaderEpoch: number): number {
-    if (this.#gone) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
-    if (this.#log.isOffline || this.#lacksItsEnd()) return errorCode.KAFKA_STORAGE_ERROR
+    if (this.#isRemoved) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (this.#log.isOffline || this.#isLogEndUnknown()) return errorCode.KAFKA_STORAGE_ERROR
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
     return 0
   }
 
-  /** Nobody may take the end of a damaged log for that of the partition, and cut his own to it. */
-  #lacksItsEnd(): boolean {
+  /** A corrupt log must not report its end offset, or other replicas would truncate to it. */
+  #isLogEndUnknown(): boolean {
     return this.#log.corruption?.isEndUnknown === true && this.#assigned.replicas.length > 1
   }
 
   append(records: Buffer, options: Omit<AppendOptions, 'leaderEpoch'>): AppendOutcome {
-    // A deposed leader appends nothing, whatever was checked before.
+    // Leadership may have changed since the caller checked.
     if (this.#leader === null)
       return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
     return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
@@ -178,23 +176,23 @@ export class Partition implements LogListener {
   }
 
   /** Settles when the leader has stored everything below `endOffset` (acks=1). */
-  whenWritten(ack: ParkedAck): void {
+  whenWritten(ack: PendingAck): void {
     if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
     else if (this.#leaderAckOffset >= ack.endOffset) ack.settle(0)
-    else this.#writtenAcks.park(ack)
+    else this.#writtenAcks.add(ack)
   }
 
   /** Settles when the high watermark reaches `endOffset` (acks=all). */
-  whenCommitted(ack: ParkedAck): void {
+  whenCommitted(ack: PendingAck): void {
     if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
     else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)
-    // Who waited when the replicas became too few was told so; it may stay so for days.
+    // The ISR may stay too small for days, and the acks that were pending when it shrank have already failed.
     else if (this.acksAllError !== 0) ack.settle(errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
-    else this.#committedAcks.park(ack)
+    else this.#committedAcks.add(ack)
   }
 
-  /** The image says something new of the partition; what was parked under an older epoch is turned away. */
-  assignmentChanged(assigned: LeaderPartition, settings: LeaderSettings, nowMs: number): void {
+  /** Applies a committed partition change. A new leader epoch fails the pending acks. */
+  onAssignmentChanged(assigned: LeaderPartition, settings: LeaderSettings, nowMs: number): void {
     const before = this.#assigned
     if (assigned.partitionEpoch <= before.partitionEpoch) return
     const isNewEpoch = assigned.leaderEpoch !== before.leaderEpoch
@@ -202,42 +200,41 @@ export class Partition implements LogListener {
     this.#settings = settings
     this.#requests.onNewPartitionEpoch()
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
-    this.#followerMarks.keepOnly(assigned.replicas)
+    this.#followerLogStarts.retainOnly(assigned.replicas)
     if (isNewEpoch) this.#unverified?.onNewEpoch()
-    if (assigned.leader === this.#nodeId) this.#lead(nowMs)
+    if (assigned.leader === this.#nodeId) this.#maybeBecomeLeader(nowMs)
     else if (isNewEpoch) this.#persistAll()
     if (isNewEpoch || assigned.replicas !== before.replicas) this.watchers.notifyChanged()
     if (isNewEpoch) this.watchers.notifyAdvanced()
   }
 
-  settingsChanged(settings: LeaderSettings): void {
+  onSettingsChanged(settings: LeaderSettings): void {
     this.#settings = settings
     this.#receive({ type: 'settings-changed', settings })
-    // Where flushing was relaxed until now it counted before it was on the disk.
+    // Records written under relaxed flushing counted as persisted without a sync.
     this.#persistAll()
   }
 
-  /** Active brokers and their epochs; only these may come into the in-sync set. */
-  brokersChanged(epochs: ReadonlyMap<number, bigint>): void {
+  /** Only active brokers may join the ISR. */
+  onBrokersChanged(epochs: ReadonlyMap<number, bigint>): void {
     this.#brokerEpochs = epochs
     this.#receive({ type: 'brokers-changed', epochs })
   }
 
-  /** Some part of the lag time has passed. */
   tick(nowMs: number): void {
-    if (this.#unverified !== null) this.#lead(nowMs)
+    if (this.#unverified !== null) this.#maybeBecomeLeader(nowMs)
     if (this.#leader === null) return
-    this.#giveUpIfUnfit(nowMs)
+    this.#resignIfLogUnusable(nowMs)
     this.#receive({ type: 'tick', nowMs })
   }
 
-  /** A follower has fetched from this leader, of an epoch and from an offset that fit this log. */
-  followerFetched(fetched: FollowerFetched): void {
-    const { replica, persistedOffset, logStartOffset, ...told } = fetched
-    const fetch = { ...told, fetchOffset: persistedOffset, isLogDamaged: this.#log.corruption !== null }
+  /** The caller has already validated the fetch's epoch and offset against this log. */
+  onFollowerFetched(fetched: FollowerFetched): void {
+    const { replica, persistedOffset, logStartOffset, ...reported } = fetched
+    const fetch = { ...reported, fetchOffset: persistedOffset, isLogCorrupt: this.#log.corruption !== null }
     const before = this.#leader?.progressOf(replica)
     if (before !== undefined && isOutdated(before, fetch)) return
-    this.#followerMarks.note(replica, logStartOffset)
+    this.#followerLogStarts.update(replica, logStartOffset)
     this.#receive({ type: 'follower-fetched', replica, ...fetch })
   }
 
@@ -251,7 +248,7 @@ export class Partition implements LogListener {
   ): void {
     if (this.#unverified === null || leaderEpoch !== this.leaderEpoch) return
     this.#unverified.onSummary(replica, brokerEpoch, summary, nowMs)
-    this.#lead(nowMs)
+    this.#maybeBecomeLeader(nowMs)
   }
 
   /** As a follower: the log has everything that the leader has committed. */
@@ -266,28 +263,26 @@ export class Partition implements LogListener {
     return true
   }
 
-  /** A follower owes this leader its next fetch for too long, or is heard again. */
-  followerSilent(replica: number, isSilent: boolean): void {
+  /** The follower's next fetch is overdue, or has arrived after all. */
+  setFollowerSilent(replica: number, isSilent: boolean): void {
     this.#receive({ type: 'follower-silent', replica, isSilent })
   }
 
-  /** The first offset that any replica of `alive` may still hold, as far as the leader knows (DeleteRecords). */
+  /** The lowest log start offset among the `alive` replicas, for DeleteRecords. */
   lowWatermark(alive: ReadonlyMap<number, bigint>): number {
     const others = this.#assigned.replicas.filter((replica) => replica !== this.#nodeId && alive.has(replica))
-    return this.#followerMarks.lowest(others, this.#log.logStartOffset)
+    return this.#followerLogStarts.lowest(others, this.#log.logStartOffset)
   }
 
-  /** Where a follower's log begins, as it last told; 0 when it told nothing. */
+  /** The log start offset that the follower last reported, or 0. */
   logStartOf(replica: number): number {
-    return this.#followerMarks.lowest([replica], Number.POSITIVE_INFINITY)
+    return this.#followerLogStarts.lowest([replica], Number.POSITIVE_INFINITY)
   }
 
-  /** From now on `copier` keeps this partition's log equal to its leader's; null: nobody does. */
-  setCopier(copier: PartitionCopier | null): void {
-    this.#copier = copier
+  setFollower(follower: FollowerListener | null): void {
+    this.#follower = follower
   }
 
-  /** Appends what a leader of that epoch has sent. */
   appendFromLeader(
     records: Buffer,
     leaderEpoch: number,
@@ -296,77 +291,80 @@ export class Partition implements LogListener {
   ): AppendOutcome {
     if (this.#leader !== null || leaderEpoch !== this.leaderEpoch) {
       released?.()
-      return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are of another leader epoch')
+      return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are from a different leader epoch')
     }
     const options = { origin: 'replica', leaderEpoch, nowMs } as const
     return this.#log.append(records, released === undefined ? options : { ...options, released })
   }
 
-  /** As a follower: consumers may read up to here. */
   followHighWatermark(offset: number): void {
     if (this.#leader !== null) return
     this.#log.setHighWatermark(offset)
     this.watchers.notifyAdvanced()
   }
 
-  /** As a follower: what the leader has deleted goes here too. */
   followLogStart(offset: number): void {
     if (this.#leader === null) this.#log.deleteRecordsBefore(offset)
   }
 
-  /** A cut is under way, perhaps for a leader that is one no more: the log still ends where it soon will not. */
-  get isCutting(): boolean {
-    return this.#isCutting
+  /** While true, the log end offset is about to change. An earlier leader may have caused the truncation. */
+  get isTruncating(): boolean {
+    return this.#isTruncating
   }
 
-  /** As a follower: runs `cut` on the log, which calls back when it is over. Until then this node does not lead. */
-  cut(cut: (log: PartitionLog, done: () => void) => void, nowMs: () => number, done: () => void): void {
-    this.#isCutting = true
-    cut(this.#log, () => {
-      this.#isCutting = false
-      this.#lead(nowMs())
-      this.#copier?.cutEnded()
+  /** As a follower: runs `truncate` on the log. This broker cannot become leader until it calls back. */
+  truncate(
+    truncate: (log: PartitionLog, done: () => void) => void,
+    nowMs: () => number,
+    done: () => void,
+  ): void {
+    this.#isTruncating = true
+    truncate(this.#log, () => {
+      this.#isTruncating = false
+      this.#maybeBecomeLeader(nowMs())
+      this.#follower?.onTruncated()
       done()
     })
   }
 
-  /** The log moved to another directory; the same records, another owner of files. */
+  /** Switches to the copy of the log after a log directory move. */
   replaceLog(log: PartitionLog): void {
-    // The copy still has those of the time when it was begun, perhaps hours ago.
+    // The copy still has the config from when the move began.
     log.updateConfig(this.#log.config)
     this.#log = log
     log.setListener(this)
-    this.#beginEpoch()
-    this.#advance()
+    this.#assignLeaderEpoch()
+    this.#onLogAdvanced()
   }
 
-  /** The replica is deleted: nothing that waits will ever be. */
+  /** Marks the replica as deleted and fails everything that waits on it. */
   remove(code: number = errorCode.UNKNOWN_TOPIC_OR_PARTITION): void {
-    this.#gone = true
+    this.#isRemoved = true
     this.#leader = null
-    this.#copier = null
+    this.#follower = null
     this.#failAll(code)
     this.watchers.notifyChanged()
   }
 
   written(endOffset: number): void {
-    this.#advance()
-    // Nobody may read what is not durable, whatever its producer waits for, so it is made so at once.
+    this.#onLogAdvanced()
+    // Consumers read only durable records, so sync at once whatever the producer's acks.
     if (this.#log.persistedOffset < endOffset) this.#log.requestDurable()
     this.watchers.notifyAppended()
   }
 
   durable(): void {
-    this.#advance()
+    this.#onLogAdvanced()
   }
 
   failed(fromOffset: number, code: number): void {
-    this.#beginEpoch()
-    this.#receive({ type: 'taken-back', endOffset: this.#log.logEndOffset })
-    // All are taken first: a refusal lets its client's next request begin, whose records are at these offsets and count.
+    this.#assignLeaderEpoch()
+    this.#receive({ type: 'rolled-back', endOffset: this.#log.logEndOffset })
+    // Remove all before failing any: an error response lets the client's next request append at the same
+    // offsets.
     const failed = [...this.#writtenAcks.takeFrom(fromOffset), ...this.#committedAcks.takeFrom(fromOffset)]
     for (const ack of failed) ack.settle(code)
-    this.#copier?.appendTakenBack()
+    this.#follower?.onAppendRolledBack()
   }
 
   logStartOffsetMoved(): void {
@@ -375,13 +373,13 @@ export class Partition implements LogListener {
 
   offline(): void {
     this.#failAll(errorCode.KAFKA_STORAGE_ERROR)
-    this.#copier?.logOffline()
+    this.#follower?.onLogOffline()
     this.watchers.notifyChanged()
   }
 
   /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
-  #lead(nowMs: number): void {
-    if (this.#assigned.leader !== this.#nodeId || this.#isCutting || this.#gone) return
+  #maybeBecomeLeader(nowMs: number): void {
+    if (this.#assigned.leader !== this.#nodeId || this.#isTruncating || this.#isRemoved) return
     if (!this.#verify(nowMs) || this.#leader !== null) return
     const log = this.#log
     this.#leader = new PartitionLeader({
@@ -394,10 +392,10 @@ export class Partition implements LogListener {
       highWatermark: log.highWatermark,
       nowMs,
     })
-    this.#beginEpoch()
+    this.#assignLeaderEpoch()
     this.#requests.onBecameLeader()
-    this.#giveUpIfUnfit(nowMs)
-    this.#advance()
+    this.#resignIfLogUnusable(nowMs)
+    this.#onLogAdvanced()
     this.#persistAll()
   }
 
@@ -422,7 +420,7 @@ export class Partition implements LogListener {
       return true
     }
     if (this.#leader !== null)
-      this.#carryOut({ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER })
+      this.#execute({ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER })
     if (verdict.kind === 'transfer') {
       const isr = verdict.isr.map((brokerId) => ({
         brokerId,
@@ -439,52 +437,50 @@ export class Partition implements LogListener {
   }
 
   /**
-   * As a leader: the log knows this epoch also before it has a record of it. Followers with records of an epoch that is later
-   * than all that the log knows would not be told where to cut theirs.
+   * As the leader: adds the epoch to the epoch cache before it has a record. Otherwise a follower whose last
+   * epoch is newer than every cached one would get no truncation point.
    */
-  #beginEpoch(): void {
+  #assignLeaderEpoch(): void {
     if (this.#leader !== null) this.#log.assignLeaderEpoch(this.leaderEpoch)
   }
 
-  /** What a crash left in the file was perhaps never synced, and no append may come to have it synced. */
+  /** Syncs data that a crash may have left unsynced. There may be no further append to trigger the sync. */
   #persistAll(): void {
     if (this.#log.persistedOffset < this.#log.writtenOffset) this.#log.requestDurable()
   }
 
-  /**
-   * A damaged log must not be built upon: another replica may lead, and this one then fetch what is bad again. Where the
-   * directory has failed nothing can be served at all.
-   */
-  #giveUpIfUnfit(nowMs: number): void {
+  /** A leader with a corrupt or offline log resigns. As a follower it can refetch the corrupt range. */
+  #resignIfLogUnusable(nowMs: number): void {
     const { corruption, isOffline } = this.#log
     const reason = isOffline ? 'the log directory is offline' : (corruption?.reason ?? null)
     if (reason === null || this.#assigned.replicas.length === 1) return
     this.#requests.resign(this.leaderEpoch, reason, nowMs)
   }
 
-  #advance(): void {
+  #onLogAdvanced(): void {
     if (this.#leader !== null) this.#receive({ type: 'persisted', endOffset: this.#log.persistedOffset })
-    else this.#copier?.persistedMoved()
+    else this.#follower?.onPersisted()
     // After the high watermark has moved, because a response lets the client's next request begin.
-    this.#writtenAcks.reached(this.#leaderAckOffset)
+    this.#writtenAcks.completeUpTo(this.#leaderAckOffset)
   }
 
   #receive(event: LeaderEvent): void {
     if (this.#leader === null) return
-    for (const effect of this.#leader.receive(event)) this.#carryOut(effect)
+    for (const effect of this.#leader.receive(event)) this.#execute(effect)
   }
 
-  #carryOut(effect: LeaderEffect): void {
+  #execute(effect: LeaderEffect): void {
     switch (effect.type) {
       case 'advance-high-watermark':
         this.#log.setHighWatermark(effect.offset)
         this.watchers.notifyAdvanced()
         return
       case 'complete-acks':
-        this.#committedAcks.reached(effect.offset, effect.errorCode)
+        this.#committedAcks.completeUpTo(effect.offset, effect.errorCode)
         return
       case 'fail-acks':
-        // First of all: a refusal lets its client's next request begin, which would append under the successor's epoch.
+        // Step down first: an error response lets the client's next request append under the successor's
+        // epoch.
         this.#leader = null
         this.#failAll(effect.errorCode)
         return

@@ -1,24 +1,23 @@
 /**
- * What the partition registry tells of partitions that this node follows; the replica fetchers fill it.
+ * The partition registry's interface to the replica fetchers.
  *
- * The registry says who leads; the follower decides what to fetch and where to cut. Calls come while a metadata
- * image is being followed, in the order of its changes.
+ * The registry calls it while it applies a metadata image, in the order of the changes.
  */
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { Partition } from './partition.ts'
 
 export interface ReplicaFollowing {
-  /** This node follows `leader` in that epoch; -1 while nobody leads. Takes the place of what was told before. */
+  /** Replaces any earlier call for the partition. `leader` is -1 if there is none. */
   follow(partition: Partition, leader: number, leaderEpoch: number): void
-  /** This node does not follow the partition any more: it leads it now, or the replica is gone. */
+  /** This broker now leads the partition, or the replica was removed. */
   unfollow(partition: Partition): void
-  /** The image was followed: addresses of leaders may be others now, what was told above may begin. */
-  followed(image: MetadataImage): void
+  /** Called after all changes of an image. Leader endpoints may have changed, and new fetchers may start. */
+  onImageApplied(image: MetadataImage): void
 }
 
-/** For a node that follows nobody: a cluster of one, and tests. */
+/** For a standalone node, and for tests. */
 export const noFollowing: ReplicaFollowing = {
   follow() {},
   unfollow() {},
-  followed() {},
+  onImageApplied() {},
 }

@@ -1,8 +1,8 @@
 /**
- * Moves replicas between the log directories of this broker (KIP-113), one copy for each partition at most.
+ * Moves replicas between this broker's log directories (KIP-113), with at most one move per partition.
  *
- * Storage copies; here it is decided whether a move can begin, and the partition is handed its new log when the
- * copy has taken the original's place. A move that fails or is called off leaves the original as it was.
+ * Storage copies the data. This class validates the request and switches the partition to the new log. A
+ * failed or cancelled move leaves the original log unchanged.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import type { World } from '../../runtime/world.ts'
@@ -11,11 +11,11 @@ import { ReplicaMove } from '../../storage/directories/replica-move.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionRegistry } from './partition-registry.ts'
 
-export class ReplicaMoves {
+export class LogDirectoryMoves {
   readonly #logs: LogManager
   readonly #partitions: Pick<PartitionRegistry, 'byName' | 'all'>
   readonly #world: Pick<World, 'clock' | 'log'>
-  readonly #underWay = new Map<Partition, ReplicaMove>()
+  readonly #pending = new Map<Partition, ReplicaMove>()
 
   constructor(
     logs: LogManager,
@@ -27,8 +27,8 @@ export class ReplicaMoves {
     this.#world = world
   }
 
-  /** Begins to move a replica to the directory of that path; the answer is 0 or an error code. */
-  begin(topic: string, index: number, path: string): number {
+  /** Starts moving a replica to the directory at `path`. Returns 0 or an error code. */
+  start(topic: string, index: number, path: string): number {
     const logs = this.#logs
     const partition = this.#partitions.byName(topic, index)
     if (typeof partition === 'number') return partition
@@ -36,10 +36,10 @@ export class ReplicaMoves {
     const target = logs.directories.find((directory) => directory.path === path)
     if (target === undefined) return errorCode.LOG_DIR_NOT_FOUND
     if (target.isOffline) return errorCode.KAFKA_STORAGE_ERROR
-    // Who asks again does not want the copy to begin anew.
-    if (this.#underWay.has(partition) && logs.futureLog(topic, index)?.directoryPath === path) return 0
-    // A move that is under way to somewhere else is called off by asking for another place.
-    this.#underWay.get(partition)?.cancel()
+    // A repeated request must not restart the copy.
+    if (this.#pending.has(partition) && logs.futureLog(topic, index)?.directoryPath === path) return 0
+    // A request for a different directory cancels the pending move.
+    this.#pending.get(partition)?.cancel()
     logs.abandonFuture(topic, index)
     if (partition.log.directoryPath === path) return 0
     if (!logs.createFuture(topic, index, path).ok) return errorCode.KAFKA_STORAGE_ERROR
@@ -47,7 +47,7 @@ export class ReplicaMoves {
     return 0
   }
 
-  /** Goes on with the copies that an earlier process had begun. */
+  /** Resumes the moves that a restart interrupted. */
   resume(): void {
     for (const partition of this.#partitions.all()) {
       if (this.#logs.futureLog(partition.topic, partition.index) !== null) this.#copy(partition)
@@ -58,13 +58,22 @@ export class ReplicaMoves {
     const world = this.#world
     const { topic, index } = partition
     const move = new ReplicaMove(this.#logs, world.clock, topic, index, (outcome) => {
-      if (this.#underWay.get(partition) === move) this.#underWay.delete(partition)
+      if (this.#pending.get(partition) === move) this.#pending.delete(partition)
       if (outcome.kind === 'moved') {
         partition.replaceLog(outcome.log)
-        world.log.info('replica moved', { topic, partition: index, directory: outcome.log.directoryPath })
-      } else world.log.warn('replica not moved', { topic, partition: index, reason: outcome.reason })
+        world.log.info(`Moved partition ${topic}-${index} to another log directory`, {
+          topic,
+          partition: index,
+          directory: outcome.log.directoryPath,
+        })
+      } else
+        world.log.warn(`Log directory move of partition ${topic}-${index} did not complete`, {
+          topic,
+          partition: index,
+          reason: outcome.reason,
+        })
     })
-    this.#underWay.set(partition, move)
+    this.#pending.set(partition, move)
     move.start()
   }
 }

@@ -1,15 +1,13 @@
 /**
- * What operators watch of partitions and their replicas, under the names of Kafka's ReplicaManager.
- *
- * Counted by looking at all partitions when the metrics are asked for; nothing is kept up to date on the way.
+ * Partition and ISR metrics, under the names of Kafka's ReplicaManager. The gauges scan all partitions on
+ * each scrape.
  */
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Partition } from './partition.ts'
 
-/** The partitions of a broker. */
 export interface PartitionSource {
   readonly count: number
-  readonly homelessCount: number
+  readonly unplacedCount: number
   all(): Iterable<Partition>
 }
 
@@ -25,32 +23,32 @@ export class ReplicationGauges {
     const gauge = (name: string, help: string, read: () => number): void =>
       metrics.gauge(`${PREFIX}${name}`, help, read)
     gauge('partitioncount', 'Partitions on this broker.', () => source.count)
-    gauge('leadercount', 'Partitions that this broker leads.', () => this.#leaders(() => true))
-    gauge('underreplicatedpartitions', 'Led partitions with replicas out of sync.', () =>
-      this.#leaders(({ leader }) => leader?.isUnderReplicated === true),
+    gauge('leadercount', 'Partitions that this broker leads.', () => this.#countLeaders(() => true))
+    gauge('underreplicatedpartitions', 'Led partitions whose ISR lacks a replica.', () =>
+      this.#countLeaders(({ leader }) => leader?.isUnderReplicated === true),
     )
-    gauge('underminisrpartitioncount', 'Led partitions that refuse acks=all.', () =>
-      this.#leaders(({ leader }) => leader !== null && leader.spareReplicas < 0),
+    gauge('underminisrpartitioncount', 'Led partitions whose ISR is below min.insync.replicas.', () =>
+      this.#countLeaders(({ leader }) => leader !== null && leader.spareReplicas < 0),
     )
-    gauge('atminisrpartitioncount', 'Led partitions that the next lost replica makes refuse acks=all.', () =>
-      this.#leaders(({ leader }) => leader?.spareReplicas === 0),
+    gauge('atminisrpartitioncount', 'Led partitions whose ISR is exactly at min.insync.replicas.', () =>
+      this.#countLeaders(({ leader }) => leader?.spareReplicas === 0),
     )
     gauge('offlinereplicacount', 'Replicas of this broker whose log directory failed.', () => {
-      let count = source.homelessCount
+      let count = source.unplacedCount
       for (const partition of source.all()) if (partition.log.isOffline) count++
       return count
     })
-    this.#shrinks = metrics.counter(`${PREFIX}isrshrinks_total`, 'In-sync sets that lost a replica.')
-    this.#expands = metrics.counter(`${PREFIX}isrexpands_total`, 'In-sync sets that gained a replica.')
+    this.#shrinks = metrics.counter(`${PREFIX}isrshrinks_total`, 'ISR shrinks.')
+    this.#expands = metrics.counter(`${PREFIX}isrexpands_total`, 'ISR expansions.')
   }
 
-  /** The quorum has committed another in-sync set of a partition that this broker leads. */
-  isrChanged(before: readonly number[], after: readonly number[]): void {
+  /** Counts a committed ISR change of a partition that this broker leads. */
+  recordIsrChange(before: readonly number[], after: readonly number[]): void {
     if (before.some((replica) => !after.includes(replica))) this.#shrinks.add()
     if (after.some((replica) => !before.includes(replica))) this.#expands.add()
   }
 
-  #leaders(counts: (partition: Partition) => boolean): number {
+  #countLeaders(counts: (partition: Partition) => boolean): number {
     let count = 0
     for (const partition of this.#source.all()) if (partition.isLeader && counts(partition)) count++
     return count

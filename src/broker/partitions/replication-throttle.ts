@@ -1,9 +1,10 @@
 /**
- * How many bytes a second replicas that catch up may copy (KIP-73): the throttled ones of a topic, named by partition
- * and broker, share one rate for each side, leader and follower.
+ * The replication quota for replicas that are catching up (KIP-73). All throttled replicas on one side,
+ * leader or follower, share one rate.
  *
- * A bucket of one second's bytes: it may be overdrawn by one answer, then all wait until it is filled again. Replicas
- * in sync are never held. The settings are those that stand in the metadata image, for no file can give them.
+ * The token bucket holds one second of bytes. One response may overdraw it, and then every throttled replica
+ * waits for the refill. ISR members are never throttled. The configs are dynamic only, so they come from the
+ * metadata image.
  */
 import { configsOf, type MetadataImage } from '../../coordination/metadata/image.ts'
 import type { Clock } from '../../runtime/clock.ts'
@@ -13,10 +14,10 @@ const TOPIC = 2
 const BROKER = 4
 const ALL = 'all'
 
-/** Partitions of a topic that are throttled here. */
+/** The partitions of a topic that are throttled on this broker. */
 type Throttled = ReadonlySet<number> | typeof ALL
 
-/** Reads `partition:broker,…`, `*` for all, for one broker. */
+/** Parses `partition:broker,…` or `*`, and keeps the entries of one broker. */
 export function throttledPartitions(text: string, brokerId: number): Throttled {
   if (text.trim() === '*') return ALL
   const partitions = new Set<number>()
@@ -45,8 +46,8 @@ export class ReplicationThrottle {
     this.#clock = clock
   }
 
-  /** Sees the settings of this image from now on. */
-  follow(image: MetadataImage): void {
+  /** Applies the throttle configs of the image. */
+  applyConfigs(image: MetadataImage): void {
     if (image.configs === this.#configs) return
     this.#configs = image.configs
     this.#image = image
@@ -62,27 +63,27 @@ export class ReplicationThrottle {
     this.#filledMs = this.#clock.monotonicMs()
   }
 
-  /** Whether copying that partition has to wait now. `replica` is the one that copies. */
+  /** Whether the follower `replica` must wait before it fetches more of the partition. */
   mustWait(partition: Partition, replica: number): boolean {
     if (this.#bytesPerSecond === Number.POSITIVE_INFINITY) return false
-    return this.#counts(partition, replica) && this.freeInMs > 0
+    return this.#isThrottled(partition, replica) && this.delayMs > 0
   }
 
-  /** Milliseconds until something may be copied again; 0 when it may. */
-  get freeInMs(): number {
+  /** The time until the quota allows more bytes, or 0. */
+  get delayMs(): number {
     if (this.#bytesPerSecond === Number.POSITIVE_INFINITY) return 0
-    this.#fill()
+    this.#refill()
     return this.#tokens > 0 ? 0 : Math.ceil(((1 - this.#tokens) / this.#bytesPerSecond) * 1_000)
   }
 
-  /** So many bytes of that partition were copied by `replica`. */
-  copied(partition: Partition, replica: number, sizeBytes: number): void {
-    if (this.#bytesPerSecond === Number.POSITIVE_INFINITY || !this.#counts(partition, replica)) return
-    this.#fill()
+  /** Charges the bytes that `replica` fetched to the quota. */
+  record(partition: Partition, replica: number, sizeBytes: number): void {
+    if (this.#bytesPerSecond === Number.POSITIVE_INFINITY || !this.#isThrottled(partition, replica)) return
+    this.#refill()
     this.#tokens -= sizeBytes
   }
 
-  #counts(partition: Partition, replica: number): boolean {
+  #isThrottled(partition: Partition, replica: number): boolean {
     if (partition.assigned.isr.includes(replica)) return false
     const throttled = this.#throttledOf(partition.topic)
     return throttled === ALL || throttled.has(partition.index)
@@ -98,7 +99,7 @@ export class ReplicationThrottle {
     return throttled
   }
 
-  #fill(): void {
+  #refill(): void {
     const nowMs = this.#clock.monotonicMs()
     const gained = ((nowMs - this.#filledMs) / 1_000) * this.#bytesPerSecond
     this.#tokens = Math.min(this.#bytesPerSecond, this.#tokens + gained)

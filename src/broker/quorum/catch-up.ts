@@ -1,19 +1,18 @@
 /**
- * Whether this node serves what was committed before it came, and who waits for that.
+ * Tracks whether this node has caught up with the metadata log since it started.
  *
- * It has caught up when it serves an entry of the epoch that leads, for with it come all of the epochs before, and
- * everything that the leader had committed when it was first heard of in that epoch. It never takes what an earlier leader
- * said for the truth of now.
+ * It has caught up when it has applied an entry of the current epoch, which implies all earlier epochs, and
+ * has reached the high watermark that the current leader reported. High watermarks from earlier leaders do
+ * not count.
  */
 
-/** What is known of the node. */
 export interface CatchUpView {
   readonly isActive: boolean
   readonly epoch: number
-  /** Another node that leads; null this one does, or nobody is known to. */
+  /** Null if this node leads or no leader is known. */
   readonly otherLeaderId: number | null
   readonly appliedOffset: number
-  /** The epoch of the last entry that is served; -1 when nothing here tells it. */
+  /** The epoch of the last applied entry, or -1 if unknown. */
   readonly appliedEpoch: number
 }
 
@@ -24,36 +23,34 @@ interface Waiter {
 
 export class CatchUp {
   readonly #view: () => CatchUpView
-  /** The newest high watermark that a leader has told, and its epoch. */
-  #heard = { epoch: -1, highWatermark: 0 }
+  /** The high watermark to reach, and the epoch of the leader that reported it. */
+  #target = { epoch: -1, highWatermark: 0 }
   #waiters: Waiter[] = []
 
   constructor(view: () => CatchUpView) {
     this.#view = view
   }
 
-  /** A leader has said how far it has committed. */
-  hear(epoch: number, highWatermark: number): void {
-    const { epoch: heardEpoch, highWatermark: heardOffset } = this.#heard
-    const isNews = epoch === heardEpoch && highWatermark > heardOffset && !this.isDone
-    if (epoch > heardEpoch || isNews) this.#heard = { epoch, highWatermark }
+  onLeaderHighWatermark(epoch: number, highWatermark: number): void {
+    const { epoch: targetEpoch, highWatermark: targetOffset } = this.#target
+    const hasAdvanced = epoch === targetEpoch && highWatermark > targetOffset && !this.isDone
+    if (epoch > targetEpoch || hasAdvanced) this.#target = { epoch, highWatermark }
   }
 
   get isDone(): boolean {
     const { isActive, epoch, otherLeaderId, appliedOffset, appliedEpoch } = this.#view()
     if (isActive) return true
-    if (otherLeaderId === null || this.#heard.epoch !== epoch) return false
-    return appliedEpoch === epoch && appliedOffset >= this.#heard.highWatermark
+    if (otherLeaderId === null || this.#target.epoch !== epoch) return false
+    return appliedEpoch === epoch && appliedOffset >= this.#target.highWatermark
   }
 
-  /** Resolves when it has caught up; rejects with what `fail` is given. */
+  /** Resolves when the node has caught up. `fail` rejects it. */
   wait(): Promise<void> {
     if (this.isDone) return Promise.resolve()
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }))
   }
 
-  /** Something has moved. */
-  look(): void {
+  maybeComplete(): void {
     if (this.#waiters.length > 0 && this.isDone) for (const { resolve } of this.#waiters.splice(0)) resolve()
   }
 

@@ -1,61 +1,59 @@
 /**
- * Commands whose leader was deposed before they were committed: what becomes of them is the next leader's to say, and the
- * log tells it.
+ * Holds the commands that were uncommitted when this node lost leadership, until the log shows their outcome.
  *
- * An entry is committed when as much is served here and it still stands in the log with the epoch in which it was decided
- * (Raft's log matching). Who is told "not controller" instead asks the next one for the same again, and may hear that its
- * own topic exists already. Where no next leader is heard of, that is told after a moment all the same.
+ * A command has committed if its offset is applied and its entry still has the original epoch (Raft's log
+ * matching property). Failing it at once with NOT_CONTROLLER would make the client retry and then, for
+ * example, find that its own topic already exists. Commands with no outcome after `commandInDoubtMs` fail
+ * anyway.
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { NotController } from './errors.ts'
-import type { Decided } from './proposals.ts'
+import type { DecidedCommand } from './proposals.ts'
 
-/** Where the log ends, and the epoch of the entry before an offset. */
-export interface EpochsOfLog {
+export interface LogEpochs {
   readonly endOffset: number
   epochBefore(offset: number): number
 }
 
-type Fate = 'committed' | 'lost' | 'unknown'
+type Outcome = 'committed' | 'lost' | 'unknown'
 
 export class CommandsInDoubt {
   readonly #clock: Clock
-  readonly #log: EpochsOfLog
-  /** All of one epoch. */
-  #commands: readonly Decided[] = []
+  readonly #log: LogEpochs
+  /** All from the same epoch. */
+  #commands: readonly DecidedCommand[] = []
   #epoch = -1
   #timer: Timer | null = null
 
-  constructor(clock: Clock, log: EpochsOfLog) {
+  constructor(clock: Clock, log: LogEpochs) {
     this.#clock = clock
     this.#log = log
   }
 
-  /** Decided in `epoch`, which is over. */
-  add(commands: readonly Decided[], epoch: number): void {
-    this.reject(lost())
+  /** `epoch` is the leader epoch that has just ended. */
+  add(commands: readonly DecidedCommand[], epoch: number): void {
+    this.reject(leadershipLost())
     if (commands.length === 0) return
     this.#commands = commands
     this.#epoch = epoch
-    this.#timer = this.#clock.schedule(limits.commandInDoubtMs, () => this.reject(lost()))
+    this.#timer = this.#clock.schedule(limits.commandInDoubtMs, () => this.reject(leadershipLost()))
   }
 
-  /** The log has changed, or more of it is served: everything below `appliedOffset`. */
-  look(appliedOffset: number): void {
+  /** Call when the log or the applied offset has changed. */
+  maybeComplete(appliedOffset: number): void {
     if (this.#commands.length === 0) return
-    const unknown: Decided[] = []
+    const unknown: DecidedCommand[] = []
     for (const command of this.#commands) {
-      const fate = this.#fateOf(command, appliedOffset)
-      if (fate === 'committed') command.settle()
-      else if (fate === 'lost') command.reject(lost())
+      const outcome = this.#outcomeOf(command, appliedOffset)
+      if (outcome === 'committed') command.settle()
+      else if (outcome === 'lost') command.reject(leadershipLost())
       else unknown.push(command)
     }
     this.#commands = unknown
     if (unknown.length === 0) this.#timer?.cancel()
   }
 
-  /** Nothing will be known of them. */
   reject(error: Error): void {
     this.#timer?.cancel()
     const commands = this.#commands
@@ -63,13 +61,13 @@ export class CommandsInDoubt {
     for (const { reject } of commands) reject(error)
   }
 
-  #fateOf({ endOffset }: Decided, appliedOffset: number): Fate {
-    // Of what a snapshot has taken the place of nothing is known either, and nothing will be.
+  #outcomeOf({ endOffset }: DecidedCommand, appliedOffset: number): Outcome {
+    // The outcome of an entry that a snapshot has replaced can never be known, so it counts as lost too.
     if (this.#log.endOffset < endOffset || this.#log.epochBefore(endOffset) !== this.#epoch) return 'lost'
     return appliedOffset >= endOffset ? 'committed' : 'unknown'
   }
 }
 
-function lost(): NotController {
+function leadershipLost(): NotController {
   return new NotController(-1, 'leadership was lost before the change was committed')
 }

@@ -25,18 +25,18 @@ export class MetadataUnavailable extends Error {
   readonly errorCode = errorCode.KAFKA_STORAGE_ERROR
 
   constructor() {
-    super('the metadata log has no room for the change')
+    super('the metadata log cannot accept the change now')
     this.name = 'MetadataUnavailable'
   }
 }
 
 /** The leader rejected a change of the voter set (KIP-853). */
-export class VotersRefused extends Error {
+export class VoterChangeRejected extends Error {
   readonly reason: VoterChangeRejection
 
   constructor(reason: VoterChangeRejection) {
-    super(`the voters cannot be changed: ${reason}`)
-    this.name = 'VotersRefused'
+    super(`Cannot change the voters: ${reason}`)
+    this.name = 'VoterChangeRejected'
     this.reason = reason
   }
 }

@@ -1,54 +1,53 @@
 /**
- * A leader that stops waits until another voter has taken over, for a bounded time (Ongaro 2014, §3.10).
+ * Waits, for a bounded time, until another voter has taken over leadership (Ongaro 2014, §3.10).
  *
- * Without it every write to the quorum would wait until the others have noticed. What was decided is committed first:
- * a successor that lacks what the others have already is refused their votes, and all wait for the next election. To whom
- * it goes is Raft's to say.
+ * Without a transfer, metadata writes would stall until the election timeout. Pending entries commit first,
+ * because a successor that lacks entries which other voters have would lose the election. The Raft node picks
+ * the successor.
  */
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 
-export class HandOver {
+export class LeadershipTransfer {
   readonly #clock: Clock
   #waiters: Array<() => void> = []
-  #request: { readonly isDue: () => boolean; readonly ask: () => void } | null = null
+  #request: { readonly isReady: () => boolean; readonly start: () => void } | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
   /**
-   * Resolves when it is over, or after `leadershipTransferMs`. `ask` asks for another leader, as soon as `isDue` says that
-   * nothing is under way any more, and after half of that time in any case: a disk may never answer.
+   * Resolves when the transfer ends, or after `leadershipTransferMs`. Calls `start` as soon as `isReady`
+   * holds, and after half the time in any case, because a disk may hang.
    */
-  wait(isDue: () => boolean, ask: () => void): Promise<void> {
+  wait(isReady: () => boolean, start: () => void): Promise<void> {
     return new Promise((resolve) => {
-      const limit = this.#clock.schedule(limits.leadershipTransferMs, () => this.end())
-      const patience = this.#clock.schedule(limits.leadershipTransferMs / 2, () => this.#ask())
+      const deadline = this.#clock.schedule(limits.leadershipTransferMs, () => this.end())
+      const forceStart = this.#clock.schedule(limits.leadershipTransferMs / 2, () => this.#start())
       this.#waiters.push(() => {
-        patience.cancel()
-        limit.cancel()
+        forceStart.cancel()
+        deadline.cancel()
         resolve()
       })
-      this.#request = { isDue, ask }
-      this.look()
+      this.#request = { isReady, start }
+      this.maybeStart()
     })
   }
 
-  /** Something has moved. */
-  look(): void {
-    if (this.#request?.isDue() === true) this.#ask()
+  maybeStart(): void {
+    if (this.#request?.isReady() === true) this.#start()
   }
 
-  /** Somebody has taken over, or nobody will. */
+  /** This node has resigned, or no voter can take over. */
   end(): void {
     this.#request = null
-    for (const goOn of this.#waiters.splice(0)) goOn()
+    for (const resolve of this.#waiters.splice(0)) resolve()
   }
 
-  #ask(): void {
+  #start(): void {
     const request = this.#request
     this.#request = null
-    request?.ask()
+    request?.start()
   }
 }

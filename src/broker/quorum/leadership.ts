@@ -9,14 +9,14 @@ import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
 import { NotController } from './errors.ts'
-import { HandOver } from './leadership-transfer.ts'
+import { LeadershipTransfer } from './leadership-transfer.ts'
 import type { ImageApplier } from './log/image-applier.ts'
 import { decisionBatch } from './log/metadata-batches.ts'
 import type { RaftLog } from './log/raft-log.ts'
 import type { LeadershipListener, MetadataCommand } from './metadata-quorum.ts'
 import { Proposals } from './proposals.ts'
 import type { QuorumWorld } from './raft-quorum-options.ts'
-import { ServedWaiters } from './served-waiters.ts'
+import { AppliedWaiters } from './served-waiters.ts'
 import { VoterChanges } from './voters/voter-changes.ts'
 
 export interface LeadershipHost {
@@ -34,11 +34,11 @@ export interface LeadershipHost {
 export class Leadership {
   readonly proposals: Proposals
   readonly voterChanges: VoterChanges
-  readonly transfer: HandOver
+  readonly transfer: LeadershipTransfer
   readonly #world: QuorumWorld
   readonly #host: LeadershipHost
   readonly #inDoubt: CommandsInDoubt
-  readonly #served: ServedWaiters
+  readonly #appliedWaiters: AppliedWaiters
   readonly #listeners: LeadershipListener[] = []
   #epoch = -1
   /** The offset of the LeaderChange record. */
@@ -55,9 +55,9 @@ export class Leadership {
       append: (records) => this.#append(records),
     })
     this.voterChanges = new VoterChanges((event) => host.receive(event))
-    this.transfer = new HandOver(world.clock)
+    this.transfer = new LeadershipTransfer(world.clock)
     this.#inDoubt = new CommandsInDoubt(world.clock, host.log)
-    this.#served = new ServedWaiters(world.clock, (nodeId) => this.#appliedOffsetOf(nodeId))
+    this.#appliedWaiters = new AppliedWaiters(world.clock, (nodeId) => this.#appliedOffsetOf(nodeId))
   }
 
   get isLeader(): boolean {
@@ -78,12 +78,12 @@ export class Leadership {
   submit<Reply>(command: MetadataCommand<Reply>): Promise<Reply> {
     const reply = this.proposals.submit(command)
     // A command without records triggers no commit, so nothing else would complete it.
-    this.#host.applier().look()
+    this.#host.applier().wake()
     return reply
   }
 
-  whenServed(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
-    return this.isLeader ? this.#served.wait(offset, nodeIds, deadlineMs) : Promise.resolve()
+  whenApplied(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
+    return this.isLeader ? this.#appliedWaiters.wait(offset, nodeIds, deadlineMs) : Promise.resolve()
   }
 
   onElected(epoch: number, beginOffset: number): void {
@@ -105,13 +105,13 @@ export class Leadership {
 
   /** Completes the commands and waiters that the latest progress has settled. */
   maybeComplete(): void {
-    this.#inDoubt.look(this.#host.applier().appliedOffset)
-    this.#served.look()
+    this.#inDoubt.maybeComplete(this.#host.applier().appliedOffset)
+    this.#appliedWaiters.maybeComplete()
   }
 
   /** The disk is full, and the log has rolled back to `fromOffset`. Another voter may have space, so try to transfer. */
   onRolledBack(fromOffset: number): void {
-    this.proposals.takenBack(fromOffset, this.#host.applier().image)
+    this.proposals.onRolledBack(fromOffset, this.#host.applier().image)
     const { role, epoch } = this.#host.status()
     if (role === 'leader' && this.#host.hasConnectedVoter() && this.#shouldTransferOnFullDisk(epoch)) {
       // Further appends would leave the followers with different logs, and the successor could lose the election.
@@ -137,8 +137,8 @@ export class Leadership {
     this.voterChanges.fail(new NotController(leaderId, 'leadership was lost before the change was committed'))
     this.#endTerm()
     // Only the leader learns the applied offsets of other nodes.
-    this.#served.release()
-    if (wasActive) this.#world.log.info('this node is not the active controller any more')
+    this.#appliedWaiters.release()
+    if (wasActive) this.#world.log.info('This node is no longer the active controller')
     this.transfer.end()
   }
 
@@ -148,7 +148,7 @@ export class Leadership {
     this.proposals.fail(error)
     this.#inDoubt.reject(error)
     this.voterChanges.fail(error)
-    this.#served.release()
+    this.#appliedWaiters.release()
   }
 
   #append(records: readonly MetadataRecord[]) {
@@ -172,7 +172,7 @@ export class Leadership {
   #resumeProposals(): void {
     this.proposals.release()
     // As in `submit`, nothing else would complete a command without records.
-    this.#host.applier().look()
+    this.#host.applier().wake()
   }
 
   #endTerm(): void {

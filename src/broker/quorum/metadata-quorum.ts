@@ -1,9 +1,9 @@
 /**
- * The port to the metadata quorum: where commands are decided, recorded and become the truth.
+ * The interface to the metadata quorum.
  *
- * A command is a pure decision over the image; its reply is given out only when its records are on the disks of a
- * majority, applied, and served by this node. `MetadataQuorum` is what a handler needs; `ClusterQuorum` adds what
- * the controller and the broker's life need.
+ * A command is a pure function of the metadata image. Its response is released only when its records are
+ * durable on a majority and applied on this node. Handlers use `MetadataQuorum`. The controller and the node
+ * lifecycle use `ClusterQuorum`.
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
@@ -12,22 +12,22 @@ import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { ReplicaKey, Voter, VoterEndpoint } from '../../coordination/raft/message.ts'
 import type { RaftRole, RaftStatus } from '../../coordination/raft/raft-machine.ts'
 
-/** `nextOffset` is the offset at which the first record of the decision will stand. */
+/** `nextOffset` is the offset that the command's first record will get. */
 export type MetadataCommand<Reply> = (image: MetadataImage, nextOffset: number) => MetadataDecision<Reply>
 
-/** Is told of every change, in order, before the replies that follow from it; its promise is awaited. */
+/** Receives every change in order. The quorum awaits it before it releases the responses for that change. */
 export type MetadataListener = (image: MetadataImage, delta: MetadataDelta) => Promise<void>
 
-/** What this node knows of a replica of the metadata log; full only on the leader, which alone hears of all. */
+/** A replica of the metadata log. Only the leader has complete information. */
 export interface QuorumReplica extends ReplicaKey {
-  /** Where it is reached; empty for observers, and for voters that were named without one. */
+  /** Empty for observers, and for voters that were added without an endpoint. */
   readonly endpoints: readonly VoterEndpoint[]
-  /** One past the last offset on its disk; -1 unknown. */
+  /** One past its last durable offset, or -1 if unknown. */
   readonly logEndOffset: number
-  /** One past the last offset that it serves; -1 unknown. */
+  /** One past its last applied offset, or -1 if unknown. */
   readonly appliedOffset: number
-  /** Wall clock of its last word, and of the last moment at which it held all that the leader held; -1 unknown. */
-  readonly lastHeardMs: number
+  /** Wall-clock times of its last response and of when it was last caught up, or -1 if unknown. */
+  readonly lastResponseMs: number
   readonly lastCaughtUpMs: number
 }
 
@@ -36,15 +36,15 @@ export interface QuorumStatus {
   /** -1 while no leader is known. */
   readonly leaderId: number
   readonly leaderEpoch: number
-  /** Whom this node voted for in that epoch; -1 nobody. */
+  /** This node's vote in the epoch, or -1. */
   readonly votedId: number
   readonly highWatermark: number
   readonly logEndOffset: number
   readonly logEndEpoch: number
-  /** 1 from where the log names the voters on, each with its disk (KIP-853); 0 while only the configuration does. */
+  /** 1 once the log holds the voter set (KIP-853). 0 while only the config does. */
   readonly kraftVersion: number
   readonly voters: readonly QuorumReplica[]
-  /** Voters that went for a lost disk and shall come back with another. */
+  /** Voters that were removed after losing their disk, to be added again with a new directory id. */
   readonly returningVoters: readonly Voter[]
   /** Empty unless this node leads. */
   readonly observers: readonly QuorumReplica[]
@@ -52,75 +52,80 @@ export interface QuorumStatus {
 
 export interface MetadataQuorum {
   readonly clusterId: string
-  /** The newest committed image. */
+  /** The latest committed image. */
   readonly image: MetadataImage
   readonly status: QuorumStatus
   /**
-   * Rejects with `NotController` where another node leads, or when leadership was lost before the records were
-   * committed and the next leader did not take them over, or is not heard of soon (then nobody knows whether it will);
-   * with `MetadataUnavailable` when there is no room for the records; with another error only when the log has failed
-   * for good.
+   * Rejects with `NotController` if another node leads, or if this node loses leadership and does not see the
+   * records commit soon after. Rejects with `MetadataUnavailable` if the disk is full. Any other error means
+   * that the log has failed permanently.
    */
   submit<Reply>(command: MetadataCommand<Reply>): Promise<Reply>
-  /** Is told of every change after the image of now. */
+  /** The listener receives every change after the current image. */
   listen(listener: MetadataListener): void
 }
 
-/** Told in turn: leads from an epoch on, then resigns. Neither may throw. */
+/** `lead` and `resign` alternate. Neither may throw. */
 export interface LeadershipListener {
-  /** This node is the active controller: its image holds everything that was committed before. */
+  /** This node is the active controller, and its image has everything that earlier leaders committed. */
   lead(leaderEpoch: number): void
   resign(): void
 }
 
-/** Answers a command that another node sent to the active controller; a rejection with `NotController` is told as such. */
+/**
+ * Executes a forwarded command on the active controller. A `NotController` rejection is passed back to the
+ * sender.
+ */
 export type CommandHandler = (payload: Buffer, fromNodeId: number) => Promise<Buffer>
 
 export interface ClusterQuorum extends MetadataQuorum {
-  /** This node is the active controller: `submit` decides here. */
+  /** Whether this node is the active controller. */
   readonly isActive: boolean
-  /** The epoch in which it is; -1 while it is not. */
+  /** The epoch of the active controller if it is this node, otherwise -1. */
   readonly activeEpoch: number
   /** The committed history of this node's metadata log. Not null once the node has caught up. */
   readonly history: ClusterHistory | null
   /** Monotonic time of the last message from another node as quorum leader; negative infinity before the first. */
   readonly leaderContactMs: number
-  /** One past the last offset of the metadata log that this node serves. */
+  /** One past the last applied offset of the metadata log. */
   readonly appliedOffset: number
   /**
-   * As `listen`, but the first call tells everything from nothing to the image of now; resolves after it. No change
-   * comes between the two.
+   * Like `listen`, but first delivers the whole current image as one delta, and resolves after that. No
+   * change is missed in between.
    */
   follow(listener: MetadataListener): Promise<void>
-  /** Called at once when this node is active already. */
+  /** Calls `lead` at once if this node is already active. */
   onLeadership(listener: LeadershipListener): void
-  /** Called whenever another leader, or none, is known; -1 none. */
+  /** Called when the known leader changes, with -1 for none. */
   onLeaderKnown(listener: (leaderId: number, leaderEpoch: number) => void): void
-  /** Called whenever the Raft node has had its turn, with what it is like then. */
-  onTurned(listener: (status: RaftStatus) => void): void
-  /** Why this node takes no part any more; null while it does. */
+  /** Called with the Raft node's status after each batch of events. */
+  onStatus(listener: (status: RaftStatus) => void): void
+  /** Why this node has left the quorum, or null. */
   readonly failure: Error | null
-  /** Called when the last stream to a node has ended: a hint that it may be dead, never a proof. */
+  /** Called when the last stream to a node ends. The node may still be alive. */
   onPeerLost(listener: (nodeId: number) => void): void
   /**
-   * Resolves when every named node serves everything below `offset`, or `deadlineMs` milliseconds from now, whichever
-   * is first. `nodeIds` is asked again at every step, so that a node that dies is waited for no longer. Resolves at once
-   * when this node does not lead any more: only a leader hears who serves what.
+   * Resolves when all `nodeIds` have applied everything below `offset`, or after `deadlineMs`. `nodeIds` is
+   * re-evaluated at each step, so a dead node drops out. Resolves at once if this node is not the leader,
+   * because only the leader knows the applied offsets.
    */
-  whenServed(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void>
+  whenApplied(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void>
   /**
-   * Has the active controller answer, wherever it is. Waits for a leader to be known and asks the next one when the
-   * answer is "not controller". Rejects with `NotController` when none answered within `deadlineMs` milliseconds, or
-   * when the connection failed while the command was under way (nobody knows whether it was carried out).
+   * Sends a command to the active controller. Waits for a leader and retries after NOT_CONTROLLER. Rejects
+   * with `NotController` after `deadlineMs`, or if the connection fails with the command in flight. The
+   * outcome is then unknown.
    */
   callController(payload: Buffer, deadlineMs: number): Promise<Buffer>
   serveCommands(handler: CommandHandler): void
-  /** Changes at most one voter; resolves when the change is committed, rejects with `VotersRefused` or `NotController`. */
+  /**
+   * Adds or removes at most one voter. Resolves on commit, or rejects with `VoterChangeRejected` or
+   * `NotController`.
+   */
   changeVoters(voters: readonly Voter[]): Promise<void>
-  /** Resolves when this node serves what was committed before it came: the image is as new as the leader's was. */
+  /** Resolves when this node has applied everything that was committed before it started. */
   whenCaughtUp(): Promise<void>
-  /** Called once, when this node can take no part any more: its metadata log is lost to it, and its image stands still. */
+  /** Called once if this node leaves the quorum. Its image no longer advances. */
   onFailed(listener: (error: Error) => void): void
-  /** Hands leadership over where others can take it, then lets go of peers and timers. Idempotent; the log stays open. */
+  /** Transfers leadership if possible, then closes connections and timers. Idempotent. The log stays open. */
   stop(): Promise<void>
 }

@@ -1,9 +1,9 @@
 /**
- * Opens this node's part of the metadata quorum: what its disk says becomes the facts that a Raft node starts with.
+ * Loads the metadata snapshot, log and `quorum-state` into the initial state of a Raft node.
  *
- * A snapshot that is newer than the log, or that the log contradicts, was being installed when the node stopped: the log
- * begins behind it. Everything that counts is on the disk before the node speaks to anybody. Rejects with an error for
- * people where going on could undo what others rely on.
+ * A snapshot that is ahead of the log or contradicts it was being installed at shutdown, so the log restarts
+ * after it. All loaded state is durable before the node contacts a peer. Loading fails with an
+ * operator-facing error if continuing could undo committed state.
  */
 import { continues } from '../../coordination/cluster-history.ts'
 import { emptyImage } from '../../coordination/metadata/image.ts'
@@ -11,7 +11,7 @@ import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.t
 import type { RaftInitialState } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { type VotersAt, votersIn } from './log/metadata-batches.ts'
-import { metadataLogPieces } from './log/metadata-log-reader.ts'
+import { metadataLogChunks } from './log/metadata-log-reader.ts'
 import { readQuorumState } from './log/quorum-state-file.ts'
 import { epochSpans } from './log/raft-log.ts'
 import { type LoadedSnapshot, loadedSnapshot } from './log/snapshot-manager.ts'
@@ -20,7 +20,7 @@ import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quoru
 import { noCodec, type PeerCodec } from './transport/peer-frames.ts'
 import { VoterLog } from './voters/voter-log.ts'
 
-/** A node of the quorum that has read its disk; it speaks to nobody before `start`. */
+/** The returned quorum contacts no peer before `start`. */
 export async function openRaftQuorum(
   options: RaftQuorumOptions,
   storage: QuorumStorage,
@@ -29,19 +29,19 @@ export async function openRaftQuorum(
   const { log, snapshots, folder } = storage
   if (log.isOffline || log.corruption !== null)
     throw new Error(
-      `the metadata log in ${folder} cannot be read: ${log.corruption?.reason ?? 'its directory failed'}`,
+      `Cannot read the metadata log in ${folder}: ${log.corruption?.reason ?? 'its directory failed'}`,
     )
-  // Who gave a file its name may have died before it synced that: a snapshot that a power cut can take must not cut the log,
-  // nor may such a vote be repeated.
+  // The previous process may have died between a rename and its sync. Sync before truncating the log for that
+  // snapshot, or repeating that vote.
   world.disk.syncDirectorySync(folder)
   const newest = snapshots.latest()
   const snapshot = newest === null ? null : loadedSnapshot(newest)
-  await beginBehind(log, snapshot)
+  await finishSnapshotInstall(log, snapshot)
   if (log.logStartOffset > (snapshot?.id.endOffset ?? 0))
     throw new Error(
-      `the metadata log in ${folder} begins at ${log.logStartOffset}, and no snapshot holds what was before`,
+      `The metadata log in ${folder} starts at offset ${log.logStartOffset}, and no snapshot covers the earlier records`,
     )
-  await durable(log)
+  await syncLog(log)
   const scanned = await scan(log, snapshot?.id.endOffset ?? 0)
   const voters = new VoterLog(configuredVoters(options), [...votersOfSnapshot(snapshot), ...scanned.voters])
   const stored = options.storedHistory ?? null
@@ -54,7 +54,7 @@ export async function openRaftQuorum(
   const logEpoch = Math.max(spans.at(-1)?.epoch ?? 0, snapshot?.id.epoch ?? 0)
   const isOnlyVoter = voters.current.every(({ id }) => id === self.id)
   const state = readQuorumState(world.disk, folder, logEpoch, isOnlyVoter)
-  const facts: RaftInitialState = {
+  const initialState: RaftInitialState = {
     self,
     state,
     spans,
@@ -63,7 +63,7 @@ export async function openRaftQuorum(
     voters: voters.sets,
   }
   return new RaftQuorum(options, storage, world, {
-    facts,
+    initialState,
     voters,
     image: snapshot?.image ?? emptyImage,
     appliedOffset: snapshot?.id.endOffset ?? 0,
@@ -72,12 +72,12 @@ export async function openRaftQuorum(
   })
 }
 
-/** Only who speaks to others loads what that takes. */
+/** A standalone node does not load protobuf. */
 async function codecFor(isAlone: boolean): Promise<PeerCodec> {
   return isAlone ? noCodec : (await import('./transport/peer-codec.ts')).peerCodec
 }
 
-/** The voters that the configuration names: ids whose disks are not known. */
+/** The config has no directory ids. */
 function configuredVoters({ voters, listenerName }: RaftQuorumOptions): Voter[] {
   return voters.map(({ id, host, port }) => ({
     id,
@@ -91,8 +91,8 @@ function votersOfSnapshot(snapshot: LoadedSnapshot | null): VotersAt[] {
   return [{ offset: snapshot.id.endOffset - 1, voters: snapshot.voters, history: snapshot.history }]
 }
 
-/** Ends an installation that a stop cut short. */
-async function beginBehind(log: PartitionLog, snapshot: LoadedSnapshot | null): Promise<void> {
+/** Completes an interrupted snapshot installation. */
+async function finishSnapshotInstall(log: PartitionLog, snapshot: LoadedSnapshot | null): Promise<void> {
   if (snapshot === null) return
   const { endOffset, epoch } = snapshot.id
   const isAhead = endOffset > log.logEndOffset
@@ -101,20 +101,20 @@ async function beginBehind(log: PartitionLog, snapshot: LoadedSnapshot | null): 
   await new Promise<void>((resolve) => log.truncateFullyAndStartAt(endOffset, resolve))
 }
 
-/** What an unclean stop left in memory only must not be counted as if it were on the disk. */
-async function durable(log: PartitionLog): Promise<void> {
+/** After a crash, data that is only in the page cache must not count as durable. */
+async function syncLog(log: PartitionLog): Promise<void> {
   const isDurable = await new Promise<boolean>((resolve) => log.whenDurable(resolve))
-  if (!isDurable) throw new Error('the metadata log cannot be brought to the disk')
+  if (!isDurable) throw new Error('Cannot sync the metadata log')
 }
 
-/** Reads the whole log for the voters that it names; `sizeBytes`: what follows `fromOffset`. */
+/** Reads the log for voter sets. `sizeBytes` counts the data after `fromOffset`. */
 async function scan(
   log: PartitionLog,
   fromOffset: number,
 ): Promise<{ readonly voters: readonly VotersAt[]; readonly sizeBytes: number }> {
   const voters: VotersAt[] = []
   let sizeBytes = 0
-  for await (const { batches, nextOffset } of metadataLogPieces(log, log.logEndOffset)) {
+  for await (const { batches, nextOffset } of metadataLogChunks(log, log.logEndOffset)) {
     voters.push(...votersIn(batches).filter((set) => set.offset >= fromOffset))
     if (nextOffset > fromOffset) sizeBytes += batches.length
   }

@@ -1,10 +1,10 @@
 /**
- * The commands of an active controller, from their arrival to their reply.
+ * The active controller's commands, from submission to response.
  *
- * Each is decided at once against the image that the ones before it will make, and its records go to the log as one
- * batch; batches that are written together share their syncs and their way to the other nodes. A command whose records
- * did not get into the log is told so, together with all that were decided after it. A reply is given when everything
- * before it is committed and served here. It never appends while this node does not lead.
+ * Each command is decided at once against the image that includes all earlier commands, and its records are
+ * appended as one batch. Batches that are written together share a sync and a round trip. If an append is
+ * rolled back, its command and all later ones fail. A response is released when everything before it is
+ * committed and applied.
  */
 import { apply } from '../../coordination/metadata/apply.ts'
 import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
@@ -15,29 +15,27 @@ import { MetadataUnavailable, NotController } from './errors.ts'
 import type { DecisionAppend } from './log/raft-log.ts'
 import type { MetadataCommand } from './metadata-quorum.ts'
 
-interface Waiting {
+interface QueuedCommand {
   readonly command: MetadataCommand<unknown>
   readonly resolve: (reply: unknown) => void
   readonly reject: (error: Error) => void
 }
 
-/** A decided command, and where the log ends with its records. */
-export interface Decided {
+/** A decided command. `endOffset` is the log end offset after its records. */
+export interface DecidedCommand {
   readonly endOffset: number
   readonly change: {
     readonly image: MetadataImage
     readonly delta: MetadataDelta
     readonly sizeBytes: number
   } | null
-  /** Gives the reply. */
+  /** Releases the response. */
   readonly settle: () => void
   readonly reject: (error: Error) => void
 }
 
 export interface ProposalLog {
-  /** Where the next decision will stand. */
   endOffset(): number
-  /** Appends the records of one decision. */
   append(records: readonly MetadataRecord[]): {
     readonly appended: DecisionAppend
     readonly sizeBytes: number
@@ -46,10 +44,10 @@ export interface ProposalLog {
 
 export class Proposals {
   readonly #log: ProposalLog
-  /** What the log makes when all of it is committed; null while this node is not active. */
+  /** The image including uncommitted commands. Null unless this node is active. */
   #image: MetadataImage | null = null
-  #waiting: Waiting[] = []
-  #decided: Decided[] = []
+  #waiting: QueuedCommand[] = []
+  #decided: DecidedCommand[] = []
   #failure: Error | null = null
   #isHeld = false
 
@@ -61,13 +59,13 @@ export class Proposals {
     return this.#image !== null
   }
 
-  /** Whether no decision is to be made now, and all that were made are committed. */
+  /** Whether no command is about to be decided, and all decided ones are committed. */
   areCommitted(highWatermark: number): boolean {
     const isQuiet = this.#isHeld || this.#waiting.length === 0
     return isQuiet && (this.#decided.at(-1)?.endOffset ?? 0) <= highWatermark
   }
 
-  /** Nothing more is decided until `release`: who comes waits. */
+  /** Queues new commands until `release`. */
   hold(): void {
     this.#isHeld = true
   }
@@ -77,26 +75,28 @@ export class Proposals {
     this.#decideWaiting()
   }
 
-  /** Decides the command now, or when its turn comes. The caller has made sure that this node leads. */
+  /** Decides or queues the command. The caller has checked that this node leads. */
   submit<Reply>(command: MetadataCommand<Reply>): Promise<Reply> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (this.#waiting.length >= limits.quorumCommandsWaitingMax)
       return Promise.reject(new MetadataUnavailable())
     return new Promise<Reply>((resolve, reject) => {
-      // The reply comes from this very command, so it has the command's type.
+      // The response comes from this command, so the cast is safe.
       this.#waiting.push({ command, resolve: resolve as (reply: unknown) => void, reject })
       this.#decideWaiting()
     })
   }
 
-  /** This node serves everything that was committed before it led: what waits is decided from `image` on. */
+  /** Starts deciding commands. `image` must include everything that earlier leaders committed. */
   activate(image: MetadataImage): void {
     this.#image = image
     this.#decideWaiting()
   }
 
-  /** This node leads no more. What was committed is still answered; answers the changes of which nobody knows. */
-  resign(highWatermark: number, leaderId: number): readonly Decided[] {
+  /**
+   * Committed commands still get their responses. Returns the uncommitted changes, whose outcome is unknown.
+   */
+  resign(highWatermark: number, leaderId: number): readonly DecidedCommand[] {
     this.#image = null
     const uncommitted = this.#decided.filter(({ endOffset }) => endOffset > highWatermark)
     this.#decided = this.#decided.filter(({ endOffset }) => endOffset <= highWatermark)
@@ -105,30 +105,30 @@ export class Proposals {
     return uncommitted.filter(({ change }) => change !== null)
   }
 
-  /** The log ends at `fromOffset` again, for want of room; `image` is that of the newest change that is left. */
-  takenBack(fromOffset: number, committed: MetadataImage): void {
+  /** The log rolled back to `fromOffset` on a full disk. Reverts the image to the last remaining change. */
+  onRolledBack(fromOffset: number, committed: MetadataImage): void {
     const lost = this.#decided.filter(({ endOffset }) => endOffset > fromOffset)
     this.#decided = this.#decided.filter(({ endOffset }) => endOffset <= fromOffset)
     if (this.#image !== null)
       this.#image = this.#decided.findLast(({ change }) => change !== null)?.change?.image ?? committed
-    // What was decided after a change that is not in the log was decided on what never happened.
+    // Later commands depended on the change that was rolled back.
     for (const { reject } of lost) reject(new MetadataUnavailable())
   }
 
-  /** The next decision if it is committed; the caller applies and settles it. */
-  takeCommitted(highWatermark: number): Decided | null {
+  /** The next command if it is committed. The caller applies and settles it. */
+  takeCommitted(highWatermark: number): DecidedCommand | null {
     const first = this.#decided[0]
     if (first === undefined || first.endOffset > highWatermark) return null
     this.#decided.shift()
     return first
   }
 
-  /** After some were taken, others may be decided. */
+  /** Call after `takeCommitted` has freed capacity. */
   decideMore(): void {
     this.#decideWaiting()
   }
 
-  /** Nothing may be decided any more. */
+  /** Rejects all pending and future commands. */
   fail(error: Error): void {
     this.#failure ??= error
     this.#image = null
@@ -152,21 +152,21 @@ export class Proposals {
     }
   }
 
-  #decide(image: MetadataImage, { command, resolve, reject }: Waiting): void {
+  #decide(image: MetadataImage, { command, resolve, reject }: QueuedCommand): void {
     const { records, reply } = command(image, this.#log.endOffset())
     const settle = (): void => resolve(reply)
     if (records.length === 0) {
-      // It rests on all that was decided, also on what the log has just taken back and is about to tell.
+      // The response depends on every earlier command, including those in a rollback that the log has not
+      // reported yet.
       const endOffset = Math.max(this.#log.endOffset(), this.#decided.at(-1)?.endOffset ?? 0)
       this.#decided.push({ endOffset, change: null, settle, reject })
       return
     }
     const applied = apply(image, records)
-    if (!applied.ok) throw new Error(`a decided record cannot be applied: ${JSON.stringify(applied.problem)}`)
+    if (!applied.ok) throw new Error(`Cannot apply a command's record: ${JSON.stringify(applied.problem)}`)
     const { appended, sizeBytes } = this.#log.append(records)
     if (appended === 'full') throw new MetadataUnavailable()
-    if (appended === 'too-large')
-      throw new Error('the records of one decision are more than a batch can hold')
+    if (appended === 'too-large') throw new Error('The records of one command exceed the maximum batch size')
     this.#image = applied.image
     const change = { image: applied.image, delta: applied.delta, sizeBytes }
     this.#decided.push({ endOffset: appended.endOffset, change, settle, reject })

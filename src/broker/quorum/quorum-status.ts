@@ -1,6 +1,4 @@
-/**
- * The quorum as one node sees it, for DescribeQuorum and for those who wait until all serve a change.
- */
+/** Builds this node's view of the quorum, as DescribeQuorum reports it. */
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftStatus, ReplicaProgress } from '../../coordination/raft/raft-node.ts'
 import type { QuorumReplica, QuorumStatus } from './metadata-quorum.ts'
@@ -15,7 +13,6 @@ export interface OwnView {
   readonly contacts: ReplicaContacts
 }
 
-/** What `status` says, with what this node knows of itself and of those it has heard. */
 export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
   const describe = (key: ReplicaKey, endpoints: Voter['endpoints'], progress: ReplicaProgress | undefined) =>
     key.id === own.self.id
@@ -52,7 +49,7 @@ function describeSelf(status: RaftStatus, own: OwnView, endpoints: Voter['endpoi
     endpoints,
     logEndOffset: status.log.endOffset,
     appliedOffset: own.appliedOffset,
-    lastHeardMs: own.nowMs,
+    lastResponseMs: own.nowMs,
     lastCaughtUpMs: isLeader ? own.nowMs : -1,
   }
 }
@@ -71,7 +68,7 @@ function describeOther(
     endpoints,
     logEndOffset: progress?.matchedOffset ?? -1,
     appliedOffset: progress?.appliedOffset ?? -1,
-    lastHeardMs: contact?.heardMs ?? -1,
+    lastResponseMs: contact?.lastResponseMs ?? -1,
     lastCaughtUpMs: contact?.caughtUpMs ?? -1,
   }
 }

@@ -1,9 +1,8 @@
 /**
- * Carries out what a Raft node wants done, in order: on the disk, to the other nodes, with timers.
+ * Executes a Raft node's effects in order: disk writes, messages and timers.
  *
- * The machine decides, this moves bytes. What the disk or the network says comes back to the machine as an event, never
- * in the middle of another one. Entries that do not lie on the disk as they should, or an impossible event, end the
- * node's part in the quorum: others go on without it. It knows nothing of what the entries say, but for the voters.
+ * Results return to the state machine as events, never in the middle of another event. A corrupt entry or an
+ * impossible event makes this node leave the quorum. The driver interprets no entries except voter sets.
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { RaftEffect } from '../../coordination/raft/effect.ts'
@@ -22,32 +21,32 @@ import {
 } from './log/metadata-batches.ts'
 import type { QuorumStateFile } from './log/quorum-state-file.ts'
 import type { RaftLog } from './log/raft-log.ts'
-import type { LoadedSnapshot, SnapshotKeeper } from './log/snapshot-manager.ts'
+import type { LoadedSnapshot, SnapshotManager } from './log/snapshot-manager.ts'
 import type { QuorumWorld } from './raft-quorum-options.ts'
 import type { RaftTimers } from './raft-timers.ts'
-import { LargeEntries } from './transport/large-entries.ts'
+import { LargeAppendScheduler } from './transport/large-entries.ts'
 import type { PeerLinks } from './transport/peer-links.ts'
 import type { ReplicaContacts } from './voters/replica-contacts.ts'
 import type { VoterLog } from './voters/voter-log.ts'
 
 export interface RaftDriverOwner {
-  /** Entries below are committed. */
-  committed(offset: number): void
-  /** This node leads; its epoch begins with the entry at `beginOffset`, which is in the file. */
-  leads(epoch: number, beginOffset: number): void
-  resigned(): void
-  leaderKnown(leaderId: number | null, epoch: number): void
-  /** A snapshot is about to replace the log; then `replaced`, with null when it did not. */
-  replacing(): void
-  replaced(snapshot: LoadedSnapshot | null): void
-  votersChanged(): void
-  votersSettled(
+  /** Entries below `offset` are committed. */
+  onCommitted(offset: number): void
+  /** This node leads, and the first entry of its epoch is written at `beginOffset`. */
+  onElected(epoch: number, beginOffset: number): void
+  onResigned(): void
+  onLeaderKnown(leaderId: number | null, epoch: number): void
+  /** A snapshot is about to replace the log. `onSnapshotInstalled` follows, with null on failure. */
+  onSnapshotInstalling(): void
+  onSnapshotInstalled(snapshot: LoadedSnapshot | null): void
+  onVotersChanged(): void
+  onVoterChangeSettled(
     token: number,
-    refusal: Extract<RaftEffect, { type: 'voters-refused' }>['reason'] | null,
+    rejection: Extract<RaftEffect, { type: 'voters-refused' }>['reason'] | null,
   ): void
-  /** All that followed from some events is on its way. */
-  turned(): void
-  failed(error: Error): void
+  /** All effects of a batch of events have been started. */
+  onEventsProcessed(): void
+  onFailed(error: Error): void
 }
 
 export interface RaftDriverParts {
@@ -58,7 +57,7 @@ export interface RaftDriverParts {
   readonly stateFile: QuorumStateFile
   readonly timers: RaftTimers
   readonly links: PeerLinks
-  readonly snapshots: SnapshotKeeper
+  readonly snapshots: SnapshotManager
   readonly voters: VoterLog
   readonly contacts: ReplicaContacts
   readonly historyToWrite: () => ClusterHistory | null
@@ -69,14 +68,14 @@ type Effect<T extends RaftEffect['type']> = Extract<RaftEffect, { type: T }>
 
 export class RaftDriver {
   readonly #parts: RaftDriverParts
-  readonly #largeEntries: LargeEntries
+  readonly #largeAppends: LargeAppendScheduler
   #events: RaftEvent[] = []
   #isRunning = false
   #isStopped = false
 
   constructor(parts: RaftDriverParts) {
     this.#parts = parts
-    this.#largeEntries = new LargeEntries(parts.world.clock)
+    this.#largeAppends = new LargeAppendScheduler(parts.world.clock)
   }
 
   get status(): RaftStatus {
@@ -87,50 +86,50 @@ export class RaftDriver {
     this.#run(() => this.#parts.machine.start())
   }
 
-  /** Nothing happens any more. */
   stop(): void {
     this.#isStopped = true
     this.#events = []
   }
 
-  /** Takes the event when its turn comes. */
+  /** Queues the event behind the one that is being processed. */
   receive(event: RaftEvent): void {
     if (this.#isStopped) return
-    this.#noteAnswer(event)
+    this.#trackLargeAppends(event)
     this.#events.push(event)
     this.#run(() => [])
   }
 
-  #noteAnswer(event: RaftEvent): void {
-    if (event.type === 'connected' || event.type === 'disconnected') this.#largeEntries.lost(event.peer)
+  #trackLargeAppends(event: RaftEvent): void {
+    if (event.type === 'connected' || event.type === 'disconnected')
+      this.#largeAppends.onStreamReset(event.peer)
     else if (event.type === 'message' && event.message.type === 'append-response')
-      this.#largeEntries.answered(event.from, event.message.round)
+      this.#largeAppends.onResponse(event.from, event.message.round)
   }
 
   #run(first: () => readonly RaftEffect[]): void {
     if (this.#isRunning || this.#isStopped) return
     this.#isRunning = true
     try {
-      for (const effect of first()) this.#carryOut(effect)
+      for (const effect of first()) this.#execute(effect)
       for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift()) {
-        for (const effect of this.#parts.machine.receive(event)) this.#carryOut(effect)
+        for (const effect of this.#parts.machine.receive(event)) this.#execute(effect)
       }
-      this.#parts.owner.turned()
+      this.#parts.owner.onEventsProcessed()
     } catch (error) {
       this.#fail(error)
     } finally {
       this.#isRunning = false
     }
-    // What the owner did when it was told may have brought more.
+    // The owner's callback may have queued more events.
     if (this.#events.length > 0) this.#run(() => [])
   }
 
   #fail(error: unknown): void {
     this.stop()
-    this.#parts.owner.failed(error instanceof Error ? error : new Error(String(error)))
+    this.#parts.owner.onFailed(error instanceof Error ? error : new Error(String(error)))
   }
 
-  #carryOut(effect: RaftEffect): void {
+  #execute(effect: RaftEffect): void {
     const { owner, links, log, timers } = this.#parts
     switch (effect.type) {
       case 'persist-state': {
@@ -142,10 +141,10 @@ export class RaftDriver {
         links.send(effect.to, effect.message)
         return
       case 'send-entries':
-        this.#whenDone(this.#sendEntries(effect))
+        this.#runInBackground(this.#sendEntries(effect))
         return
       case 'send-snapshot':
-        this.#whenDone(this.#sendSnapshot(effect))
+        this.#runInBackground(this.#sendSnapshot(effect))
         return
       case 'append':
         this.#append(effect)
@@ -154,37 +153,37 @@ export class RaftDriver {
         this.#truncate(effect.offset)
         return
       case 'keep-chunk':
-        this.#parts.snapshots.keep(effect.snapshot, effect.position, effect.bytes)
+        this.#parts.snapshots.writeChunk(effect.snapshot, effect.position, effect.bytes)
         return
       case 'install-snapshot':
-        this.#whenDone(this.#install(effect))
+        this.#runInBackground(this.#install(effect))
         return
       case 'advance-high-watermark':
-        log.noteHighWatermark(effect.offset)
-        owner.committed(effect.offset)
+        log.setHighWatermark(effect.offset)
+        owner.onCommitted(effect.offset)
         return
       case 'lead':
         this.#lead(effect)
         return
       case 'resign':
-        this.#largeEntries.forget()
-        log.forgetOwn()
-        owner.resigned()
+        this.#largeAppends.reset()
+        log.discardUnannounced()
+        owner.onResigned()
         return
       case 'leader-known':
-        owner.leaderKnown(effect.leaderId, effect.epoch)
+        owner.onLeaderKnown(effect.leaderId, effect.epoch)
         return
       case 'append-voters':
         this.#appendVoters(effect)
         return
       case 'voters-refused':
-        owner.votersSettled(effect.token, effect.reason)
+        owner.onVoterChangeSettled(effect.token, effect.reason)
         return
       case 'voters-committed':
-        owner.votersSettled(effect.token, null)
+        owner.onVoterChangeSettled(effect.token, null)
         return
       case 'probe':
-        this.#whenDone(this.#probe(effect.peer))
+        this.#runInBackground(this.#probe(effect.peer))
         return
       case 'set-timer':
         timers.set(effect.timer, effect.wait)
@@ -194,8 +193,8 @@ export class RaftDriver {
     }
   }
 
-  /** A failure in what goes on beside the turn is a bug or a broken disk. */
-  #whenDone(work: Promise<void>): void {
+  /** A failure of background work is a bug or a failed disk. */
+  #runInBackground(work: Promise<void>): void {
     work.catch((error: unknown) => {
       if (!this.#isStopped) this.#fail(error)
     })
@@ -204,13 +203,13 @@ export class RaftDriver {
   #lead({ epoch, voters }: Effect<'lead'>): void {
     const { log, world, self, owner, contacts } = this.#parts
     const history = this.#parts.historyToWrite()
-    contacts.forget()
+    contacts.clear()
     log.appendControl(
       () => leaderChangeBatch(self.id, this.status.voters, voters, world.clock.wallMs(), history),
       epoch,
       (span) => {
         this.#announce(span, { voters, history })
-        owner.leads(epoch, span.baseOffset)
+        owner.onElected(epoch, span.baseOffset)
       },
     )
   }
@@ -218,7 +217,7 @@ export class RaftDriver {
   #appendVoters({ voters }: Effect<'append-voters'>): void {
     const { log, world } = this.#parts
     const { voters: before, progress, epoch } = this.status
-    // Whose id speaks from another disk already goes only to come back with that.
+    // A removed voter that already replicates with a new directory id is only being replaced.
     const isRenewal = before.some(
       ({ id }) =>
         !voters.some((voter) => voter.id === id) &&
@@ -232,7 +231,7 @@ export class RaftDriver {
     )
   }
 
-  /** A control batch of this node is in the file; `voters` are those that it names, if it does. */
+  /** Reports a control batch that this node has written, with its voter set if it has one. */
   #announce(span: EntrySpan, set: Omit<VotersAt, 'offset'>): void {
     const { voters } = set
     // The history must be known before the entry is sent, because every message names it.
@@ -240,7 +239,7 @@ export class RaftDriver {
     this.receive({ type: 'appended', span })
     if (voters.length === 0) return
     this.receive({ type: 'voters-appended', offset: span.baseOffset, voters })
-    this.#parts.owner.votersChanged()
+    this.#parts.owner.onVotersChanged()
   }
 
   #append({ batches, endOffset }: Effect<'append'>): void {
@@ -253,20 +252,23 @@ export class RaftDriver {
       for (const set of votersIn(buffer)) {
         voters.add(set)
         this.receive({ type: 'voters-appended', ...set })
-        owner.votersChanged()
+        owner.onVotersChanged()
       }
     }
-    if (end !== endOffset) throw new Error(`entries end at ${end} and not at ${endOffset}`)
+    if (end !== endOffset) throw new Error(`Appended entries end at offset ${end}, expected ${endOffset}`)
   }
 
   #truncate(offset: number): void {
     const { log, voters, owner } = this.#parts
     voters.truncate(offset)
-    owner.votersChanged()
+    owner.onVotersChanged()
     log.truncate(offset, () => this.receive({ type: 'truncated', endOffset: offset }))
   }
 
-  /** Entries for a node, with what follows from them in the same turn; many of them only when it is its turn. */
+  /**
+   * Waits for the end of the turn to include further appends. Large reads wait for their turn in
+   * `LargeAppendScheduler`.
+   */
   async #readEntries(effect: Effect<'send-entries'>): Promise<LogSlice | null> {
     const { to, previous, round } = effect
     const read = (): Promise<LogSlice | null> =>
@@ -274,7 +276,7 @@ export class RaftDriver {
     await new Promise<void>((resolve) => this.#parts.world.clock.endOfTurn(resolve))
     const slice = await read()
     if (slice === null || slice.sizeBytes < limits.quorumLargeEntriesBytes) return slice
-    const turn = this.#largeEntries.take(to, round)
+    const turn = this.#largeAppends.acquire(to, round)
     if (turn === null) return slice
     slice.release()
     await turn
@@ -286,12 +288,12 @@ export class RaftDriver {
     const { links, self } = this.#parts
     const slice = await this.#readEntries(effect)
     const { role, epoch: epochNow, highWatermark } = this.status
-    const isAsked = role === 'leader' && epochNow === epoch && !this.#isStopped
+    const isStillLeader = role === 'leader' && epochNow === epoch && !this.#isStopped
     let endOffset = -1
-    if (slice !== null && isAsked && slice.sizeBytes > 0 && slice.baseOffset === previous.endOffset) {
+    if (slice !== null && isStillLeader && slice.sizeBytes > 0 && slice.baseOffset === previous.endOffset) {
       const batches = slice.buffers
       const spans = checkedSpans(batches)
-      if (spans === null) throw new Error(`the metadata log is damaged at offset ${previous.endOffset}`)
+      if (spans === null) throw new Error(`The metadata log is corrupt at offset ${previous.endOffset}`)
       const leaderId = self.id
       links.send(to, {
         type: 'append-request',
@@ -304,17 +306,17 @@ export class RaftDriver {
         round,
       })
       endOffset = slice.nextOffset
-    } else this.#largeEntries.notSent(to, round)
+    } else this.#largeAppends.cancel(to, round)
     slice?.release()
     this.receive({ type: 'entries-sent', to, epoch, endOffset })
   }
 
   async #sendSnapshot({ to, epoch, snapshot, position }: Effect<'send-snapshot'>): Promise<void> {
     const { snapshots, links, self } = this.#parts
-    const piece = await snapshots.readPiece(snapshot, position)
+    const chunk = await snapshots.readChunk(snapshot, position)
     const { role, epoch: epochNow } = this.status
-    if (piece === null || role !== 'leader' || epochNow !== epoch || this.#isStopped) return
-    const { bytes, isLast } = piece
+    if (chunk === null || role !== 'leader' || epochNow !== epoch || this.#isStopped) return
+    const { bytes, isLast } = chunk
     links.send(to, { type: 'snapshot-chunk', epoch, leaderId: self.id, snapshot, position, bytes, isLast })
   }
 
@@ -330,14 +332,14 @@ export class RaftDriver {
 
   async #install({ snapshot }: Effect<'install-snapshot'>): Promise<void> {
     const { snapshots, voters, owner } = this.#parts
-    owner.replacing()
+    owner.onSnapshotInstalling()
     const loaded = await snapshots.install(snapshot)
     if (loaded === null) this.receive({ type: 'snapshot-installed', snapshot: null, voters: [] })
     else {
       voters.reset(snapshot.endOffset, loaded.voters, loaded.history)
       this.receive({ type: 'snapshot-installed', snapshot, voters: voters.current })
-      owner.votersChanged()
+      owner.onVotersChanged()
     }
-    owner.replaced(loaded)
+    owner.onSnapshotInstalled(loaded)
   }
 }

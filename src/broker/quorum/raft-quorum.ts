@@ -1,9 +1,8 @@
 /**
- * The metadata quorum as one of its nodes lives it, from one voter to many: `ClusterQuorum` on Raft.
+ * `ClusterQuorum` on Raft, for any number of voters. Use `openRaftQuorum` to create one.
  *
- * Ties the Raft node and what carries its effects out to the commands, the image and those who wait. A leader is active
- * once it serves everything that was committed before it; only then are commands decided, against the image that they
- * will make. It decides nothing about Raft, and nothing about metadata. Opened by `openRaftQuorum`.
+ * Connects the Raft driver, the metadata log, the image applier, the peer connections and the leader's side
+ * (`Leadership`).
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
@@ -17,7 +16,7 @@ import { Leadership, type LeadershipHost } from './leadership.ts'
 import { ImageApplier } from './log/image-applier.ts'
 import { QuorumStateFile } from './log/quorum-state-file.ts'
 import { RaftLog } from './log/raft-log.ts'
-import { SnapshotKeeper } from './log/snapshot-manager.ts'
+import { SnapshotManager } from './log/snapshot-manager.ts'
 import type {
   ClusterQuorum,
   CommandHandler,
@@ -31,17 +30,17 @@ import { RaftDriver, type RaftDriverOwner } from './raft-driver.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
 import { RaftTimers } from './raft-timers.ts'
 import { ControllerCalls } from './transport/controller-calls.ts'
-import { DialledNodes } from './transport/dialled-nodes.ts'
+import { DialTargets } from './transport/dialled-nodes.ts'
 import { discoverPeer } from './transport/peer-discovery.ts'
-import type { PeerCodec, PeerVoice } from './transport/peer-frames.ts'
+import type { PeerCodec, PeerContext } from './transport/peer-frames.ts'
 import { PeerLinks } from './transport/peer-links.ts'
 import { ReplicaContacts } from './voters/replica-contacts.ts'
 import type { VoterLog } from './voters/voter-log.ts'
 import { KRAFT_VERSION } from './voters/voter-records.ts'
 
-/** What the disk said. */
+/** The state loaded from disk. */
 export interface OpenedQuorum {
-  readonly facts: RaftInitialState
+  readonly initialState: RaftInitialState
   readonly voters: VoterLog
   readonly image: MetadataImage
   readonly appliedOffset: number
@@ -56,13 +55,13 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #self: ReplicaKey
   readonly #voters: VoterLog
   readonly #guard: HistoryGuard
-  readonly #voice: PeerVoice
+  readonly #peerContext: PeerContext
   readonly #log: RaftLog
   readonly #stateFile: QuorumStateFile
   readonly #timers: RaftTimers
   readonly #links: PeerLinks
-  readonly #dialled: DialledNodes
-  readonly #snapshots: SnapshotKeeper
+  readonly #targets: DialTargets
+  readonly #snapshots: SnapshotManager
   readonly #contacts = new ReplicaContacts()
   readonly #applier: ImageApplier
   readonly #driver: RaftDriver
@@ -71,7 +70,7 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #catchUp: CatchUp
   readonly #lostListeners: Array<(nodeId: number) => void> = []
   readonly #leaderListeners: Array<(leaderId: number, leaderEpoch: number) => void> = []
-  readonly #turnListeners: Array<(status: RaftStatus) => void> = []
+  readonly #statusListeners: Array<(status: RaftStatus) => void> = []
   readonly #failureListeners: Array<(error: Error) => void> = []
   leaderContactMs = Number.NEGATIVE_INFINITY
   #server: PeerServer | null = null
@@ -82,7 +81,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.clusterId = options.clusterId
     this.#options = options
     this.#world = world
-    this.#self = opened.facts.self
+    this.#self = opened.initialState.self
     this.#voters = opened.voters
     const hello = { clusterId: options.clusterId, sender: this.#self }
     this.#guard = new HistoryGuard(
@@ -90,31 +89,31 @@ export class RaftQuorum implements ClusterQuorum {
       world,
       opened.voters,
       () => this.#driver.status,
-      (reason) => this.#failed(reason),
+      (reason) => this.#fail(reason),
     )
-    this.#voice = { hello, codec: opened.codec, gate: this.#guard, tls: options.tls }
+    this.#peerContext = { hello, codec: opened.codec, gate: this.#guard, tls: options.tls }
     this.#log = new RaftLog(storage.log, world, {
-      written: () => this.#applier.look(),
+      written: () => this.#applier.wake(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
-      takenBack: (fromOffset) => this.#leadership.onRolledBack(fromOffset),
-      failed: (reason) => this.#failed(new Error(`the metadata log cannot be written any more: ${reason}`)),
+      rolledBack: (fromOffset) => this.#leadership.onRolledBack(fromOffset),
+      failed: (reason) => this.#fail(new Error(`Cannot write the metadata log: ${reason}`)),
     })
-    this.#stateFile = new QuorumStateFile(world, storage.folder, (error) => this.#failed(error))
+    this.#stateFile = new QuorumStateFile(world, storage.folder, (error) => this.#fail(error))
     this.#timers = new RaftTimers(world, options.timeouts, (timer) =>
       this.#driver.receive({ type: 'timer', timer }),
     )
-    this.#links = new PeerLinks(world, this.#voice, {
+    this.#links = new PeerLinks(world, this.#peerContext, {
       received: (from, message) => this.#onMessage(from, message),
       connected: (peer) => this.#driver.receive({ type: 'connected', peer }),
       disconnected: (peer) => {
         this.#driver.receive({ type: 'disconnected', peer })
         for (const listener of this.#lostListeners) listener(peer)
-        if (!this.#hasCompany()) this.#leadership.transfer.end()
+        if (!this.#hasConnectedVoter()) this.#leadership.transfer.end()
       },
     })
-    this.#dialled = new DialledNodes(this.#links, options.voters, opened.voters)
-    const { snapshot } = opened.facts
-    this.#snapshots = new SnapshotKeeper(
+    this.#targets = new DialTargets(this.#links, options.voters, opened.voters)
+    const { snapshot } = opened.initialState
+    this.#snapshots = new SnapshotManager(
       world,
       storage,
       this.#log,
@@ -123,18 +122,13 @@ export class RaftQuorum implements ClusterQuorum {
       opened.bytesSinceSnapshot,
     )
     this.#leadership = new Leadership(world, this.#leadershipHost())
-    this.#applier = new ImageApplier(
-      this.#log,
-      this.#leadership.proposals,
-      opened.image,
-      opened.appliedOffset,
-      {
-        applied: (offset, sizeBytes) => this.#applied(offset, sizeBytes),
-        failed: (error) => this.#failed(error),
-      },
-    )
+    const { proposals } = this.#leadership
+    this.#applier = new ImageApplier(this.#log, proposals, opened.image, opened.appliedOffset, {
+      onApplied: (offset, sizeBytes) => this.#onApplied(offset, sizeBytes),
+      onFailed: (error) => this.#fail(error),
+    })
     this.#driver = new RaftDriver({
-      machine: createRaftNode(opened.facts),
+      machine: createRaftNode(opened.initialState),
       self: this.#self,
       world,
       log: this.#log,
@@ -147,18 +141,18 @@ export class RaftQuorum implements ClusterQuorum {
       historyToWrite: () => this.#guard.historyToWrite(),
       owner: this.#driverOwner(),
     })
-    this.#calls = new ControllerCalls(world, this.#voice, this.#controllerView())
+    this.#calls = new ControllerCalls(world, this.#peerContext, this.#controllerView())
     this.#catchUp = new CatchUp(() => this.#catchUpView())
   }
 
   #onMessage(from: ReplicaKey, message: RaftMessage): void {
     const { clock } = this.#world
-    this.#contacts.note(from, message, this.#driver.status.log.endOffset, clock.wallMs())
+    this.#contacts.record(from, message, this.#driver.status.log.endOffset, clock.wallMs())
     if (message.type === 'append-request') {
       this.leaderContactMs = clock.monotonicMs()
-      this.#catchUp.hear(message.epoch, message.highWatermark)
+      this.#catchUp.onLeaderHighWatermark(message.epoch, message.highWatermark)
     }
-    if (message.type === 'leader-hint') this.#dialled.hinted(message)
+    if (message.type === 'leader-hint') this.#targets.onLeaderHint(message)
     this.#driver.receive({ type: 'message', from: from.id, message })
   }
 
@@ -169,8 +163,8 @@ export class RaftQuorum implements ClusterQuorum {
       applier: () => this.#applier,
       status: () => this.#driver.status,
       receive: (event) => this.#driver.receive(event),
-      hasConnectedVoter: () => this.#hasCompany(),
-      onActivated: () => this.#calls.look(),
+      hasConnectedVoter: () => this.#hasConnectedVoter(),
+      onActivated: () => this.#calls.onControllerChanged(),
     }
   }
 
@@ -190,7 +184,7 @@ export class RaftQuorum implements ClusterQuorum {
     }
   }
 
-  /** Listens for peers, dials the voters, takes part. Rejects with an error for people when it cannot listen. */
+  /** Listens for peers, connects to the voters and starts Raft. Rejects if it cannot listen. */
   async start(): Promise<void> {
     const { listener, tls } = this.#options
     await this.#reviewConfiguredVoters()
@@ -205,7 +199,7 @@ export class RaftQuorum implements ClusterQuorum {
       await this.#server?.close()
       return
     }
-    this.#dialled.look()
+    this.#targets.update()
     this.#driver.start()
   }
 
@@ -214,7 +208,7 @@ export class RaftQuorum implements ClusterQuorum {
     if (this.#voters.current.some(({ id }) => id !== this.#self.id)) return
     const others = this.#options.voters.filter(({ id }) => id !== this.#self.id)
     for (const peer of await Promise.all(
-      others.map((voter) => discoverPeer(this.#world, this.#voice, voter)),
+      others.map((voter) => discoverPeer(this.#world, this.#peerContext, voter)),
     ))
       if (peer !== null) this.#guard.review(peer.hello, peer.claim, true)
   }
@@ -240,23 +234,22 @@ export class RaftQuorum implements ClusterQuorum {
     return this.isActive ? this.#leadership.epoch : -1
   }
 
-  /** Why this node takes no part any more; null while it does. */
   get failure(): Error | null {
     return this.#failure
   }
 
-  /** Where it listens for peers; null when it does not. */
+  /** Null if the node does not listen for peers. */
   get listeningPort(): number | null {
     return this.#server?.port ?? null
   }
 
   get status(): QuorumStatus {
     const { status } = this.#driver
-    // Who takes no part any more knows nothing of who leads.
+    // A node that has left the quorum no longer knows the leader.
     return describeQuorum(this.#failure === null ? status : { ...status, leaderId: null, progress: [] }, {
       self: this.#self,
       appliedOffset: this.appliedOffset,
-      kraftVersion: this.#voters.namedBefore(this.appliedOffset) === null ? 0 : KRAFT_VERSION,
+      kraftVersion: this.#voters.loggedBefore(this.appliedOffset) === null ? 0 : KRAFT_VERSION,
       returningVoters: this.#voters.returning,
       nowMs: this.#world.clock.wallMs(),
       contacts: this.#contacts,
@@ -285,8 +278,8 @@ export class RaftQuorum implements ClusterQuorum {
     this.#leaderListeners.push(listener)
   }
 
-  onTurned(listener: (status: RaftStatus) => void): void {
-    this.#turnListeners.push(listener)
+  onStatus(listener: (status: RaftStatus) => void): void {
+    this.#statusListeners.push(listener)
   }
 
   onPeerLost(listener: (nodeId: number) => void): void {
@@ -297,8 +290,8 @@ export class RaftQuorum implements ClusterQuorum {
     this.#failureListeners.push(listener)
   }
 
-  whenServed(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
-    return this.#leadership.whenServed(offset, nodeIds, deadlineMs)
+  whenApplied(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
+    return this.#leadership.whenApplied(offset, nodeIds, deadlineMs)
   }
 
   callController(payload: Buffer, deadlineMs: number): Promise<Buffer> {
@@ -318,7 +311,7 @@ export class RaftQuorum implements ClusterQuorum {
   whenCaughtUp(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (this.#stopped !== null && !this.#catchUp.isDone)
-      return Promise.reject(this.#notController('this node stops'))
+      return Promise.reject(this.#notController('this node is shutting down'))
     return this.#catchUp.wait()
   }
 
@@ -328,19 +321,18 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   async #stop(): Promise<void> {
-    if (this.#leadership.isLeader && this.#hasCompany() && this.#failure === null)
+    if (this.#leadership.isLeader && this.#hasConnectedVoter() && this.#failure === null)
       await this.#leadership.transferLeadership()
-    this.#letGo(this.#notController('this node stops'))
+    this.#close(this.#notController('this node is shutting down'))
     await this.#server?.close()
     this.#world.peers.close()
   }
 
-  /** Another voter can be spoken to. */
-  #hasCompany(): boolean {
+  #hasConnectedVoter(): boolean {
     return this.#voters.current.some(({ id }) => this.#links.isConnected(id))
   }
 
-  #letGo(error: Error): void {
+  #close(error: Error): void {
     this.#driver.stop()
     this.#timers.stop()
     this.#applier.stop()
@@ -352,9 +344,9 @@ export class RaftQuorum implements ClusterQuorum {
     this.#catchUp.fail(error)
   }
 
-  #notController(why?: string): NotController {
+  #notController(reason?: string): NotController {
     const leaderId = this.#driver.status.leaderId ?? -1
-    return why === undefined ? new NotController(leaderId) : new NotController(leaderId, why)
+    return reason === undefined ? new NotController(leaderId) : new NotController(leaderId, reason)
   }
 
   #catchUpView(): CatchUpView {
@@ -371,16 +363,16 @@ export class RaftQuorum implements ClusterQuorum {
     }
   }
 
-  #applied(offset: number, sizeBytes: number): void {
-    this.#snapshots.noteApplied(sizeBytes)
+  #onApplied(offset: number, sizeBytes: number): void {
+    this.#snapshots.onApplied(sizeBytes)
     this.#driver.receive({ type: 'applied', offset })
     this.#leadership.maybeActivate()
-    this.#turned()
+    this.#onProgress()
     this.#writeSnapshotIfDue(offset)
   }
 
   #writeSnapshotIfDue(offset: number): void {
-    const voters = this.#voters.namedBefore(offset)
+    const voters = this.#voters.loggedBefore(offset)
     this.#snapshots
       .writeIfDue(this.image, offset, voters, () => this.#guard.historyToWrite())
       .then(
@@ -395,52 +387,51 @@ export class RaftQuorum implements ClusterQuorum {
             voters: voters ?? this.#voters.current,
           })
         },
-        (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
+        (error: unknown) => this.#fail(error instanceof Error ? error : new Error(String(error))),
       )
   }
 
-  /** What the Raft node and its disk tell. */
   #driverOwner(): RaftDriverOwner {
     return {
-      committed: (offset) => {
+      onCommitted: (offset) => {
         this.#applier.commit(offset)
-        // The others are told first: they have to apply it too.
-        this.#world.clock.endOfTurn(() => this.#applier.look())
+        // Send the new high watermark to the followers first, so that they apply in parallel.
+        this.#world.clock.endOfTurn(() => this.#applier.wake())
       },
-      leads: (epoch, beginOffset) => this.#leadership.onElected(epoch, beginOffset),
-      resigned: () => this.#leadership.onResigned(),
-      leaderKnown: (leaderId, epoch) => {
-        if (leaderId !== null) this.#dialled.ledBy(leaderId)
+      onElected: (epoch, beginOffset) => this.#leadership.onElected(epoch, beginOffset),
+      onResigned: () => this.#leadership.onResigned(),
+      onLeaderKnown: (leaderId, epoch) => {
+        if (leaderId !== null) this.#targets.onLeaderKnown(leaderId)
         for (const listener of this.#leaderListeners) listener(leaderId ?? -1, epoch)
-        this.#calls.look()
+        this.#calls.onControllerChanged()
       },
-      replacing: () => this.#applier.hold(),
-      replaced: (snapshot) => {
+      onSnapshotInstalling: () => this.#applier.hold(),
+      onSnapshotInstalled: (snapshot) => {
         if (snapshot === null) this.#applier.release()
         else this.#applier.replace(snapshot.image, snapshot.id.endOffset)
       },
-      votersChanged: () => this.#dialled.look(),
-      votersSettled: (token, refusal) => this.#leadership.voterChanges.settled(token, refusal),
-      turned: () => this.#turned(),
-      failed: (error) => this.#failed(error),
+      onVotersChanged: () => this.#targets.update(),
+      onVoterChangeSettled: (token, refusal) => this.#leadership.voterChanges.onSettled(token, refusal),
+      onEventsProcessed: () => this.#onProgress(),
+      onFailed: (error) => this.#fail(error),
     }
   }
 
-  #turned(): void {
+  #onProgress(): void {
     this.#leadership.maybeComplete()
-    for (const listener of this.#turnListeners) listener(this.#driver.status)
-    this.#catchUp.look()
-    this.#leadership.transfer.look()
+    for (const listener of this.#statusListeners) listener(this.#driver.status)
+    this.#catchUp.maybeComplete()
+    this.#leadership.transfer.maybeStart()
   }
 
-  #failed(error: Error): void {
+  #fail(error: Error): void {
     if (this.#failure !== null || this.#stopped !== null) return
     this.#failure = error
     if (!(error instanceof RejoinRequired || error instanceof HistoryConflict))
-      this.#world.log.error('this node has left the metadata quorum', { error: error.stack ?? error.message })
-    this.#letGo(error)
+      this.#world.log.error('This node has left the metadata quorum', { error: error.stack ?? error.message })
+    this.#close(error)
     this.#server?.close().catch((closing: unknown) => {
-      this.#world.log.warn('the peers’ listener was not closed', { reason: String(closing) })
+      this.#world.log.warn('Cannot close the controller listener', { reason: String(closing) })
     })
     for (const listener of this.#failureListeners) listener(error)
   }

@@ -1,9 +1,9 @@
 /**
- * The timers of a Raft node, with their lengths.
+ * The timers of a Raft node and their durations.
  *
- * A leader that is silent is given up between half and three quarters of the fetch time-out; one that is known to be gone
- * at once by the node that is to ask first, and by the others within a twentieth of the election time-out. These waits are
- * drawn at random, so that two nodes seldom stand at the same moment.
+ * A silent leader triggers an election after half to three quarters of the fetch timeout. If the leader is
+ * known to be dead, the preferred candidate starts at once and the others within a twentieth of the election
+ * timeout. The delays are random to avoid split votes.
  */
 import type { TimerWait } from '../../coordination/raft/effect.ts'
 import type { RaftTimer } from '../../coordination/raft/event.ts'
@@ -13,29 +13,29 @@ import type { QuorumTimeouts, QuorumWorld } from './raft-quorum-options.ts'
 export class RaftTimers {
   readonly #world: QuorumWorld
   readonly #timeouts: QuorumTimeouts
-  readonly #rang: (timer: RaftTimer) => void
+  readonly #onExpired: (timer: RaftTimer) => void
   readonly #timers = new Map<RaftTimer, Timer>()
   #isStopped = false
 
-  constructor(world: QuorumWorld, timeouts: QuorumTimeouts, rang: (timer: RaftTimer) => void) {
+  constructor(world: QuorumWorld, timeouts: QuorumTimeouts, onExpired: (timer: RaftTimer) => void) {
     this.#world = world
     this.#timeouts = timeouts
-    this.#rang = rang
+    this.#onExpired = onExpired
   }
 
-  /** Starts the timer, or starts it again. */
+  /** Starts or restarts the timer. */
   set(timer: RaftTimer, wait: TimerWait): void {
     this.cancel(timer)
     if (this.#isStopped) return
     const delayMs = this.#delayMs(timer, wait)
-    // A busy process would come to a timer only after all else that has just happened.
+    // In a busy process, a zero timer would fire only after all other pending work.
     if (delayMs === 0) {
-      this.#rang(timer)
+      this.#onExpired(timer)
       return
     }
     const running = this.#world.clock.schedule(delayMs, () => {
       this.#timers.delete(timer)
-      this.#rang(timer)
+      this.#onExpired(timer)
     })
     this.#timers.set(timer, running)
   }
@@ -68,7 +68,7 @@ export class RaftTimers {
       case 'whole':
         return this.#between(fetchTimeoutMs / 2, (fetchTimeoutMs * 3) / 4)
       case 'soon':
-        // On a busy machine an election takes some 20 ms.
+        // An election takes about 20 ms on a busy machine.
         return this.#between(electionTimeoutMs / 40, electionTimeoutMs / 20)
       case 'at-once':
         return 0

@@ -1,7 +1,7 @@
 /**
- * Who waits until other nodes serve a change: woken when all of them do, or when the time is over.
+ * Delays an admin response until other nodes have applied the change, or until a deadline.
  *
- * Who is waited for is asked anew at every look, so that a node that dies holds nobody up.
+ * The set of nodes is re-evaluated on each check, so a dead node does not block the response.
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -13,9 +13,9 @@ interface Waiter {
   readonly timer: Timer
 }
 
-export class ServedWaiters {
+export class AppliedWaiters {
   readonly #clock: Clock
-  /** One past the last offset that a node serves, as far as this node knows; -1 nothing known. */
+  /** The last known applied offset of a node, or -1. */
   readonly #appliedOffset: (nodeId: number) => number
   readonly #waiters = new Set<Waiter>()
 
@@ -24,10 +24,13 @@ export class ServedWaiters {
     this.#appliedOffset = appliedOffset
   }
 
-  /** Resolves when every node serves everything below `offset`, or after `deadlineMs`; at once where too many wait. */
+  /**
+   * Resolves when every node has applied everything below `offset`, or after `deadlineMs`. Resolves at once
+   * if too many wait.
+   */
   wait(offset: number, nodeIds: () => Iterable<number>, deadlineMs: number): Promise<void> {
     const mayWait = deadlineMs > 0 && this.#waiters.size < limits.parkedRequestsMax
-    if (!mayWait || this.#isServed(offset, nodeIds)) return Promise.resolve()
+    if (!mayWait || this.#isApplied(offset, nodeIds)) return Promise.resolve()
     return new Promise((resolve) => {
       const done = (): void => {
         this.#waiters.delete(waiter)
@@ -39,17 +42,16 @@ export class ServedWaiters {
     })
   }
 
-  /** Something has moved. */
-  look(): void {
-    for (const { offset, nodeIds, done } of [...this.#waiters]) if (this.#isServed(offset, nodeIds)) done()
+  maybeComplete(): void {
+    for (const { offset, nodeIds, done } of [...this.#waiters]) if (this.#isApplied(offset, nodeIds)) done()
   }
 
-  /** Nobody waits any longer. */
+  /** Resolves all waiters. */
   release(): void {
     for (const { done } of [...this.#waiters]) done()
   }
 
-  #isServed(offset: number, nodeIds: () => Iterable<number>): boolean {
+  #isApplied(offset: number, nodeIds: () => Iterable<number>): boolean {
     for (const nodeId of nodeIds()) if (this.#appliedOffset(nodeId) < offset) return false
     return true
   }

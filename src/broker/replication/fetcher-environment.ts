@@ -1,23 +1,19 @@
-/**
- * What the replica fetchers are given by the broker that runs them.
- *
- * Everything that may change while the broker runs is asked for when it is needed, never kept.
- */
+/** The dependencies of the replica fetchers. Values that can change at runtime are read on each use. */
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
-import type { LeaderDoubts } from './suspected-leaders.ts'
+import type { SuspectedLeaders } from './suspected-leaders.ts'
 
 export interface FetcherEnvironment {
   readonly nodeId: number
   readonly world: Pick<World, 'clock' | 'network' | 'log'>
-  /** Asked for `replica.fetch.*`, `replica.socket.timeout.ms`, `num.replica.fetchers`, throttles. */
+  /** For `replica.fetch.*`, `replica.socket.timeout.ms` and `num.replica.fetchers`. */
   readonly settings: Pick<Settings, 'number' | 'text'>
   readonly metrics: MetricsRegistry
-  /** This broker's registration as the quorum has it; nothing is fetched while it is -1 (KIP-903). */
+  /** -1 until the broker is registered. Fetching waits for the registration (KIP-903). */
   readonly brokerEpoch: () => bigint
-  /** Name of the listener over which brokers speak to each other; a broker without one of that name is dialled at its first. */
+  /** A leader without a listener of this name is contacted on its first listener. */
   readonly interBrokerListener: () => string
-  /** Told when the connection to a leader breaks, and when it answers again. */
-  readonly leaderDoubts: Pick<LeaderDoubts, 'begin' | 'end'>
+  /** Notified when the connection to a leader breaks, and when it is established again. */
+  readonly suspectedLeaders: Pick<SuspectedLeaders, 'suspect' | 'clear'>
 }

@@ -1,9 +1,8 @@
 /**
- * One followed partition: carries out on its log what the follower machine decides, and tells its fetcher when there is
- * something to ask of the leader.
+ * Executes the follower state machine's effects on one partition's log, and notifies the fetcher when there
+ * is a request to send.
  *
- * It decides nothing itself. The records of an answer go to the log as they came; they are kept here only while a
- * restart of the log has to come first.
+ * Fetched records go to the log unchanged. They are retained here only if the log must be restarted first.
  */
 
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
@@ -11,8 +10,8 @@ import {
   type FollowedLog,
   type FollowerEffect,
   type FollowerEvent,
-  type FollowerWish,
-  type LeaderAnswer,
+  type FollowerRequest,
+  type LeaderResponse,
   PartitionFollower,
 } from '../../coordination/replication/partition-follower.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -21,29 +20,28 @@ import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'
-import type { PartitionCopier } from '../partitions/partition-watchers.ts'
+import type { FollowerListener } from '../partitions/partition-watchers.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
 
-/** Where a follower stands, as a fetch tells it. */
+/** The position that a follower reports in a fetch. */
 export interface FollowerPosition {
   readonly leaderEpoch: number
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
-  /** At or before `fetchOffset`: what this replica may be counted with. */
+  /** At or before `fetchOffset`. The leader counts the replica up to here. */
   readonly persistedOffset: number
 }
 
-/** Whoever fetches for this partition. */
+/** The fetcher of a partition. */
 export interface FollowedOwner {
-  /** `wants` may say something else now, and the position may be another one. */
-  wishChanged(followed: FollowedPartition): void
-  backedOff(followed: FollowedPartition, untilMs: number): void
-  /** More of what was fetched is persisted. */
-  persistedMoved(followed: FollowedPartition): void
+  /** `nextRequest` or the position may have changed. */
+  onStateChanged(followed: FollowedPartition): void
+  onBackOff(followed: FollowedPartition, untilMs: number): void
+  onPersisted(followed: FollowedPartition): void
 }
 
-/** The partition's log of the moment: a move between directories gives it another. */
+/** Reads the partition's current log, which a log directory move may replace. */
 class LogView implements FollowedLog {
   readonly #partition: Partition
   constructor(partition: Partition) {
@@ -64,8 +62,8 @@ class LogView implements FollowedLog {
   get corruption(): FollowedLog['corruption'] {
     return this.#partition.log.corruption
   }
-  get isTrusted(): boolean {
-    return this.#partition.isTrusted
+  get isElectable(): boolean {
+    return this.#partition.isElectable
   }
   endOffsetForLeaderEpoch(leaderEpoch: number): { leaderEpoch: number; endOffset: number } {
     return this.#partition.log.endOffsetForLeaderEpoch(leaderEpoch)
@@ -75,16 +73,16 @@ class LogView implements FollowedLog {
   }
 }
 
-export class FollowedPartition implements PartitionCopier {
+export class FollowedPartition implements FollowerListener {
   readonly partition: Partition
   readonly #machine: PartitionFollower
   readonly #owner: FollowedOwner
   readonly #world: Pick<World, 'clock' | 'log'>
   readonly #metrics: ReplicationMetrics
-  /** Of the answer that is taken in, and while a cut has to come before it is. */
+  /** The records of the current response. */
   #records: { readonly bytes: Buffer; readonly memory: RecordsMemory } | null = null
-  #isOver = false
-  /** The leader's high watermark as it last told; -1 before it did. For the lag that operators see. */
+  #isClosed = false
+  /** The leader's last reported high watermark, or -1. Used for the lag metric. */
   leaderHighWatermark = -1
 
   constructor(
@@ -99,14 +97,14 @@ export class FollowedPartition implements PartitionCopier {
     this.#world = world
     this.#metrics = metrics
     this.#machine = new PartitionFollower({ log: new LogView(partition), backOffMsMax })
-    partition.setCopier(this)
-    // It may have failed while this node led: nothing that comes now could be kept.
-    if (partition.log.isOffline) this.#tell({ type: 'log-offline' })
+    partition.setFollower(this)
+    // The log may have failed while this broker was the leader.
+    if (partition.log.isOffline) this.#receive({ type: 'log-offline' })
   }
 
-  get wants(): FollowerWish {
-    // What this node cuts for an earlier leader is to be neither told to this one nor built upon.
-    return this.#isOver || this.partition.isCutting ? 'nothing' : this.#machine.wants
+  get nextRequest(): FollowerRequest {
+    // A truncation for an earlier leader is in flight, so the log end offset is not final.
+    return this.#isClosed || this.partition.isTruncating ? 'nothing' : this.#machine.nextRequest
   }
 
   get leader(): number {
@@ -138,88 +136,94 @@ export class FollowedPartition implements PartitionCopier {
     return log.persistedOffset >= log.logEndOffset
   }
 
-  leaderKnown(leader: number, leaderEpoch: number): void {
-    this.#tell({ type: 'leader-known', leader, leaderEpoch })
+  onLeaderKnown(leader: number, leaderEpoch: number): void {
+    this.#receive({ type: 'leader-known', leader, leaderEpoch })
   }
 
-  /** The leader's answer to a fetch from `sent`, with records or without; they lie in `memory`. */
-  answered(sent: FollowerPosition, answer: LeaderAnswer, records: Buffer, memory: RecordsMemory): void {
-    if (answer.errorCode === 0) this.leaderHighWatermark = answer.highWatermark
-    this.#forget()
+  /** Handles the response to a fetch from position `sent`. `memory` holds the records. */
+  onFetchResponse(
+    sent: FollowerPosition,
+    response: LeaderResponse,
+    records: Buffer,
+    memory: RecordsMemory,
+  ): void {
+    if (response.errorCode === 0) this.leaderHighWatermark = response.highWatermark
+    this.#releaseRecords()
     memory.retain()
     this.#records = { bytes: records, memory }
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
-    this.#tell({ type: 'answered', leaderEpoch, fetchOffset, answer, nowMs })
+    this.#receive({ type: 'fetch-response', leaderEpoch, fetchOffset, response, nowMs })
     const isAccepted =
-      answer.errorCode === 0 && answer.divergingEpoch === null && leaderEpoch === this.#machine.leaderEpoch
-    if (isAccepted && answer.knowsCommitted && this.#machine.fetchOffset >= answer.highWatermark)
+      response.errorCode === 0 &&
+      response.divergingEpoch === null &&
+      leaderEpoch === this.#machine.leaderEpoch
+    if (isAccepted && response.knowsCommitted && this.#machine.fetchOffset >= response.highWatermark)
       this.partition.markVerified()
-    if (this.#machine.phase !== 'cutting') this.#forget()
+    if (this.#machine.phase !== 'truncating') this.#releaseRecords()
   }
 
-  /** Where the leader's log begins and ends, as asked in that epoch; or the error that it answered. */
-  leaderOffsets(
+  /** Handles the leader's start and end offsets, requested in `leaderEpoch`, or the error. */
+  onLeaderOffsets(
     leaderEpoch: number,
     found: { readonly startOffset: number; readonly endOffset: number } | { readonly errorCode: number },
   ): void {
     const nowMs = this.#nowMs()
     if ('errorCode' in found)
-      this.#tell({ type: 'leader-failed', leaderEpoch, errorCode: found.errorCode, nowMs })
-    else this.#tell({ type: 'leader-offsets', leaderEpoch, ...found, nowMs })
+      this.#receive({ type: 'leader-failed', leaderEpoch, errorCode: found.errorCode, nowMs })
+    else this.#receive({ type: 'leader-offsets', leaderEpoch, ...found, nowMs })
   }
 
-  /** Some wait may be over, or the log may have turned out to be damaged. */
+  /** Ends an expired back-off and checks for newly found corruption. */
   tick(nowMs: number): void {
-    if (this.partition.log.corruption !== null) this.#tell({ type: 'log-damaged' })
-    this.#tell({ type: 'tick', nowMs })
+    if (this.partition.log.corruption !== null) this.#receive({ type: 'log-corrupt' })
+    this.#receive({ type: 'tick', nowMs })
   }
 
-  /** Nobody follows here any more. */
-  end(): void {
-    this.#isOver = true
-    this.#forget()
-    this.partition.setCopier(null)
+  close(): void {
+    this.#isClosed = true
+    this.#releaseRecords()
+    this.partition.setFollower(null)
   }
 
-  persistedMoved(): void {
-    if (!this.#isOver) this.#owner.persistedMoved(this)
+  onPersisted(): void {
+    if (!this.#isClosed) this.#owner.onPersisted(this)
   }
 
-  cutEnded(): void {
-    if (!this.#isOver) this.#owner.wishChanged(this)
+  onTruncated(): void {
+    if (!this.#isClosed) this.#owner.onStateChanged(this)
   }
 
-  appendTakenBack(): void {
-    this.#tell({ type: 'append-taken-back', nowMs: this.#nowMs() })
+  onAppendRolledBack(): void {
+    this.#receive({ type: 'append-rolled-back', nowMs: this.#nowMs() })
   }
 
-  logOffline(): void {
-    this.#tell({ type: 'log-offline' })
-    if (!this.#isOver) this.#owner.wishChanged(this)
+  onLogOffline(): void {
+    this.#receive({ type: 'log-offline' })
+    if (!this.#isClosed) this.#owner.onStateChanged(this)
   }
 
   #nowMs(): number {
     return this.#world.clock.monotonicMs()
   }
 
-  #tell(event: FollowerEvent): void {
-    if (this.#isOver) return
-    for (const effect of this.#machine.receive(event)) if (!this.#isOver) this.#carryOut(effect)
+  #receive(event: FollowerEvent): void {
+    if (this.#isClosed) return
+    for (const effect of this.#machine.receive(event)) if (!this.#isClosed) this.#execute(effect)
   }
 
-  #carryOut(effect: FollowerEffect): void {
+  #execute(effect: FollowerEffect): void {
     switch (effect.type) {
       case 'append':
         this.#append()
         return
       case 'truncate-to':
-        this.#cut((log, done) => log.truncateTo(effect.offset, done))
+        this.#truncate((log, done) => log.truncateTo(effect.offset, done))
         return
       case 'restart-at':
-        this.#cut((log, done) => log.truncateFullyAndStartAt(effect.offset, done))
+        this.#truncate((log, done) => log.truncateFullyAndStartAt(effect.offset, done))
         return
-      case 'cut-below-high-watermark':
+      case 'truncation-below-high-watermark':
         this.#onTruncationBelowHighWatermark(effect.offset, effect.highWatermark)
         return
       case 'follow-high-watermark':
@@ -229,11 +233,14 @@ export class FollowedPartition implements PartitionCopier {
         this.partition.followLogStart(effect.offset)
         return
       case 'ready':
-        this.#owner.wishChanged(this)
+        this.#owner.onStateChanged(this)
         return
       case 'back-off':
-        this.#world.log.debug('a followed partition waits', { ...this.#names, errorCode: effect.errorCode })
-        this.#owner.backedOff(this, effect.untilMs)
+        this.#world.log.debug('Follower partition is backing off', {
+          ...this.#logFields,
+          errorCode: effect.errorCode,
+        })
+        this.#owner.onBackOff(this, effect.untilMs)
         return
     }
   }
@@ -241,9 +248,9 @@ export class FollowedPartition implements PartitionCopier {
   /** The leader lacks records that were committed. Unless they are corrupt here, this may be their last copy. */
   #onTruncationBelowHighWatermark(offset: number, highWatermark: number): void {
     const { topic, index, log } = this.partition
-    const fields = { ...this.#names, offset, highWatermark }
+    const fields = { ...this.#logFields, offset, highWatermark }
     const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
-    this.#metrics.cutsBelowHighWatermark.add()
+    this.#metrics.truncationsBelowHighWatermark.add()
     if (log.corruption !== null)
       this.#world.log.warn(`Truncating the corrupt log of ${topic}-${index} to offset ${offset}`, fields)
     else if (this.partition.setAside())
@@ -254,47 +261,47 @@ export class FollowedPartition implements PartitionCopier {
     else this.#world.log.warn(`${lacks}; truncating them`, fields)
   }
 
-  get #names() {
+  get #logFields() {
     return { topic: this.partition.topic, partition: this.partition.index }
   }
 
-  #forget(): void {
+  #releaseRecords(): void {
     this.#records?.memory.release()
     this.#records = null
   }
 
   #append(): void {
-    if (this.#records === null) throw new Error('there are no records to append')
+    if (this.#records === null) throw new Error('No fetched records to append')
     const { bytes, memory } = this.#records
     const wallMs = this.#world.clock.wallMs()
     memory.retain()
     const released = (): void => memory.release()
     const outcome = this.partition.appendFromLeader(bytes, this.#machine.leaderEpoch, wallMs, released)
     if (outcome.ok) {
-      this.#forget()
+      this.#releaseRecords()
       this.#metrics.bytesIn.add(outcome.sizeBytes)
-      this.#tell({ type: 'appended' })
+      this.#receive({ type: 'appended' })
       return
     }
     const isBatch = bytes.length >= BATCH_HEADER_BYTES
     const firstOffset = isBatch ? baseOffset(bytes, 0) : -1
     const nextOffset = isBatch ? firstOffset + lastOffsetDelta(bytes, 0) + 1 : -1
     if (outcome.errorCode !== errorCode.OFFSET_OUT_OF_RANGE)
-      this.#world.log.warn('records of the leader cannot be appended', {
-        ...this.#names,
+      this.#world.log.warn('Cannot append the records fetched from the leader', {
+        ...this.#logFields,
         errorCode: outcome.errorCode,
         reason: outcome.message,
       })
     const nowMs = this.#nowMs()
-    this.#tell({ type: 'append-refused', errorCode: outcome.errorCode, firstOffset, nextOffset, nowMs })
-    if (this.#machine.phase !== 'cutting') this.#forget()
+    this.#receive({ type: 'append-rejected', errorCode: outcome.errorCode, firstOffset, nextOffset, nowMs })
+    if (this.#machine.phase !== 'truncating') this.#releaseRecords()
   }
 
-  #cut(cut: (log: Partition['log'], done: () => void) => void): void {
-    this.partition.cut(
-      cut,
+  #truncate(truncate: (log: Partition['log'], done: () => void) => void): void {
+    this.partition.truncate(
+      truncate,
       () => this.#nowMs(),
-      () => this.#tell({ type: 'cut' }),
+      () => this.#receive({ type: 'truncated' }),
     )
   }
 }

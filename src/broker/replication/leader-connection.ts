@@ -1,10 +1,9 @@
 /**
- * A follower's connection to its leader: requests out, answers matched to them, read into pooled memory.
+ * A follower's connection to its leader. Responses are read into pooled memory and matched by correlation id.
  *
- * The records of an answer stay where the kernel put them until the log has written them; whoever needs them past the
- * answer retains its memory, for it is used again when nobody does. A leader of which nothing comes while it owes an
- * answer ends the connection, and so does anything that cannot be read: after a cut in the network a new one is there
- * long before TCP tries again. Our own brokers alone are spoken to, so versions are agreed in the form that they have.
+ * Records are not copied, so a user that needs them after the callback must retain their memory. A response
+ * timeout or a malformed response closes the connection: after a network partition, reconnecting is much
+ * faster than TCP's retransmission. The peer is always a Sluice broker, so the ApiVersions version is fixed.
  */
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -21,18 +20,18 @@ import type { Slab, SlabPool } from '../network/slab-pool.ts'
 export interface LeaderConnectionOptions {
   readonly clientId: string
   readonly connectTimeoutMs: number
-  /** How long nothing may come of a leader that owes an answer, beside what it was allowed to wait; asked for each request. */
-  readonly patienceMs: number
+  /** How long the leader may send nothing, on top of the request's own wait. Read for each request. */
+  readonly responseTimeoutMs: number
 }
 
-interface Waiting {
+interface InFlightRequest {
   readonly correlationId: number
-  readonly answered: (frame: Buffer, memory: RecordsMemory) => void
-  readonly failed: (error: Error) => void
-  readonly silence: Timer
+  readonly onResponse: (frame: Buffer, memory: RecordsMemory) => void
+  readonly onError: (error: Error) => void
+  readonly timeout: Timer
 }
 
-const GREETING_VERSION = 3
+const API_VERSIONS_VERSION = 3
 const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: 'replica' }
 
 export class LeaderConnection {
@@ -40,12 +39,12 @@ export class LeaderConnection {
   readonly #clock: World['clock']
   readonly #options: LeaderConnectionOptions
   readonly #receiver: FrameReceiver
-  /** A few at most, in the order in which they were sent. */
-  readonly #waiting: Waiting[] = []
-  readonly #served = new Map<number, VersionRange>()
+  /** In send order. There are only a few. */
+  readonly #inFlight: InFlightRequest[] = []
+  readonly #supportedVersions = new Map<number, VersionRange>()
   #nextCorrelationId = 1
-  #heardMs = 0
-  #lost: Error | null = null
+  #lastReceivedMs = 0
+  #failure: Error | null = null
 
   private constructor(
     socket: Socket,
@@ -59,7 +58,7 @@ export class LeaderConnection {
     this.#receiver = new FrameReceiver(
       slabs,
       {
-        frame: (bytes, slab) => this.#answered(bytes, slab),
+        frame: (bytes, slab) => this.#onFrame(bytes, slab),
         malformed: (reason) => this.#fail(new Error(`the leader sent ${reason}`)),
       },
       () => limits.frameSizeBytesMax,
@@ -67,15 +66,15 @@ export class LeaderConnection {
     socket.start({
       nextBuffer: () => this.#receiver.nextBuffer(),
       received: (bytesRead) => {
-        this.#heardMs = clock.monotonicMs()
-        if (this.#lost === null) this.#receiver.received(bytesRead)
+        this.#lastReceivedMs = clock.monotonicMs()
+        if (this.#failure === null) this.#receiver.received(bytesRead)
       },
       drained() {},
       closed: () => this.#fail(new Error('the leader closed the connection')),
     })
   }
 
-  /** Dials and agrees on versions. Rejects when nobody answers in time. */
+  /** Connects and negotiates versions. Rejects on a timeout. */
   static async open(
     world: Pick<World, 'clock' | 'network'>,
     slabs: SlabPool,
@@ -86,7 +85,7 @@ export class LeaderConnection {
     const socket = await world.network.connect(host, port, options.connectTimeoutMs)
     const connection = new LeaderConnection(socket, world.clock, slabs, options)
     try {
-      await connection.#greet()
+      await connection.#negotiateVersions()
     } catch (error) {
       connection.close()
       throw error
@@ -94,39 +93,40 @@ export class LeaderConnection {
     return connection
   }
 
-  /** Highest version of an API that both sides have; null when there is none. */
+  /** The highest version that both sides support, or null. */
   versionOf(api: Pick<Api, 'key' | 'versions' | 'latestVersionUnstable'>): number | null {
-    const served = this.#served.get(api.key)
-    if (served === undefined) return null
+    const supported = this.#supportedVersions.get(api.key)
+    if (supported === undefined) return null
     const released = api.latestVersionUnstable ? api.versions.max - 1 : api.versions.max
-    const version = Math.min(released, served.max)
-    return version < Math.max(api.versions.min, served.min) ? null : version
+    const version = Math.min(released, supported.max)
+    return version < Math.max(api.versions.min, supported.min) ? null : version
   }
 
   /**
-   * Sends a request at the best version. `take` gets the answer and its memory before anything else is read; what it
-   * does not retain is gone when it returns. Resolves with what it answers. The leader may keep the answer for `waitMs`.
+   * Sends a request at the highest common version, and resolves with the result of `onResponse`. That
+   * callback runs before the next read and must retain any memory that it needs later. The leader may delay
+   * the response by `waitMs`.
    */
   async request<Q extends Fields, R extends Fields, T>(
     api: Api<Q, R>,
     body: StructInput<Q>,
-    take: (answer: StructValue<R>, memory: RecordsMemory) => T,
+    onResponse: (response: StructValue<R>, memory: RecordsMemory) => T,
     waitMs = 0,
   ): Promise<T> {
     const version = this.versionOf(api)
-    if (version === null) throw new Error(`the leader does not serve ${api.name}`)
-    return this.#exchange(api, version, body, take, waitMs)
+    if (version === null) throw new Error(`the leader does not support ${api.name}`)
+    return this.#exchange(api, version, body, onResponse, waitMs)
   }
 
   close(): void {
     this.#fail(new Error('the connection was closed'))
   }
 
-  async #greet(): Promise<void> {
-    await this.#exchange(apiVersions, GREETING_VERSION, SOFTWARE, (answer) => {
-      if (answer.errorCode !== 0) throw new Error(`the leader answered a greeting with ${answer.errorCode}`)
-      for (const { apiKey, minVersion, maxVersion } of answer.apiKeys)
-        this.#served.set(apiKey, { min: minVersion, max: maxVersion })
+  async #negotiateVersions(): Promise<void> {
+    await this.#exchange(apiVersions, API_VERSIONS_VERSION, SOFTWARE, (response) => {
+      if (response.errorCode !== 0) throw new Error(`ApiVersions failed with error ${response.errorCode}`)
+      for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
+        this.#supportedVersions.set(apiKey, { min: minVersion, max: maxVersion })
     })
   }
 
@@ -134,27 +134,27 @@ export class LeaderConnection {
     api: Api<Q, R>,
     version: number,
     body: StructInput<Q>,
-    take: (answer: StructValue<R>, memory: RecordsMemory) => T,
+    onResponse: (response: StructValue<R>, memory: RecordsMemory) => T,
     waitMs = 0,
   ): Promise<T> {
-    if (this.#lost !== null) return Promise.reject(this.#lost)
+    if (this.#failure !== null) return Promise.reject(this.#failure)
     const correlationId = this.#nextCorrelationId
     this.#nextCorrelationId = correlationId === 2 ** 31 - 1 ? 1 : correlationId + 1
     return new Promise((resolve, reject) => {
-      const { clientId, patienceMs } = this.#options
-      this.#waiting.push({
+      const { clientId, responseTimeoutMs } = this.#options
+      this.#inFlight.push({
         correlationId,
-        silence: this.#watch(api.name, waitMs + patienceMs),
-        failed: reject,
-        answered: (frame, memory) => {
+        timeout: this.#startTimeout(api.name, waitMs + responseTimeoutMs),
+        onError: reject,
+        onResponse: (frame, memory) => {
           const decoded = decodeResponse(api, version, frame)
           if (!decoded.ok) {
-            this.#fail(new Error(`an answer to ${api.name} cannot be read: ${decoded.error.message}`))
-            reject(this.#lost)
+            this.#fail(new Error(`malformed ${api.name} response: ${decoded.error.message}`))
+            reject(this.#failure)
             return
           }
           try {
-            resolve(take(decoded.value.body, memory))
+            resolve(onResponse(decoded.value.body, memory))
           } catch (error) {
             reject(error)
           }
@@ -164,41 +164,41 @@ export class LeaderConnection {
     })
   }
 
-  /** Fails when nothing comes for that long; a large answer may take longer to come. */
-  #watch(name: string, silentMsMax: number): Timer {
+  /** Times out only if no bytes arrive, because a large response may take longer as a whole. */
+  #startTimeout(name: string, timeoutMs: number): Timer {
     const clock = this.#clock
-    const askedMs = clock.monotonicMs()
+    const sentMs = clock.monotonicMs()
     let timer: Timer
-    const watch = (leftMs: number): void => {
+    const schedule = (leftMs: number): void => {
       timer = clock.schedule(leftMs, () => {
-        const untilMs = Math.max(askedMs, this.#heardMs) + silentMsMax
+        const untilMs = Math.max(sentMs, this.#lastReceivedMs) + timeoutMs
         const nowMs = clock.monotonicMs()
-        if (nowMs < untilMs) watch(untilMs - nowMs)
-        else this.#fail(new Error(`no answer to ${name} within ${silentMsMax} ms`))
+        if (nowMs < untilMs) schedule(untilMs - nowMs)
+        else this.#fail(new Error(`no response to ${name} within ${timeoutMs} ms`))
       })
     }
-    watch(silentMsMax)
+    schedule(timeoutMs)
     return { cancel: () => timer.cancel() }
   }
 
-  #answered(frame: Buffer, slab: Slab): void {
+  #onFrame(frame: Buffer, slab: Slab): void {
     const correlationId = frame.length < 4 ? 0 : frame.readInt32BE(0)
-    const index = this.#waiting.findIndex((waiting) => waiting.correlationId === correlationId)
-    const waiting = this.#waiting[index]
-    if (waiting === undefined) return
-    this.#waiting.splice(index, 1)
-    waiting.silence.cancel()
-    waiting.answered(frame, slab)
+    const index = this.#inFlight.findIndex((request) => request.correlationId === correlationId)
+    const request = this.#inFlight[index]
+    if (request === undefined) return
+    this.#inFlight.splice(index, 1)
+    request.timeout.cancel()
+    request.onResponse(frame, slab)
   }
 
   #fail(error: Error): void {
-    if (this.#lost !== null) return
-    this.#lost = error
+    if (this.#failure !== null) return
+    this.#failure = error
     this.#socket.destroy()
     this.#receiver.close()
-    for (const waiting of this.#waiting.splice(0)) {
-      waiting.silence.cancel()
-      waiting.failed(error)
+    for (const request of this.#inFlight.splice(0)) {
+      request.timeout.cancel()
+      request.onError(error)
     }
   }
 }

@@ -1,31 +1,30 @@
 /**
- * Asks a leader where its logs begin and end, for followers whose own end it does not have.
+ * Requests the leader's log start and end offsets for partitions whose fetch offset was out of range.
  *
- * All partitions go into one request for each end. What the leader answers for one, error or offsets, is told to that
- * partition alone.
+ * One ListOffsets request per end covers all partitions. An error affects only its own partition.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { type ListOffsetsResponse, listOffsets } from '../../protocol/messages/list-offsets.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { LeaderConnection } from './leader-connection.ts'
 
-type Answer = ListOffsetsResponse['topics'][number]['partitions'][number]
+type PartitionResponse = ListOffsetsResponse['topics'][number]['partitions'][number]
 
 const LATEST = -1n
 const EARLIEST = -2n
 
-interface Asked {
+interface RequestedPartition {
   readonly followed: FollowedPartition
   readonly leaderEpoch: number
 }
 
-function ask(
+function requestOffsets(
   connection: LeaderConnection,
   replicaId: number,
-  asked: readonly Asked[],
+  requested: readonly RequestedPartition[],
   timestamp: bigint,
-): Promise<Map<string, Answer>> {
-  const topics = [...Map.groupBy(asked, ({ followed }) => followed.partition.topic)].map(
+): Promise<Map<string, PartitionResponse>> {
+  const topics = [...Map.groupBy(requested, ({ followed }) => followed.partition.topic)].map(
     ([name, ofTopic]) => ({
       name,
       partitions: ofTopic.map(({ followed, leaderEpoch }) => ({
@@ -37,34 +36,34 @@ function ask(
   )
   const request = { replicaId, topics }
   return connection.request(listOffsets, request, (response: ListOffsetsResponse) => {
-    const answers = new Map<string, Answer>()
+    const results = new Map<string, PartitionResponse>()
     for (const topic of response.topics)
-      for (const answer of topic.partitions) answers.set(`${topic.name}\0${answer.partitionIndex}`, answer)
-    return answers
+      for (const result of topic.partitions) results.set(`${topic.name}\0${result.partitionIndex}`, result)
+    return results
   })
 }
 
-/** Asks for all of them and tells each what came; rejects only when the connection fails. */
-export async function askLeaderOffsets(
+/** Passes each partition its result. Rejects only if the connection fails. */
+export async function fetchLeaderOffsets(
   connection: LeaderConnection,
   replicaId: number,
   partitions: readonly FollowedPartition[],
 ): Promise<void> {
-  const asked = partitions.map((followed) => ({ followed, leaderEpoch: followed.position.leaderEpoch }))
+  const requested = partitions.map((followed) => ({ followed, leaderEpoch: followed.position.leaderEpoch }))
   const [starts, ends] = await Promise.all([
-    ask(connection, replicaId, asked, EARLIEST),
-    ask(connection, replicaId, asked, LATEST),
+    requestOffsets(connection, replicaId, requested, EARLIEST),
+    requestOffsets(connection, replicaId, requested, LATEST),
   ])
-  for (const { followed, leaderEpoch } of asked) {
+  for (const { followed, leaderEpoch } of requested) {
     const key = `${followed.partition.topic}\0${followed.partition.index}`
     const start = starts.get(key)
     const end = ends.get(key)
     if (start === undefined || end === undefined)
-      followed.leaderOffsets(leaderEpoch, { errorCode: errorCode.UNKNOWN_SERVER_ERROR })
+      followed.onLeaderOffsets(leaderEpoch, { errorCode: errorCode.UNKNOWN_SERVER_ERROR })
     else if (start.errorCode !== 0 || end.errorCode !== 0)
-      followed.leaderOffsets(leaderEpoch, { errorCode: start.errorCode || end.errorCode })
+      followed.onLeaderOffsets(leaderEpoch, { errorCode: start.errorCode || end.errorCode })
     else
-      followed.leaderOffsets(leaderEpoch, {
+      followed.onLeaderOffsets(leaderEpoch, {
         startOffset: Number(start.offset),
         endOffset: Number(end.offset),
       })

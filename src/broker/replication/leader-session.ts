@@ -1,8 +1,6 @@
 /**
- * A follower's side of an incremental fetch session with one leader (KIP-227): what the leader already knows, so that a
- * request names only partitions whose position changed.
- *
- * Any doubt begins a new session with a full request. It sends nothing itself.
+ * The follower's side of an incremental fetch session (KIP-227). It tracks what the leader knows, so that a
+ * request lists only the partitions whose position changed.
  */
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { writePersistedOffset } from '../fetch/persisted-offset-tag.ts'
@@ -12,13 +10,13 @@ import type { FollowedPartition, FollowerPosition } from './followed-partition.t
 type Topics = FetchRequestInput['topics']
 type ForgottenTopics = FetchRequestInput['forgottenTopicsData']
 
-/** The part of a fetch request that a session decides. */
+/** The session-dependent fields of a Fetch request. */
 export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
   readonly topics: Topics
   readonly forgottenTopicsData: ForgottenTopics
-  /** Some partition fetches on before what it has is persisted. */
+  /** Some partition's fetch offset is ahead of its persisted offset. */
   readonly hasUnpersisted: boolean
 }
 
@@ -40,49 +38,52 @@ function byTopic<T>(
   return [...topics.values()]
 }
 
-/** What the leader knows a replica by. */
-function nameOf({ partition: { topicId, index } }: FollowedPartition): string {
+/** The leader's key for the partition. */
+function keyOf({ partition: { topicId, index } }: FollowedPartition): string {
   return `${topicId} ${index}`
 }
 
 export class LeaderSession {
   #id = NO_SESSION
   #epoch = FULL_EPOCH
-  /** Partitions that the leader knows, and the position that it was told last. */
-  readonly #told = new Map<FollowedPartition, FollowerPosition>()
+  /** The partitions in the session, with the position last sent. */
+  readonly #sent = new Map<FollowedPartition, FollowerPosition>()
 
-  /** What the leader was told of a partition; undefined when it was not asked for it. */
-  toldOf(followed: FollowedPartition): FollowerPosition | undefined {
-    return this.#told.get(followed)
+  /** Undefined if the partition is not in the session. */
+  sentPositionOf(followed: FollowedPartition): FollowerPosition | undefined {
+    return this.#sent.get(followed)
   }
 
-  /** Begins anew with the next request: the connection is another one, or the leader has forgotten. */
+  /** Makes the next request a full one, after a reconnect or an eviction from the leader's cache. */
   reset(): void {
     this.#id = NO_SESSION
     this.#epoch = FULL_EPOCH
-    this.#told.clear()
+    this.#sent.clear()
   }
 
-  /** The next request, for all of `fetchable`, of which `changed` may stand elsewhere than the leader was told. */
+  /**
+   * Builds the next request for `fetchable`. `changed` lists the partitions whose position may have moved.
+   */
   request(
     fetchable: ReadonlySet<FollowedPartition>,
     changed: Iterable<FollowedPartition>,
     partitionBytesMax: number,
   ): SessionRequest {
     const isFull = this.#id === NO_SESSION
-    if (isFull) this.#told.clear()
+    if (isFull) this.#sent.clear()
     const mentioned: FollowedPartition[] = []
     for (const followed of isFull ? fetchable : changed) if (fetchable.has(followed)) mentioned.push(followed)
-    const gone: FollowedPartition[] = []
-    for (const followed of this.#told.keys()) if (!fetchable.has(followed)) gone.push(followed)
-    for (const followed of gone) this.#told.delete(followed)
-    // A replica that went and came back is one and the same to the leader, who would forget it after all.
-    const named = gone.length === 0 ? null : new Set(mentioned.map(nameOf))
-    const forgotten = gone.filter((followed) => named?.has(nameOf(followed)) === false)
+    const removed: FollowedPartition[] = []
+    for (const followed of this.#sent.keys()) if (!fetchable.has(followed)) removed.push(followed)
+    for (const followed of removed) this.#sent.delete(followed)
+    // A replica that was removed and added again has the same key. Listing it as forgotten would drop the new
+    // one.
+    const keys = removed.length === 0 ? null : new Set(mentioned.map(keyOf))
+    const forgotten = removed.filter((followed) => keys?.has(keyOf(followed)) === false)
     let hasUnpersisted = false
     const topics = byTopic(mentioned, (followed) => {
       const { position } = followed
-      this.#told.set(followed, position)
+      this.#sent.set(followed, position)
       if (position.persistedOffset < position.fetchOffset) hasUnpersisted = true
       return fetchedPartition(followed, position, partitionBytesMax)
     })
@@ -95,8 +96,8 @@ export class LeaderSession {
     }
   }
 
-  /** The leader has answered without an error; 0: it keeps no session for us. */
-  answered(sessionId: number): void {
+  /** Handles a successful response. Session id 0 means that the leader created no session. */
+  onResponse(sessionId: number): void {
     if (sessionId === NO_SESSION) {
       this.#id = NO_SESSION
       this.#epoch = FULL_EPOCH

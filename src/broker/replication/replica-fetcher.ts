@@ -1,11 +1,10 @@
 /**
- * Copies all partitions that one leader leads for us: one fetch after the other over one connection, every partition in
- * each, as a long poll while there is nothing to copy.
+ * Replicates partitions from one leader, with one Fetch request at a time on one connection.
  *
- * An answer is appended and the next request leaves without waiting for a sync: what is fetched and what is persisted
- * are two positions, and the leader is told both. A small answer is the exception: its sync is waited for a moment, so
- * that the one request which follows brings the news that acknowledges it. Errors of a partition stop that partition
- * only; errors of the connection are tried again, ever more slowly. It decides nothing of logs or epochs.
+ * The next request does not wait for the sync of the previous response: it reports the fetch offset and the
+ * persisted offset separately. After a small response the fetcher does wait briefly, so that a single request
+ * carries the persisted offset that acknowledges it. A partition error stops only that partition. A
+ * connection error is retried with exponential back-off.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -20,21 +19,21 @@ import type { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import { LeaderConnection } from './leader-connection.ts'
-import { askLeaderOffsets } from './leader-offsets.ts'
+import { fetchLeaderOffsets } from './leader-offsets.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
 
-/** Where a leader is to be found, and which life of it. */
+/** The address and incarnation of a leader. */
 export interface LeaderEndpoint {
   readonly host: string
   readonly port: number
   readonly brokerEpoch: bigint
 }
 
-type PartitionAnswer = FetchResponse['responses'][number]['partitions'][number]
+type PartitionResponse = FetchResponse['responses'][number]['partitions'][number]
 
-/** `idle` has nothing to ask; `held` waits for a sync; `parted` for the leader to be reachable. */
-type State = 'idle' | 'connecting' | 'asking' | 'held' | 'parted' | 'stopped'
+/** `syncing` waits for a local sync, and `backing-off` waits to reconnect. */
+type State = 'idle' | 'connecting' | 'fetching' | 'syncing' | 'backing-off' | 'stopped'
 
 const FIRST_VERSION_WITH_REPLICA_STATE = 15
 const NO_RECORDS = Buffer.alloc(0)
@@ -45,34 +44,33 @@ export class ReplicaFetcher {
   readonly #metrics: ReplicationMetrics
   readonly #clientId: string
   readonly #partitions = new Map<string, FollowedPartition>()
-  /** Those whose records may be asked for. */
   readonly #fetchable = new Set<FollowedPartition>()
-  /** Those that may stand elsewhere than the leader was told. */
+  /** Partitions whose position may differ from the one last sent. */
   readonly #changed = new RecurringSet<FollowedPartition>()
-  /** Those that have to know where the leader's log begins and ends. */
-  readonly #asking = new Set<FollowedPartition>()
+  /** Partitions that need the leader's start and end offsets. */
+  readonly #outOfRange = new Set<FollowedPartition>()
   readonly #unpersisted = new RecurringSet<FollowedPartition>()
   readonly #backingOff = new Map<FollowedPartition, number>()
   readonly #throttle: ReplicationThrottle
-  /** Those that the throttle held back last: the leader was told to forget them. */
-  #held: ReadonlySet<FollowedPartition> = new Set()
+  /** Partitions that the throttle last removed from the fetch session. */
+  #throttled: ReadonlySet<FollowedPartition> = new Set()
   readonly #slabs: SlabPool
-  readonly #nextOrder: () => number
+  readonly #nextSequence: () => number
   #throttleTimer: Timer | null = null
   readonly #session = new LeaderSession()
   #state: State = 'idle'
   #endpoint: LeaderEndpoint | null = null
   #connection: LeaderConnection | null = null
-  /** Counts connections: what an older one still says is not heard. */
-  #life = 0
-  #wait: Timer | null = null
+  /** Incremented on each disconnect, so that callbacks of an older connection are ignored. */
+  #generation = 0
+  #waitTimer: Timer | null = null
   #backOffTimer: Timer | null = null
   #failures = 0
-  /** Failures since the leader last answered in good time: so often its time is doubled. */
-  #slowness = 0
-  #isParked = false
-  #isTakingIn = false
-  #pumpScheduled = false
+  /** Failures since the last timely response. Each doubles the response timeout. */
+  #timeoutDoublings = 0
+  #isLongPolling = false
+  #isHandlingResponse = false
+  #isSendScheduled = false
 
   constructor(
     leader: number,
@@ -81,12 +79,12 @@ export class ReplicaFetcher {
     metrics: ReplicationMetrics,
     throttle: ReplicationThrottle,
     slabs: SlabPool,
-    nextOrder: () => number,
+    nextSequence: () => number,
   ) {
     this.leader = leader
     this.#throttle = throttle
     this.#slabs = slabs
-    this.#nextOrder = nextOrder
+    this.#nextSequence = nextSequence
     this.#environment = environment
     this.#metrics = metrics
     this.#clientId = `broker-${environment.nodeId}-fetcher-${slot}`
@@ -96,23 +94,23 @@ export class ReplicaFetcher {
     return this.#partitions.size
   }
 
-  /** Copies this partition too, from the next request on, for which a parked one makes way. */
+  /** Adds the partition to the next request, and interrupts a long poll to send it. */
   add(followed: FollowedPartition): void {
     this.#partitions.set(keyOf(followed.partition.topicId, followed.partition.index), followed)
     if (!followed.isPersisted) this.#unpersisted.add(followed)
-    this.wishChanged(followed)
+    this.onStateChanged(followed)
   }
 
   remove(followed: FollowedPartition): void {
     this.#partitions.delete(keyOf(followed.partition.topicId, followed.partition.index))
     this.#fetchable.delete(followed)
     this.#changed.forget(followed)
-    this.#asking.delete(followed)
+    this.#outOfRange.delete(followed)
     this.#unpersisted.forget(followed)
     this.#backingOff.delete(followed)
   }
 
-  /** Where the leader is now; null while nobody knows. Another life of it is another connection. */
+  /** `endpoint` is null if unknown. A new broker epoch forces a new connection. */
   setEndpoint(endpoint: LeaderEndpoint | null): void {
     const known = this.#endpoint
     const isSame =
@@ -122,47 +120,47 @@ export class ReplicaFetcher {
     if (!isSame) {
       this.#endpoint = endpoint
       this.#failures = 0
-      this.#slowness = 0
+      this.#timeoutDoublings = 0
       this.#disconnect()
     }
-    this.#schedulePump()
+    this.#scheduleSend()
   }
 
-  wishChanged(followed: FollowedPartition): void {
-    const { wants } = followed
-    if (wants === 'records') this.#fetchable.add(followed)
+  onStateChanged(followed: FollowedPartition): void {
+    const { nextRequest } = followed
+    if (nextRequest === 'records') this.#fetchable.add(followed)
     else this.#fetchable.delete(followed)
-    if (wants === 'offsets') this.#asking.add(followed)
-    else this.#asking.delete(followed)
-    if (wants === 'nothing') {
+    if (nextRequest === 'offsets') this.#outOfRange.add(followed)
+    else this.#outOfRange.delete(followed)
+    if (nextRequest === 'nothing') {
       this.#unpersisted.delete(followed)
       return
     }
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     this.#backingOff.delete(followed)
     this.#changed.add(followed)
-    // What an answer changes goes with the next request, which is about to be considered anyway.
-    if (this.#isTakingIn) return
-    if (this.#isParked) this.#nudge()
-    this.#schedulePump()
+    // The next request follows this response anyway.
+    if (this.#isHandlingResponse) return
+    if (this.#isLongPolling) this.#interruptLongPoll()
+    this.#scheduleSend()
   }
 
-  backedOff(followed: FollowedPartition, untilMs: number): void {
-    this.wishChanged(followed)
+  onBackOff(followed: FollowedPartition, untilMs: number): void {
+    this.onStateChanged(followed)
     this.#backingOff.set(followed, untilMs)
     this.#armBackOff()
   }
 
-  persistedMoved(followed: FollowedPartition): void {
+  onPersisted(followed: FollowedPartition): void {
     if (!this.#partitions.has(keyOf(followed.partition.topicId, followed.partition.index))) return
     this.#changed.add(followed)
     if (followed.isPersisted) this.#unpersisted.delete(followed)
-    // A write alone is no news that would acknowledge anything; a sync is, also of a part of what was copied.
-    else if (followed.position.persistedOffset === this.#session.toldOf(followed)?.persistedOffset) return
-    if (this.#state === 'held') this.#schedulePump()
+    // A write alone acknowledges nothing. A sync does, even of a part of the records.
+    else if (followed.position.persistedOffset === this.#session.sentPositionOf(followed)?.persistedOffset)
+      return
+    if (this.#state === 'syncing') this.#scheduleSend()
   }
 
-  /** Asks nothing any more. */
   stop(): void {
     this.#disconnect()
     this.#state = 'stopped'
@@ -171,80 +169,87 @@ export class ReplicaFetcher {
   }
 
   #disconnect(): void {
-    this.#life++
-    this.#wait?.cancel()
+    this.#generation++
+    this.#waitTimer?.cancel()
     this.#connection?.close()
     this.#connection = null
     this.#session.reset()
-    this.#isParked = false
+    this.#isLongPolling = false
     if (this.#state !== 'stopped') this.#state = 'idle'
   }
 
-  #schedulePump(): void {
-    if (this.#pumpScheduled) return
-    this.#pumpScheduled = true
+  #scheduleSend(): void {
+    if (this.#isSendScheduled) return
+    this.#isSendScheduled = true
     this.#environment.world.clock.endOfTurn(() => {
-      this.#pumpScheduled = false
-      if (this.#state === 'held') this.#release()
-      else this.#pump()
+      this.#isSendScheduled = false
+      if (this.#state === 'syncing') this.#endSyncWait()
+      else this.#maybeSend()
     })
   }
 
-  /** Sends the next request if none is under way. */
-  #pump(): void {
+  /** Sends the next request unless one is in flight. */
+  #maybeSend(): void {
     if (this.#state !== 'idle' || this.#endpoint === null) return
-    if (this.#asking.size === 0 && this.#fetchableNow().size === 0) return
+    if (this.#outOfRange.size === 0 && this.#fetchableNow().size === 0) return
     if (this.#environment.brokerEpoch() < 0n) {
-      // Nothing tells of the registration; it is a matter of moments.
-      this.#part(limits.leaderRetryMsMin)
+      // Registration has no callback and takes only a moment, so poll.
+      this.#retryAfter(limits.leaderRetryMsMin)
       return
     }
     const connection = this.#connection
-    const life = this.#life
-    const fail = (error: unknown): void => this.#failed(life, error)
+    const generation = this.#generation
+    const fail = (error: unknown): void => this.#onConnectionError(generation, error)
     if (connection === null) {
       this.#state = 'connecting'
-      this.#connect(life, this.#endpoint).then(() => this.#schedulePump(), fail)
+      this.#connect(generation, this.#endpoint).then(() => this.#scheduleSend(), fail)
       return
     }
-    this.#state = 'asking'
-    this.#ask(connection, life).then((answeredBytes) => this.#asked(life, answeredBytes), fail)
+    this.#state = 'fetching'
+    this.#sendRequests(connection, generation).then(
+      (fetchedBytes) => this.#onRequestsDone(generation, fetchedBytes),
+      fail,
+    )
   }
 
-  async #connect(life: number, { host, port }: LeaderEndpoint): Promise<void> {
+  async #connect(generation: number, { host, port }: LeaderEndpoint): Promise<void> {
     const timeoutMs = this.#environment.settings.number('replica.socket.timeout.ms')
-    const patienceMs = (): number =>
-      Math.min(timeoutMs, limits.leaderResponseTimeoutMsMin * 2 ** this.#slowness)
+    const responseTimeoutMs = (): number =>
+      Math.min(timeoutMs, limits.leaderResponseTimeoutMsMin * 2 ** this.#timeoutDoublings)
     const options = {
       clientId: this.#clientId,
       connectTimeoutMs: Math.min(limits.leaderConnectMs, timeoutMs),
-      // One that is only slow is given ever more time, or it would have ever more to do.
-      get patienceMs() {
-        return patienceMs()
+      // A slow leader gets a growing timeout, because retries would only add to its load.
+      get responseTimeoutMs() {
+        return responseTimeoutMs()
       },
     }
     const { world } = this.#environment
     const connection = await LeaderConnection.open(world, this.#slabs, host, port, options)
-    if (life !== this.#life) {
+    if (generation !== this.#generation) {
       connection.close()
       return
     }
     const version = connection.versionOf(fetch)
     if (version === null || version < FIRST_VERSION_WITH_REPLICA_STATE) {
       connection.close()
-      throw new Error(`broker ${this.leader} serves no fetch that tells a replica's state`)
+      throw new Error(
+        `broker ${this.leader} does not support Fetch version ${FIRST_VERSION_WITH_REPLICA_STATE} or later`,
+      )
     }
     this.#connection = connection
-    this.#environment.leaderDoubts.end(this.leader)
+    this.#environment.suspectedLeaders.clear(this.leader)
     this.#state = 'idle'
   }
 
-  /** One round: who lost touch with the leader's log first, then everybody's records. Answers their bytes. */
-  async #ask(connection: LeaderConnection, life: number): Promise<number> {
+  /**
+   * Requests offsets for the out-of-range partitions, then fetches. Returns the size of the fetched records.
+   */
+  async #sendRequests(connection: LeaderConnection, generation: number): Promise<number> {
     const { settings, nodeId, brokerEpoch } = this.#environment
-    if (this.#asking.size > 0) {
-      await askLeaderOffsets(connection, nodeId, [...this.#asking])
-      if (life !== this.#life) return 0
+    if (this.#outOfRange.size > 0) {
+      await fetchLeaderOffsets(connection, nodeId, [...this.#outOfRange])
+      if (generation !== this.#generation) return 0
     }
     const fetchable = this.#fetchableNow()
     if (fetchable.size === 0) return 0
@@ -254,7 +259,7 @@ export class ReplicaFetcher {
     const waitsForSync = request.hasUnpersisted || this.#unpersisted.size > 0
     const maxWaitMs = waitsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
     this.#metrics.requests.add()
-    this.#isParked = maxWaitMs > 0
+    this.#isLongPolling = maxWaitMs > 0
     const { hasUnpersisted: _, ...session } = request
     const body = {
       replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
@@ -263,50 +268,50 @@ export class ReplicaFetcher {
       maxBytes: settings.number('replica.fetch.response.max.bytes'),
       isolationLevel: 0,
       ...session,
-      _unknownTaggedFields: writeFetchSequence(this.#nextOrder()),
+      _unknownTaggedFields: writeFetchSequence(this.#nextSequence()),
     }
     const { clock } = this.#environment.world
     const inTimeMs = clock.monotonicMs() + maxWaitMs + limits.leaderResponseTimeoutMsMin
-    const take = (answer: FetchResponse, memory: RecordsMemory): number => {
-      if (life !== this.#life) return 0
-      this.#isParked = false
+    const onResponse = (response: FetchResponse, memory: RecordsMemory): number => {
+      if (generation !== this.#generation) return 0
+      this.#isLongPolling = false
       this.#failures = 0
-      if (clock.monotonicMs() < inTimeMs) this.#slowness = 0
-      this.#isTakingIn = true
+      if (clock.monotonicMs() < inTimeMs) this.#timeoutDoublings = 0
+      this.#isHandlingResponse = true
       try {
-        return this.#answered(answer, memory)
+        return this.#onFetchResponse(response, memory)
       } finally {
-        this.#isTakingIn = false
+        this.#isHandlingResponse = false
       }
     }
-    return connection.request(fetch, body, take, maxWaitMs)
+    return connection.request(fetch, body, onResponse, maxWaitMs)
   }
 
-  /** All that may be fetched but what a throttle holds; that comes back when the rate allows. */
+  /** The fetchable partitions minus the throttled ones, which return when the quota allows. */
   #fetchableNow(): ReadonlySet<FollowedPartition> {
-    const { freeInMs } = this.#throttle
-    if (freeInMs === 0 && this.#held.size === 0) return this.#fetchable
+    const { delayMs } = this.#throttle
+    if (delayMs === 0 && this.#throttled.size === 0) return this.#fetchable
     const { nodeId, world } = this.#environment
-    const held = new Set<FollowedPartition>()
-    if (freeInMs > 0)
+    const throttled = new Set<FollowedPartition>()
+    if (delayMs > 0)
       for (const followed of this.#fetchable)
-        if (this.#throttle.mustWait(followed.partition, nodeId)) held.add(followed)
-    // Who waits no more has to be named again: the timer may be there for others by now, or far off.
-    for (const followed of this.#held)
-      if (!held.has(followed) && this.#fetchable.has(followed)) this.#changed.add(followed)
-    this.#held = held
-    if (held.size === 0) return this.#fetchable
+        if (this.#throttle.mustWait(followed.partition, nodeId)) throttled.add(followed)
+    // A partition that is no longer throttled must rejoin the session now. The timer may be set for others.
+    for (const followed of this.#throttled)
+      if (!throttled.has(followed) && this.#fetchable.has(followed)) this.#changed.add(followed)
+    this.#throttled = throttled
+    if (throttled.size === 0) return this.#fetchable
     this.#throttleTimer?.cancel()
-    this.#throttleTimer = world.clock.schedule(freeInMs, () => {
-      for (const followed of held) if (this.#fetchable.has(followed)) this.wishChanged(followed)
+    this.#throttleTimer = world.clock.schedule(delayMs, () => {
+      for (const followed of throttled) if (this.#fetchable.has(followed)) this.onStateChanged(followed)
     })
     const rest = new Set(this.#fetchable)
-    for (const followed of held) rest.delete(followed)
+    for (const followed of throttled) rest.delete(followed)
     return rest
   }
 
-  #answered(answer: FetchResponse, memory: RecordsMemory): number {
-    switch (answer.errorCode) {
+  #onFetchResponse(response: FetchResponse, memory: RecordsMemory): number {
+    switch (response.errorCode) {
       case 0:
         break
       case errorCode.FETCH_SESSION_ID_NOT_FOUND:
@@ -315,26 +320,26 @@ export class ReplicaFetcher {
         this.#session.reset()
         return 0
       default:
-        throw new Error(`broker ${this.leader} answered a fetch with error ${answer.errorCode}`)
+        throw new Error(`Fetch from broker ${this.leader} failed with error ${response.errorCode}`)
     }
-    let answeredBytes = 0
-    for (const topic of answer.responses)
+    let fetchedBytes = 0
+    for (const topic of response.responses)
       for (const part of topic.partitions) {
-        answeredBytes += part.records?.length ?? 0
+        fetchedBytes += part.records?.length ?? 0
         const followed = this.#partitions.get(keyOf(topic.topicId, part.partitionIndex))
         if (followed === undefined) continue
-        this.#throttle.copied(followed.partition, this.#environment.nodeId, part.records?.length ?? 0)
-        this.#takeIn(followed, part, memory)
+        this.#throttle.record(followed.partition, this.#environment.nodeId, part.records?.length ?? 0)
+        this.#onPartitionResponse(followed, part, memory)
       }
-    this.#session.answered(answer.sessionId)
-    return answeredBytes
+    this.#session.onResponse(response.sessionId)
+    return fetchedBytes
   }
 
-  #takeIn(followed: FollowedPartition, part: PartitionAnswer, memory: RecordsMemory): void {
-    const sent = this.#session.toldOf(followed)
+  #onPartitionResponse(followed: FollowedPartition, part: PartitionResponse, memory: RecordsMemory): void {
+    const sent = this.#session.sentPositionOf(followed)
     if (sent === undefined) return
     const { epoch, endOffset } = part.divergingEpoch
-    followed.answered(
+    followed.onFetchResponse(
       sent,
       {
         errorCode: part.errorCode,
@@ -348,7 +353,7 @@ export class ReplicaFetcher {
       memory,
     )
     if (!followed.isPersisted) this.#unpersisted.add(followed)
-    if (followed.wants !== 'records') this.wishChanged(followed)
+    if (followed.nextRequest !== 'records') this.onStateChanged(followed)
     else if (
       followed.position.fetchOffset !== sent.fetchOffset ||
       followed.position.logStartOffset !== sent.logStartOffset
@@ -356,54 +361,58 @@ export class ReplicaFetcher {
       this.#changed.add(followed)
   }
 
-  #asked(life: number, answeredBytes: number): void {
-    if (life !== this.#life) return
+  #onRequestsDone(generation: number, fetchedBytes: number): void {
+    if (generation !== this.#generation) return
     this.#state = 'idle'
-    if (this.#unpersisted.size === 0 || answeredBytes >= limits.followerPipelineBytesMin) {
-      this.#schedulePump()
+    if (this.#unpersisted.size === 0 || fetchedBytes >= limits.followerPipelineBytesMin) {
+      this.#scheduleSend()
       return
     }
-    this.#state = 'held'
-    this.#wait = this.#environment.world.clock.schedule(limits.followerHoldMsMax, () => this.#release())
+    this.#state = 'syncing'
+    this.#waitTimer = this.#environment.world.clock.schedule(limits.followerHoldMsMax, () =>
+      this.#endSyncWait(),
+    )
   }
 
-  #release(): void {
-    if (this.#state !== 'held') return
-    this.#wait?.cancel()
+  #endSyncWait(): void {
+    if (this.#state !== 'syncing') return
+    this.#waitTimer?.cancel()
     this.#state = 'idle'
-    this.#pump()
+    this.#maybeSend()
   }
 
-  /** A request behind a parked fetch makes the leader answer that at once. */
-  #nudge(): void {
-    this.#isParked = false
-    const life = this.#life
-    this.#connection?.request(apiVersions, {}, () => {}).catch((error: unknown) => this.#failed(life, error))
+  /** The leader completes a long poll as soon as another request is queued behind it. */
+  #interruptLongPoll(): void {
+    this.#isLongPolling = false
+    const generation = this.#generation
+    this.#connection
+      ?.request(apiVersions, {}, () => {})
+      .catch((error: unknown) => this.#onConnectionError(generation, error))
   }
 
-  #failed(life: number, error: unknown): void {
-    if (life !== this.#life || this.#state === 'stopped') return
+  #onConnectionError(generation: number, error: unknown): void {
+    if (generation !== this.#generation || this.#state === 'stopped') return
     const { log } = this.#environment.world
-    if (this.#connection !== null) this.#environment.leaderDoubts.begin(this.leader)
+    if (this.#connection !== null) this.#environment.suspectedLeaders.suspect(this.leader)
     this.#disconnect()
     this.#metrics.failedRequests.add()
     const waitMs = Math.min(limits.leaderRetryMsMax, limits.leaderRetryMsMin * 2 ** this.#failures)
     this.#failures = Math.min(this.#failures + 1, 30)
-    this.#slowness = Math.min(this.#slowness + 1, 30)
-    log.info('a leader does not answer a fetch', {
+    this.#timeoutDoublings = Math.min(this.#timeoutDoublings + 1, 30)
+    log.info(`Fetch from leader ${this.leader} failed; retrying in ${waitMs} ms`, {
       leader: this.leader,
       error: error instanceof Error ? error.message : String(error),
       waitMs,
     })
-    this.#part(waitMs)
+    this.#retryAfter(waitMs)
   }
 
-  #part(waitMs: number): void {
-    this.#state = 'parted'
-    this.#wait = this.#environment.world.clock.schedule(waitMs, () => {
-      if (this.#state !== 'parted') return
+  #retryAfter(waitMs: number): void {
+    this.#state = 'backing-off'
+    this.#waitTimer = this.#environment.world.clock.schedule(waitMs, () => {
+      if (this.#state !== 'backing-off') return
       this.#state = 'idle'
-      this.#pump()
+      this.#maybeSend()
     })
   }
 

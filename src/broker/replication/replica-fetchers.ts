@@ -1,7 +1,5 @@
 /**
- * All that this node follows: each partition with one fetcher of its leader, moved as the metadata says.
- *
- * A fetcher lives as long as it has partitions. It decides nothing but which fetcher copies what.
+ * Assigns each followed partition to a fetcher for its leader. A fetcher exists as long as it has partitions.
  */
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -20,13 +18,13 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
   readonly #metrics: ReplicationMetrics
   readonly #followed = new Map<Partition, FollowedPartition>()
   readonly #fetcherOf = new Map<FollowedPartition, ReplicaFetcher>()
-  /** By leader and slot. */
+  /** Keyed by leader and slot. */
   readonly #fetchers = new Map<string, ReplicaFetcher>()
   readonly #throttle: ReplicationThrottle
-  /** What leaders send is read into these. */
+  /** Receive buffers, shared by all fetchers. */
   readonly #slabs = new SlabPool()
-  /** Fetches of all fetchers, in order. */
-  #asked = 0
+  /** The sequence number of the last fetch, across all fetchers. */
+  #sequence = 0
   #tick: Timer | null = null
   #stopped = false
 
@@ -40,7 +38,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     })
   }
 
-  /** Offsets by which the slowest followed partition is behind what its leader told. */
+  /** The largest distance of a followed partition from its leader's high watermark, in offsets. */
   get maxLag(): number {
     let lag = 0
     for (const followed of this.#followed.values())
@@ -50,12 +48,12 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
 
   follow(partition: Partition, leader: number, leaderEpoch: number): void {
     if (this.#stopped) return
-    const followed = this.#followed.get(partition) ?? this.#begin(partition)
+    const followed = this.#followed.get(partition) ?? this.#addPartition(partition)
     const before = this.#fetcherOf.get(followed)
     if (before !== undefined && before.leader !== leader) this.#detach(followed)
-    followed.leaderKnown(leader, leaderEpoch)
+    followed.onLeaderKnown(leader, leaderEpoch)
     if (leader < 0 || this.#fetcherOf.has(followed)) return
-    const fetcher = this.#fetcher(leader, this.#slotOf(partition))
+    const fetcher = this.#getOrCreateFetcher(leader, this.#slotOf(partition))
     this.#fetcherOf.set(followed, fetcher)
     fetcher.add(followed)
   }
@@ -65,12 +63,12 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     if (followed === undefined) return
     this.#followed.delete(partition)
     this.#detach(followed)
-    followed.end()
+    followed.close()
   }
 
-  followed(image: MetadataImage): void {
+  onImageApplied(image: MetadataImage): void {
     if (this.#stopped) return
-    this.#throttle.follow(image)
+    this.#throttle.applyConfigs(image)
     for (const [key, fetcher] of this.#fetchers) {
       if (fetcher.size > 0) {
         fetcher.setEndpoint(this.#endpointOf(image, fetcher.leader))
@@ -82,30 +80,29 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     this.#scheduleTick()
   }
 
-  wishChanged(followed: FollowedPartition): void {
-    this.#fetcherOf.get(followed)?.wishChanged(followed)
+  onStateChanged(followed: FollowedPartition): void {
+    this.#fetcherOf.get(followed)?.onStateChanged(followed)
   }
 
-  backedOff(followed: FollowedPartition, untilMs: number): void {
-    this.#fetcherOf.get(followed)?.backedOff(followed, untilMs)
+  onBackOff(followed: FollowedPartition, untilMs: number): void {
+    this.#fetcherOf.get(followed)?.onBackOff(followed, untilMs)
   }
 
-  persistedMoved(followed: FollowedPartition): void {
-    this.#fetcherOf.get(followed)?.persistedMoved(followed)
+  onPersisted(followed: FollowedPartition): void {
+    this.#fetcherOf.get(followed)?.onPersisted(followed)
   }
 
-  /** Follows nobody any more; logs stay as they are. */
   stop(): void {
     this.#stopped = true
     this.#tick?.cancel()
     for (const fetcher of this.#fetchers.values()) fetcher.stop()
-    for (const followed of this.#followed.values()) followed.end()
+    for (const followed of this.#followed.values()) followed.close()
     this.#fetchers.clear()
     this.#fetcherOf.clear()
     this.#followed.clear()
   }
 
-  #begin(partition: Partition): FollowedPartition {
+  #addPartition(partition: Partition): FollowedPartition {
     const { world, settings } = this.#environment
     const backOffMsMax = settings.number('replica.fetch.backoff.ms')
     const followed = new FollowedPartition(partition, this, world, this.#metrics, backOffMsMax)
@@ -118,7 +115,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     this.#fetcherOf.delete(followed)
   }
 
-  /** Which of the leader's fetchers a partition belongs to; `num.replica.fetchers` of them share its partitions. */
+  /** Spreads a leader's partitions over `num.replica.fetchers` fetchers. */
   #slotOf(partition: Partition): number {
     const slots = Math.max(1, this.#environment.settings.number('num.replica.fetchers'))
     let hash = partition.index
@@ -126,7 +123,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     return hash % slots
   }
 
-  #fetcher(leader: number, slot: number): ReplicaFetcher {
+  #getOrCreateFetcher(leader: number, slot: number): ReplicaFetcher {
     const key = `${leader}/${slot}`
     const known = this.#fetchers.get(key)
     if (known !== undefined) return known
@@ -137,7 +134,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
       this.#metrics,
       this.#throttle,
       this.#slabs,
-      () => ++this.#asked,
+      () => ++this.#sequence,
     )
     this.#fetchers.set(key, fetcher)
     return fetcher
@@ -152,7 +149,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     return { host: endpoint.host, port: endpoint.port, brokerEpoch: broker.epoch }
   }
 
-  /** Damage that a read found is not told by the log: it is looked for. */
+  /** The log does not report corruption that a read finds, so poll for it. */
   #scheduleTick(): void {
     if (this.#tick !== null || this.#stopped || this.#followed.size === 0) return
     const { clock } = this.#environment.world
@@ -162,7 +159,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
       for (const followed of this.#followed.values()) {
         if (followed.partition.log.corruption === null) continue
         followed.tick(nowMs)
-        this.wishChanged(followed)
+        this.onStateChanged(followed)
       }
       this.#scheduleTick()
     })

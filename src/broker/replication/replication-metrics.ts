@@ -1,14 +1,11 @@
-/**
- * What operators watch of replication: bytes copied, requests, lag; the names are those of Kafka's exporters.
- */
+/** Follower-side replication metrics, under the names that Kafka's exporters use. */
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
 
 export class ReplicationMetrics {
-  /** Bytes that followers here took from their leaders. */
   readonly bytesIn: Counter
   readonly requests: Counter
-  /** Truncations that gave up what was below the high watermark (trap 9). */
-  readonly cutsBelowHighWatermark: Counter
+  /** Each one dropped committed records. */
+  readonly truncationsBelowHighWatermark: Counter
   readonly failedRequests: Counter
 
   constructor(
@@ -26,11 +23,11 @@ export class ReplicationMetrics {
     this.requests = registry.counter('kafka_server_fetcherstats_requests_total', 'Fetches sent to leaders.')
     this.failedRequests = registry.counter(
       'sluice_replication_failed_fetches_total',
-      'Fetches that no leader answered.',
+      'Fetches from leaders that failed or timed out.',
     )
-    this.cutsBelowHighWatermark = registry.counter(
+    this.truncationsBelowHighWatermark = registry.counter(
       'sluice_replication_cuts_below_high_watermark_total',
-      'Followed logs that were cut below their high watermark.',
+      'Follower truncations below the high watermark.',
     )
     registry.gauge(
       'kafka_server_replicafetchermanager_maxlag',
@@ -40,13 +37,13 @@ export class ReplicationMetrics {
     )
     registry.gauge(
       'kafka_server_replicafetchermanager_failedpartitionscount',
-      'Followed partitions that cannot be copied.',
+      'Followed partitions whose log is offline.',
       read.failedPartitions,
       { clientid: 'Replica' },
     )
     registry.gauge(
       'sluice_replication_receive_memory_bytes',
-      'Memory that answers of leaders are read into and that is in use.',
+      'Memory in use for fetch responses from leaders.',
       read.memoryBytes,
     )
   }

@@ -1,39 +1,37 @@
 /**
- * What a leader believes of one follower: how far it has got, and when it last had everything.
+ * The leader's view of one follower: its end offset and when it was last caught up.
  *
- * It lives in the leader's memory alone: a new leader believes nothing until the follower fetches from it (trap 12).
+ * The state is not persisted. A new leader assumes nothing until the follower fetches from it.
  */
 export interface FollowerProgress {
-  /** One past the last offset that it has; null until it has fetched in this leader epoch. */
+  /** One past the follower's last persisted offset. Null until it has fetched in this leader epoch. */
   readonly endOffset: number | null
-  /** The most that it has had in this life of its broker. */
+  /** The highest `endOffset` reported under this broker epoch. */
   readonly reachedOffset: number
-  /** The broker's life that fetched; a later life may have lost what this one had (KIP-903). */
+  /** The incarnation that fetched. A later one may have lost its data (KIP-903). */
   readonly brokerEpoch: bigint
-  /** When it last had all that the leader had. */
+  /** When the follower last had everything that the leader had. */
   readonly caughtUpMs: number
   readonly lastFetchMs: number
-  /** The leader's end when it last fetched. */
   readonly leaderEndAtLastFetch: number
-  /** Which of its fetches told this, counted by the follower; 0 where it does not say. */
-  readonly order: number
+  /** The sequence number of the fetch that reported this state, or 0. */
+  readonly sequence: number
 }
 
-/** What one fetch tells. */
-export interface FetchTold {
+export interface ReportedFetch {
   readonly fetchOffset: number
   readonly brokerEpoch: bigint
   readonly nowMs: number
   /** See `FollowerProgress.order`. */
-  readonly order?: number
+  readonly sequence?: number
 }
 
-/** Whether a younger fetch of the same life has told more: this one was under way for longer. */
-export function isOutdated(before: FollowerProgress, { brokerEpoch, order = 0 }: FetchTold): boolean {
-  return order > 0 && brokerEpoch === before.brokerEpoch && order < before.order
+/** Whether a later fetch from the same incarnation has overtaken this one. */
+export function isOutdated(before: FollowerProgress, { brokerEpoch, sequence = 0 }: ReportedFetch): boolean {
+  return sequence > 0 && brokerEpoch === before.brokerEpoch && sequence < before.sequence
 }
 
-/** A follower of which nothing is known; it is given the whole lag time to show itself. */
+/** A follower that has not fetched yet. It gets the full lag time to do so. */
 export function unknownFollower(nowMs: number): FollowerProgress {
   return {
     endOffset: null,
@@ -42,18 +40,20 @@ export function unknownFollower(nowMs: number): FollowerProgress {
     caughtUpMs: nowMs,
     lastFetchMs: nowMs,
     leaderEndAtLastFetch: Number.POSITIVE_INFINITY,
-    order: 0,
+    sequence: 0,
   }
 }
 
 /**
- * The follower fetched from `fetchOffset`, which says that it has everything before. It is caught up when it has what
- * the leader has now; and it was at its last fetch when it now has what the leader had then, or a busy partition would
- * never see it in sync.
+ * Applies a fetch from `fetchOffset`.
+ *
+ * The follower is caught up now if it has reached the leader's end offset. It was caught up at its previous
+ * fetch if it has reached the end offset of that time. Without the second rule, followers of a busy partition
+ * would never count as caught up.
  */
-export function fetched(
+export function applyFetch(
   before: FollowerProgress,
-  { fetchOffset, brokerEpoch, nowMs, order = 0 }: FetchTold,
+  { fetchOffset, brokerEpoch, nowMs, sequence = 0 }: ReportedFetch,
   leaderEndOffset: number,
 ): FollowerProgress {
   let { caughtUpMs } = before
@@ -66,12 +66,12 @@ export function fetched(
     caughtUpMs,
     lastFetchMs: nowMs,
     leaderEndAtLastFetch: leaderEndOffset,
-    order,
+    sequence,
   }
 }
 
-/** Whether it must be taken for stuck: it has lacked something for longer than the lag time. */
-export function lags(
+/** Whether the follower has been behind for longer than `lagMsMax`. */
+export function isLagging(
   follower: FollowerProgress,
   leaderEndOffset: number,
   nowMs: number,
@@ -81,7 +81,7 @@ export function lags(
   return nowMs - follower.caughtUpMs > lagMsMax
 }
 
-/** It has all that there is, and nothing new may come for long: it is in sync as of now without another fetch. */
-export function seenCaughtUp(follower: FollowerProgress, nowMs: number): FollowerProgress {
+/** A follower at the leader's end offset stays caught up without another fetch. */
+export function markCaughtUp(follower: FollowerProgress, nowMs: number): FollowerProgress {
   return { ...follower, caughtUpMs: Math.max(follower.caughtUpMs, nowMs) }
 }

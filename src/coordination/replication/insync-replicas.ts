@@ -1,9 +1,9 @@
 /**
- * How many replicas must be in sync before anything is committed: as many as `min.insync.replicas` says, or all there are where
- * that is fewer (observed 23).
+ * The effective minimum ISR size: `min.insync.replicas`, capped at the number of replicas.
  *
- * Those that a move is bringing do not count: their copies may take hours, or never come. Leader and controller must go by the
- * same number, for who leaves an ISR that is too small is taken to have all that is committed (KIP-966).
+ * Replicas that a reassignment is adding do not count, because they may take hours to catch up or never do.
+ * The leader and the controller must use the same number: a replica that leaves an ISR below the minimum is
+ * assumed to have every committed record (KIP-966).
  */
 export function insyncReplicasNeeded(
   partition: { readonly replicas: readonly number[]; readonly addingReplicas?: readonly number[] },

@@ -1,72 +1,84 @@
 /**
- * A followed partition: where to fetch, where to cut, how far the high watermark is.
+ * The follower state machine of one partition: where to fetch, where to truncate, and the high watermark.
  *
- * A machine: events in, effects out. It looks at its log through a view and changes it through effects only. Where its
- * history leaves the leader's it is cut by epochs, as often as it takes (KIP-101, KIP-279, KIP-595), never to the high
- * watermark (trap 10), and never below it without saying so (trap 9). What comes from another epoch or another offset
- * than it stands at is stale and says nothing. A damaged log is cut to where it is whole and fetched again (trap 2), but not
- * while it may be elected and something committed is bad: others would cut theirs to it. Until then it fetches from where it is
- * whole, by which the leader sees what is lost and has the quorum take its trust away; and as long as the leader goes by what it
- * was told before, it refuses that fetch. Where their histories part before that, it fetches from there. One whose directory has
- * failed has nothing that could be mended: it tells that its log is gone for as long as it may be elected.
+ * It reads the log through a view and changes it only through effects. It ignores responses for another epoch
+ * or offset.
+ *
+ * A diverged log is truncated by leader epoch, in as many rounds as needed (KIP-101, KIP-279, KIP-595). It is
+ * never truncated to the high watermark, which lags and would drop committed records. Truncation below the
+ * high watermark is always reported.
+ *
+ * A corrupt log is truncated to its valid prefix and refetched. If committed records are corrupt, that must
+ * wait until the replica is no longer electable, or the others could truncate to its shortened log:
+ *
+ * 1. The follower fetches from the end of the valid prefix, or from the divergence point if that is lower.
+ * 2. The leader sees the loss and has the controller remove the replica from the ISR and the eligible leader
+ *    replicas. It rejects the fetch while it still counts on the replica.
+ * 3. The follower sees the change in the metadata and truncates.
+ *
+ * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is
+ * electable.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { replicationLimits } from './limits.ts'
 
-/** What the machine may see of its log; it changes nothing here. */
+/** A read-only view of the follower's log. */
 export interface FollowedLog {
   readonly logStartOffset: number
   readonly logEndOffset: number
   readonly highWatermark: number
   readonly latestLeaderEpoch: number
-  /** The first offset that must not be served or built upon; null when the log is whole. */
+  /** The first corrupt offset, or null if the log is valid. */
   readonly corruption: { readonly offset: number } | null
-  /** As far as the committed metadata is known here: this replica is in sync or eligible, and may be elected. */
-  readonly isTrusted: boolean
-  /** The largest epoch at or below `leaderEpoch` and where it ends; both -1 when there is none. */
+  /** Whether the local metadata lists this replica in the ISR or the eligible leader replicas. */
+  readonly isElectable: boolean
+  /** The largest epoch at or below `leaderEpoch`, and its end offset. Both are -1 if there is none. */
   endOffsetForLeaderEpoch(leaderEpoch: number): { readonly leaderEpoch: number; readonly endOffset: number }
-  /** The epoch that wrote `offset`; -1 when it lies before all that is known. */
+  /** The epoch that wrote `offset`, or -1 if the offset precedes every known epoch. */
   leaderEpochOf(offset: number): number
 }
 
-/** A leader's answer for one partition of a fetch; offsets -1 where unknown. */
-export interface LeaderAnswer {
+/** One partition of a Fetch response. Unknown offsets are -1. */
+export interface LeaderResponse {
   readonly errorCode: number
   readonly highWatermark: number
-  /** Nothing above the high watermark is committed: it is no hint from before the leader's epoch. */
+  /** The high watermark is current, not a checkpointed lower bound from an earlier epoch. */
   readonly knowsCommitted: boolean
   readonly logStartOffset: number
-  /** Where the follower's history leaves the leader's; null when it does not. */
+  /** Null unless the follower's log has diverged from the leader's. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
   readonly hasRecords: boolean
 }
 
 export type FollowerEvent =
-  /** The committed metadata: who leads, -1 for nobody. */
+  /** The leader in the committed metadata, or -1. */
   | { readonly type: 'leader-known'; readonly leader: number; readonly leaderEpoch: number }
-  /** The answer to a fetch that was sent in `leaderEpoch` for `fetchOffset`. */
+  /** The response to a fetch that was sent in `leaderEpoch` for `fetchOffset`. */
   | {
-      readonly type: 'answered'
+      readonly type: 'fetch-response'
       readonly leaderEpoch: number
       readonly fetchOffset: number
-      readonly answer: LeaderAnswer
+      readonly response: LeaderResponse
       readonly nowMs: number
     }
   /** The records of the last `append` effect are in the log. */
   | { readonly type: 'appended' }
-  /** The log would not take them; `firstOffset` and `nextOffset` bound the first batch, -1 when it cannot be read. */
+  /**
+   * The log rejected the records. `firstOffset` and `nextOffset` bound the first batch, or are -1 if it is
+   * unreadable.
+   */
   | {
-      readonly type: 'append-refused'
+      readonly type: 'append-rejected'
       readonly errorCode: number
       readonly firstOffset: number
       readonly nextOffset: number
       readonly nowMs: number
     }
-  /** What was appended could not be written after all and is gone from the log (a full disk). */
-  | { readonly type: 'append-taken-back'; readonly nowMs: number }
-  /** The last `truncate-to` or `restart-at` is on the disk. */
-  | { readonly type: 'cut' }
-  /** Where the leader's log begins and ends, as asked in `leaderEpoch`. */
+  /** The write failed, for example on a full disk, and the log rolled the append back. */
+  | { readonly type: 'append-rolled-back'; readonly nowMs: number }
+  /** The last `truncate-to` or `restart-at` is durable. */
+  | { readonly type: 'truncated' }
+  /** The leader's log start and end offsets, requested in `leaderEpoch`. */
   | {
       readonly type: 'leader-offsets'
       readonly leaderEpoch: number
@@ -74,87 +86,93 @@ export type FollowerEvent =
       readonly endOffset: number
       readonly nowMs: number
     }
-  /** The leader would not say, or could not be reached with anything for this partition. */
+  /** The request for the leader's offsets failed. */
   | {
       readonly type: 'leader-failed'
       readonly leaderEpoch: number
       readonly errorCode: number
       readonly nowMs: number
     }
-  /** The log turned out to be damaged, or its directory failed: the view says which. */
-  | { readonly type: 'log-damaged' }
+  /** The log is corrupt. The view has the offset. */
+  | { readonly type: 'log-corrupt' }
   | { readonly type: 'log-offline' }
   | { readonly type: 'tick'; readonly nowMs: number }
 
 export type FollowerEffect =
-  /** Append the records of the answer, then tell `appended` or `append-refused`. */
+  /** Append the response's records, then report `appended` or `append-rejected`. */
   | { readonly type: 'append' }
-  /** Drop everything at and above `offset`, then tell `cut`. */
+  /** Remove everything at and above `offset`, then report `truncated`. */
   | { readonly type: 'truncate-to'; readonly offset: number }
-  /** Drop everything and go on at `offset`, then tell `cut`; `thenAppend`: the refused records fit now. */
+  /**
+   * Empty the log and start it at `offset`, then report `truncated`. With `thenAppend`, keep the rejected
+   * records.
+   */
   | { readonly type: 'restart-at'; readonly offset: number; readonly thenAppend: boolean }
-  /** What was committed here is given up: to be logged and counted. Comes before the cut itself. */
-  | { readonly type: 'cut-below-high-watermark'; readonly offset: number; readonly highWatermark: number }
-  /** Consumers may read up to here. */
+  /** The truncation that follows drops committed records. Log and count it. */
+  | {
+      readonly type: 'truncation-below-high-watermark'
+      readonly offset: number
+      readonly highWatermark: number
+    }
   | { readonly type: 'follow-high-watermark'; readonly offset: number }
-  /** What the leader has deleted goes here too. */
   | { readonly type: 'follow-log-start'; readonly offset: number }
-  /** It may be fetched, or its leader asked for its offsets, from now on: `wants` says which. */
+  /** The follower has a request to send. `nextRequest` says which. */
   | { readonly type: 'ready' }
-  /** Nothing until `untilMs`; a tick then makes it ready. */
+  /** Send nothing until a tick at or after `untilMs`. */
   | { readonly type: 'back-off'; readonly untilMs: number; readonly errorCode: number }
 
-/** What the machine wants of its leader now. */
-export type FollowerWish = 'records' | 'offsets' | 'nothing'
+export type FollowerRequest = 'records' | 'offsets' | 'nothing'
 
 type Phase =
   | { readonly name: 'leaderless' }
   | { readonly name: 'fetching' }
-  /** The leader does not have what was asked for: it is asked what it has. */
-  | { readonly name: 'asking' }
-  /** Damaged: the leader is told how far the log is whole and like its own, until nobody may elect this replica any more. */
-  | { readonly name: 'confessing'; readonly offset: number }
+  /** The fetch offset was out of range, so the follower requests the leader's start and end offsets. */
+  | { readonly name: 'listing-offsets' }
+  /** The log is corrupt. The follower reports its valid prefix until it is no longer electable. */
+  | { readonly name: 'reporting-corruption'; readonly offset: number }
   | { readonly name: 'appending' }
-  | { readonly name: 'cutting'; readonly thenAppend: boolean }
+  | { readonly name: 'truncating'; readonly thenAppend: boolean }
   | { readonly name: 'backing-off'; readonly untilMs: number }
-  /** The leader lives in a later epoch: the metadata will tell. */
+  /** The leader has a newer epoch. The follower waits for the metadata. */
   | { readonly name: 'fenced' }
-  /** The leader is told so until nobody may elect this replica any more. */
+  /** The follower reports its log as missing until it is no longer electable. */
   | { readonly name: 'offline' }
 
-const NOTHING: readonly FollowerEffect[] = []
+const NO_EFFECTS: readonly FollowerEffect[] = []
 const READY: readonly FollowerEffect[] = [{ type: 'ready' }]
-const NOBODY = -1
-/** Before all that a log can hold: what is asked for from there says that there is no log. */
+const NO_LEADER = -1
+/** The fetch offset that reports a missing log. */
 const NO_LOG = -1
 
 export class PartitionFollower {
   readonly #log: FollowedLog
   readonly #backOffMsMax: number
-  #leader = NOBODY
+  #leader = NO_LEADER
   #leaderEpoch = -1
   #phase: Phase = { name: 'leaderless' }
   #failures = 0
   #isOffline = false
-  /** Where records came that the log could not keep: that they come again is no success. */
-  #refusedOffset = -1
   /**
-   * The leader of this epoch has the record before the one that was asked for, and so all before that. Where it has deleted as
-   * much, it can only tell where its log begins: what lies below that here may be of another history, and must not come back
-   * when this replica leads.
+   * The offset at which an append last failed. Receiving the same records again does not reset the back-off.
+   */
+  #rejectedOffset = -1
+  /**
+   * The current leader has confirmed the record before the fetch offset, and so all earlier ones. It cannot
+   * confirm records below its log start offset. Those may have diverged, and must not reappear when this
+   * replica leads.
    */
   #sharesHistory = false
-  /** What the answer that is being appended said beside its records. */
+  /** The offsets from the response that is being appended. */
   #leaderHighWatermark = -1
   #leaderLogStart = -1
 
-  constructor(facts: {
+  constructor(options: {
     readonly log: FollowedLog
     /** `replica.fetch.backoff.ms` */
     readonly backOffMsMax: number
   }) {
-    this.#log = facts.log
-    this.#backOffMsMax = facts.backOffMsMax
+    this.#log = options.log
+    this.#backOffMsMax = options.backOffMsMax
   }
 
   get leader(): number {
@@ -174,26 +192,25 @@ export class PartitionFollower {
     return this.#phase.name === 'fetching' && !this.#sharesHistory
   }
 
-  get wants(): FollowerWish {
+  get nextRequest(): FollowerRequest {
     const { name } = this.#phase
-    if (name === 'offline') return this.#log.isTrusted ? 'records' : 'nothing'
-    if (name === 'fetching' || name === 'confessing') return 'records'
-    return name === 'asking' ? 'offsets' : 'nothing'
+    if (name === 'offline') return this.#log.isElectable ? 'records' : 'nothing'
+    if (name === 'fetching' || name === 'reporting-corruption') return 'records'
+    return name === 'listing-offsets' ? 'offsets' : 'nothing'
   }
 
-  /** Where to fetch from. */
   get fetchOffset(): number {
     if (this.#phase.name === 'offline') return NO_LOG
-    return this.#phase.name === 'confessing' ? this.#phase.offset : this.#log.logEndOffset
+    return this.#phase.name === 'reporting-corruption' ? this.#phase.offset : this.#log.logEndOffset
   }
 
   /**
-   * By which the leader compares histories. The latest epoch may have written nothing, and be unknown to the leader, who
-   * believes no such fetch: a cut takes that epoch away. A damaged log is not cut before it is believed, so it tells the epoch
-   * of the last record that counts.
+   * The epoch by which the leader checks for divergence. The latest epoch may be empty and unknown to the
+   * leader, which then requests a truncation that removes it. A corrupt log cannot be truncated before the
+   * leader accepts its fetch, so it sends the epoch of its last valid record.
    */
   get lastFetchedEpoch(): number {
-    return this.#phase.name === 'confessing'
+    return this.#phase.name === 'reporting-corruption'
       ? this.#log.leaderEpochOf(this.#phase.offset - 1)
       : this.#log.latestLeaderEpoch
   }
@@ -201,78 +218,78 @@ export class PartitionFollower {
   receive(event: FollowerEvent): readonly FollowerEffect[] {
     switch (event.type) {
       case 'leader-known':
-        return this.#leaderKnown(event.leader, event.leaderEpoch)
-      case 'answered':
-        return this.#answered(event)
+        return this.#onLeaderKnown(event.leader, event.leaderEpoch)
+      case 'fetch-response':
+        return this.#onFetchResponse(event)
       case 'appended':
-        return this.#appended()
-      case 'append-refused':
-        return this.#appendRefused(event)
-      case 'append-taken-back':
-        if (this.#phase.name !== 'fetching') return NOTHING
-        this.#refusedOffset = this.#log.logEndOffset
+        return this.#onAppended()
+      case 'append-rejected':
+        return this.#onAppendRejected(event)
+      case 'append-rolled-back':
+        if (this.#phase.name !== 'fetching') return NO_EFFECTS
+        this.#rejectedOffset = this.#log.logEndOffset
         return this.#backOff(errorCode.KAFKA_STORAGE_ERROR, event.nowMs)
-      case 'cut':
-        return this.#cutDone()
+      case 'truncated':
+        return this.#onTruncated()
       case 'leader-offsets':
-        return this.#leaderOffsets(event)
+        return this.#onLeaderOffsets(event)
       case 'leader-failed':
-        if (this.wants === 'nothing' || event.leaderEpoch !== this.#leaderEpoch) return NOTHING
-        return this.#failed(event.errorCode, event.nowMs)
-      case 'log-damaged':
-        return this.#damaged()
+        if (this.nextRequest === 'nothing' || event.leaderEpoch !== this.#leaderEpoch) return NO_EFFECTS
+        return this.#onError(event.errorCode, event.nowMs)
+      case 'log-corrupt':
+        return this.#onLogCorrupt()
       case 'log-offline':
         this.#isOffline = true
-        return this.#begin()
+        return this.#resume()
       case 'tick':
-        if (this.#phase.name !== 'backing-off' || event.nowMs < this.#phase.untilMs) return NOTHING
-        return this.#begin()
+        if (this.#phase.name !== 'backing-off' || event.nowMs < this.#phase.untilMs) return NO_EFFECTS
+        return this.#resume()
     }
   }
 
-  #leaderKnown(leader: number, leaderEpoch: number): readonly FollowerEffect[] {
-    if (leaderEpoch < this.#leaderEpoch) return NOTHING
-    if (leaderEpoch === this.#leaderEpoch && leader === this.#leader) return NOTHING
+  #onLeaderKnown(leader: number, leaderEpoch: number): readonly FollowerEffect[] {
+    if (leaderEpoch < this.#leaderEpoch) return NO_EFFECTS
+    if (leaderEpoch === this.#leaderEpoch && leader === this.#leader) return NO_EFFECTS
     this.#leader = leader
     this.#leaderEpoch = leaderEpoch
     this.#sharesHistory = false
     this.#failures = 0
     switch (this.#phase.name) {
-      case 'cutting':
-        // The cut stands, whoever leads; the records that waited for it were another leader's.
-        this.#phase = { name: 'cutting', thenAppend: false }
-        return NOTHING
+      case 'truncating':
+        // The truncation continues under the new leader, but the retained records came from the old one.
+        this.#phase = { name: 'truncating', thenAppend: false }
+        return NO_EFFECTS
       case 'leaderless':
       case 'fetching':
-      case 'asking':
-      case 'confessing':
+      case 'listing-offsets':
+      case 'reporting-corruption':
       case 'appending':
       case 'backing-off':
       case 'fenced':
       case 'offline':
-        return this.#begin()
+        return this.#resume()
     }
   }
 
-  /** From the log as it is, under the leader that is known. */
-  #begin(): readonly FollowerEffect[] {
-    if (this.#leader === NOBODY) {
+  /** Enters the phase that fits the log's state and the current leader. */
+  #resume(): readonly FollowerEffect[] {
+    if (this.#leader === NO_LEADER) {
       this.#phase = { name: 'leaderless' }
-      return NOTHING
+      return NO_EFFECTS
     }
     if (this.#isOffline) {
       this.#phase = { name: 'offline' }
       return READY
     }
-    return this.#log.corruption === null ? this.#fetch() : this.#confess(this.#log.corruption.offset)
+    return this.#log.corruption === null ? this.#fetch() : this.#reportCorruption(this.#log.corruption.offset)
   }
 
   /**
-   * What is damaged is to be fetched again, once the leader knows of it: what is known here of who may be elected may be older
-   * than that, and the leader may go by what an earlier life of this broker has fetched.
+   * The leader must learn of the corruption before the follower truncates. The local metadata may be stale,
+   * and the leader may still count on what an earlier incarnation of this broker fetched.
    */
-  #confess(offset: number): readonly FollowerEffect[] {
-    this.#phase = { name: 'confessing', offset }
+  #reportCorruption(offset: number): readonly FollowerEffect[] {
+    this.#phase = { name: 'reporting-corruption', offset }
     return READY
   }
 
@@ -281,56 +298,63 @@ export class PartitionFollower {
     return READY
   }
 
-  #answered(event: Extract<FollowerEvent, { type: 'answered' }>): readonly FollowerEffect[] {
-    if (event.leaderEpoch !== this.#leaderEpoch) return NOTHING
-    if (this.#phase.name === 'confessing') return this.#confessed(event)
+  #onFetchResponse(event: Extract<FollowerEvent, { type: 'fetch-response' }>): readonly FollowerEffect[] {
+    if (event.leaderEpoch !== this.#leaderEpoch) return NO_EFFECTS
+    if (this.#phase.name === 'reporting-corruption') return this.#onCorruptionReportResponse(event)
     if (this.#phase.name === 'offline') return this.#backOff(errorCode.KAFKA_STORAGE_ERROR, event.nowMs)
-    if (this.#phase.name !== 'fetching') return NOTHING
-    if (event.fetchOffset !== this.#log.logEndOffset) return NOTHING
-    const { answer } = event
-    if (answer.errorCode !== 0) return this.#failed(answer.errorCode, event.nowMs)
-    if (!answer.hasRecords || event.fetchOffset !== this.#refusedOffset) this.#failures = 0
+    if (this.#phase.name !== 'fetching') return NO_EFFECTS
+    if (event.fetchOffset !== this.#log.logEndOffset) return NO_EFFECTS
+    const { response } = event
+    if (response.errorCode !== 0) return this.#onError(response.errorCode, event.nowMs)
+    if (!response.hasRecords || event.fetchOffset !== this.#rejectedOffset) this.#failures = 0
     const common =
-      answer.divergingEpoch === null ? event.fetchOffset : this.#meetingPoint(answer.divergingEpoch)
-    if (!this.#sharesHistory && this.#log.logStartOffset < common && common <= answer.logStartOffset)
-      return this.#restartAt(answer.logStartOffset, false)
-    if (answer.divergingEpoch !== null) return this.#cutTo(common)
+      response.divergingEpoch === null ? event.fetchOffset : this.#divergencePoint(response.divergingEpoch)
+    if (!this.#sharesHistory && this.#log.logStartOffset < common && common <= response.logStartOffset)
+      return this.#restartAt(response.logStartOffset, false)
+    if (response.divergingEpoch !== null) return this.#truncateTo(common)
     this.#sharesHistory = true
-    this.#leaderHighWatermark = answer.highWatermark
-    this.#leaderLogStart = answer.logStartOffset
-    if (!answer.hasRecords) return this.#followMarks()
+    this.#leaderHighWatermark = response.highWatermark
+    this.#leaderLogStart = response.logStartOffset
+    if (!response.hasRecords) return this.#followLeaderOffsets()
     this.#phase = { name: 'appending' }
     return [{ type: 'append' }]
   }
 
-  /** Once the leader knows, and nobody may elect this replica, it is mended; else it says so again after a while. */
-  #confessed(event: Extract<FollowerEvent, { type: 'answered' }>): readonly FollowerEffect[] {
-    if (event.fetchOffset !== this.fetchOffset) return NOTHING
-    const { answer, nowMs } = event
-    if (answer.errorCode !== 0) return this.#failed(answer.errorCode, nowMs)
-    // The leader has believed nothing yet: its history is another one there.
-    if (answer.divergingEpoch !== null) {
-      const offset = this.#meetingPoint(answer.divergingEpoch)
+  /**
+   * Truncates once the leader knows and the replica is not electable. Otherwise reports again after a
+   * back-off.
+   */
+  #onCorruptionReportResponse(
+    event: Extract<FollowerEvent, { type: 'fetch-response' }>,
+  ): readonly FollowerEffect[] {
+    if (event.fetchOffset !== this.fetchOffset) return NO_EFFECTS
+    const { response, nowMs } = event
+    if (response.errorCode !== 0) return this.#onError(response.errorCode, nowMs)
+    // The logs have diverged, so the leader has not accepted the report yet.
+    if (response.divergingEpoch !== null) {
+      const offset = this.#divergencePoint(response.divergingEpoch)
       return offset < event.fetchOffset
-        ? this.#confess(offset)
+        ? this.#reportCorruption(offset)
         : this.#backOff(errorCode.KAFKA_STORAGE_ERROR, nowMs)
     }
-    // Nothing that is bad here is committed, so nobody is going to take this replica's trust away.
-    if (answer.knowsCommitted && answer.highWatermark <= event.fetchOffset)
-      return this.#cutTo(event.fetchOffset)
-    return this.#mendUnlessTrusted(event.fetchOffset, nowMs)
+    // No corrupt record is committed, so the leader will not remove this replica from the ISR.
+    if (response.knowsCommitted && response.highWatermark <= event.fetchOffset)
+      return this.#truncateTo(event.fetchOffset)
+    return this.#truncateUnlessElectable(event.fetchOffset, nowMs)
   }
 
-  /** The leader knows of the damage at `offset`. */
-  #mendUnlessTrusted(offset: number, nowMs: number): readonly FollowerEffect[] {
-    return this.#log.isTrusted ? this.#backOff(errorCode.KAFKA_STORAGE_ERROR, nowMs) : this.#cutTo(offset)
+  /** The leader knows of the corruption at `offset`. */
+  #truncateUnlessElectable(offset: number, nowMs: number): readonly FollowerEffect[] {
+    return this.#log.isElectable
+      ? this.#backOff(errorCode.KAFKA_STORAGE_ERROR, nowMs)
+      : this.#truncateTo(offset)
   }
 
   /**
-   * How far both histories can be the same: the leader's epoch ends there for both. Where this log does not know that
-   * epoch, its own last one before is looked at next, by the fetch that follows (KIP-279).
+   * The highest offset up to which both logs can match. If this log lacks the leader's epoch, the next fetch
+   * checks the preceding epoch (KIP-279).
    */
-  #meetingPoint(diverging: { readonly epoch: number; readonly endOffset: number }): number {
+  #divergencePoint(diverging: { readonly epoch: number; readonly endOffset: number }): number {
     const own = this.#log.endOffsetForLeaderEpoch(diverging.epoch)
     const end = this.#log.logEndOffset
     if (own.leaderEpoch < 0) return Math.min(diverging.endOffset, end)
@@ -338,14 +362,16 @@ export class PartitionFollower {
     return Math.min(own.endOffset, diverging.endOffset, end)
   }
 
-  #appended(): readonly FollowerEffect[] {
-    if (this.#phase.name !== 'appending') return NOTHING
+  #onAppended(): readonly FollowerEffect[] {
+    if (this.#phase.name !== 'appending') return NO_EFFECTS
     this.#phase = { name: 'fetching' }
-    return [...this.#followMarks(), { type: 'ready' }]
+    return [...this.#followLeaderOffsets(), { type: 'ready' }]
   }
 
-  /** High watermark and log start as the leader has them, as far as this log reaches; neither ever goes back. */
-  #followMarks(): readonly FollowerEffect[] {
+  /**
+   * Follows the leader's high watermark and log start offset, capped by this log. Neither moves backwards.
+   */
+  #followLeaderOffsets(): readonly FollowerEffect[] {
     const { highWatermark, logEndOffset, logStartOffset } = this.#log
     const effects: FollowerEffect[] = []
     const committed = Math.min(this.#leaderHighWatermark, logEndOffset)
@@ -355,13 +381,14 @@ export class PartitionFollower {
     return effects
   }
 
-  #appendRefused(event: Extract<FollowerEvent, { type: 'append-refused' }>): readonly FollowerEffect[] {
-    if (this.#phase.name !== 'appending') return NOTHING
-    if (this.#log.corruption !== null) return this.#begin()
+  #onAppendRejected(event: Extract<FollowerEvent, { type: 'append-rejected' }>): readonly FollowerEffect[] {
+    if (this.#phase.name !== 'appending') return NO_EFFECTS
+    if (this.#log.corruption !== null) return this.#resume()
     const { logStartOffset, logEndOffset } = this.#log
     const isEmpty = logStartOffset === logEndOffset
     const isInsideBatch = event.firstOffset < logEndOffset && event.nextOffset > logEndOffset
-    // The leader's log begins inside a batch (DeleteRecords), which comes whole: the empty log begins with it.
+    // DeleteRecords put the leader's log start inside a batch. The batch arrives whole, so start the log at
+    // its base.
     if (
       event.errorCode === errorCode.OFFSET_OUT_OF_RANGE &&
       isEmpty &&
@@ -369,31 +396,32 @@ export class PartitionFollower {
       isInsideBatch
     )
       return this.#restartAt(event.firstOffset, true)
-    this.#refusedOffset = logEndOffset
-    return this.#failed(event.errorCode, event.nowMs)
+    this.#rejectedOffset = logEndOffset
+    return this.#onError(event.errorCode, event.nowMs)
   }
 
-  #leaderOffsets(event: Extract<FollowerEvent, { type: 'leader-offsets' }>): readonly FollowerEffect[] {
-    if (this.#phase.name !== 'asking' || event.leaderEpoch !== this.#leaderEpoch) return NOTHING
+  #onLeaderOffsets(event: Extract<FollowerEvent, { type: 'leader-offsets' }>): readonly FollowerEffect[] {
+    if (this.#phase.name !== 'listing-offsets' || event.leaderEpoch !== this.#leaderEpoch) return NO_EFFECTS
     const { logEndOffset, corruption } = this.#log
-    if (event.endOffset < (corruption?.offset ?? logEndOffset)) return this.#cutTo(event.endOffset)
-    // The leader has deleted what is damaged, but not what follows it: it stays until nobody may elect this replica.
-    if (corruption !== null) return this.#mendUnlessTrusted(corruption.offset, event.nowMs)
+    if (event.endOffset < (corruption?.offset ?? logEndOffset)) return this.#truncateTo(event.endOffset)
+    // The leader has deleted the corrupt range but not what follows it. Keep the log while this replica is
+    // electable.
+    if (corruption !== null) return this.#truncateUnlessElectable(corruption.offset, event.nowMs)
     if (event.startOffset > logEndOffset) return this.#restartAt(event.startOffset, false)
-    // It has it after all; not at once again, lest two that cannot agree keep each other busy.
+    // The offset is in range after all. Back off, so that a persistent disagreement cannot spin.
     return this.#backOff(errorCode.OFFSET_OUT_OF_RANGE, event.nowMs)
   }
 
-  #failed(code: number, nowMs: number): readonly FollowerEffect[] {
+  #onError(code: number, nowMs: number): readonly FollowerEffect[] {
     switch (code) {
       case errorCode.OFFSET_OUT_OF_RANGE:
-        if (this.#phase.name !== 'fetching' && this.#phase.name !== 'confessing')
+        if (this.#phase.name !== 'fetching' && this.#phase.name !== 'reporting-corruption')
           return this.#backOff(code, nowMs)
-        this.#phase = { name: 'asking' }
+        this.#phase = { name: 'listing-offsets' }
         return READY
       case errorCode.FENCED_LEADER_EPOCH:
         this.#phase = { name: 'fenced' }
-        return NOTHING
+        return NO_EFFECTS
       default:
         return this.#backOff(code, nowMs)
     }
@@ -406,45 +434,47 @@ export class PartitionFollower {
     return [{ type: 'back-off', untilMs: nowMs + waitMs, errorCode: code }]
   }
 
-  #damaged(): readonly FollowerEffect[] {
+  #onLogCorrupt(): readonly FollowerEffect[] {
     const { corruption } = this.#log
-    if (corruption === null) return NOTHING
+    if (corruption === null) return NO_EFFECTS
     switch (this.#phase.name) {
       case 'offline':
       case 'leaderless':
-      case 'cutting':
-      // The leader is told again when that is over, not as fast as it answers.
+      case 'truncating':
+      // The report is repeated after the back-off, not as fast as the leader responds.
       case 'backing-off':
-        return NOTHING
-      case 'confessing':
-        return corruption.offset < this.#phase.offset ? this.#begin() : NOTHING
+        return NO_EFFECTS
+      case 'reporting-corruption':
+        return corruption.offset < this.#phase.offset ? this.#resume() : NO_EFFECTS
       case 'fetching':
-      case 'asking':
+      case 'listing-offsets':
       case 'appending':
       case 'fenced':
-        return this.#begin()
+        return this.#resume()
     }
   }
 
-  #cutTo(offset: number): readonly FollowerEffect[] {
+  #truncateTo(offset: number): readonly FollowerEffect[] {
     const { highWatermark } = this.#log
-    this.#phase = { name: 'cutting', thenAppend: false }
-    const cut: FollowerEffect = { type: 'truncate-to', offset }
-    return offset < highWatermark ? [{ type: 'cut-below-high-watermark', offset, highWatermark }, cut] : [cut]
+    this.#phase = { name: 'truncating', thenAppend: false }
+    const truncation: FollowerEffect = { type: 'truncate-to', offset }
+    return offset < highWatermark
+      ? [{ type: 'truncation-below-high-watermark', offset, highWatermark }, truncation]
+      : [truncation]
   }
 
-  /** What goes was deleted by the leader too, or was never there: nothing to report. */
+  /** The leader has deleted the dropped records too, or never had them, so no loss is reported. */
   #restartAt(offset: number, thenAppend: boolean): readonly FollowerEffect[] {
-    this.#phase = { name: 'cutting', thenAppend }
+    this.#phase = { name: 'truncating', thenAppend }
     return [{ type: 'restart-at', offset, thenAppend }]
   }
 
-  #cutDone(): readonly FollowerEffect[] {
-    if (this.#phase.name !== 'cutting') return NOTHING
+  #onTruncated(): readonly FollowerEffect[] {
+    if (this.#phase.name !== 'truncating') return NO_EFFECTS
     if (this.#phase.thenAppend) {
       this.#phase = { name: 'appending' }
       return [{ type: 'append' }]
     }
-    return this.#begin()
+    return this.#resume()
   }
 }

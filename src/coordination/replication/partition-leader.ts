@@ -1,39 +1,38 @@
 /**
- * A partition's leader in one leader epoch: which replicas are in sync, how far the high watermark is, which acks=all are
- * done.
+ * The leader state machine of one partition in one leader epoch: the ISR, the high watermark and acks=all.
  *
- * A machine: events in, effects out, no clock and no disk. An ISR that shrinks counts only once the quorum has committed
- * it; one that grows counts the newcomer from the proposal on (KIP-497, trap 13). Acks are given by the high watermark
- * of the epoch in which they were asked, and fail when that epoch ends (trap 11). While too few replicas are in sync the
- * high watermark stands still (KIP-966). With one replica it is simply what that replica has persisted.
+ * An ISR shrink takes effect only when the controller has committed it. An expansion counts the new member
+ * from the proposal on (KIP-497). Acks complete only by the high watermark of their own epoch, and fail when
+ * that epoch ends. The high watermark does not advance while the ISR is below its minimum (KIP-966). With one
+ * replica it equals the persisted offset.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import {
+  applyFetch,
   type FollowerProgress,
-  fetched,
+  isLagging,
   isOutdated,
-  lags,
-  seenCaughtUp,
+  markCaughtUp,
   unknownFollower,
 } from './follower-progress.ts'
 import { insyncReplicasNeeded } from './insync-replicas.ts'
 
-/** A partition as the committed metadata has it. */
+/** A partition in the committed metadata. */
 export interface LeaderPartition {
   readonly leader: number
   readonly leaderEpoch: number
   readonly partitionEpoch: number
   readonly replicas: readonly number[]
-  /** Those of them that a move is bringing. */
+  /** The replicas that a reassignment is adding. */
   readonly addingReplicas?: readonly number[]
   readonly isr: readonly number[]
-  /** Who may be elected after the ISR: they have all that is committed. */
+  /** Replicas outside the ISR that have every committed record. */
   readonly eligibleLeaderReplicas?: readonly number[]
   /** 1 after an unclean election. */
   readonly leaderRecoveryState?: number
 }
 
-/** Whether that replica is trusted with all that is committed: it is in sync, or eligible (KIP-966). */
+/** Whether the replica is in the ISR or is an eligible leader replica (KIP-966). */
 export function mayBeElected(
   { isr, eligibleLeaderReplicas = [] }: LeaderPartition,
   replica: number,
@@ -51,43 +50,45 @@ export interface LeaderSettings {
 }
 
 export type LeaderEvent =
-  /** What this replica has up to `endOffset` may be counted (written, or durable under group commit). */
+  /** The local log is persisted below `endOffset`: durable under group commit, otherwise written. */
   | { readonly type: 'persisted'; readonly endOffset: number }
-  /** What could not be written is gone: this replica's log ends there again, perhaps before where this epoch began. */
-  | { readonly type: 'taken-back'; readonly endOffset: number }
+  /** A failed write rolled the log back to `endOffset`, possibly below the epoch's start offset. */
+  | { readonly type: 'rolled-back'; readonly endOffset: number }
   /** A follower fetched: it has persisted everything before `fetchOffset`, and its log ends at `logEndOffset`. */
   | {
       readonly type: 'follower-fetched'
       readonly replica: number
       readonly brokerEpoch: bigint
       readonly fetchOffset: number
-      /** At or past `fetchOffset`; the same where it is left out. */
+      /** At or past `fetchOffset`, which is the default. */
       readonly logEndOffset?: number
       readonly nowMs: number
-      /** This leader's own log is damaged: the follower may stand still for want of an answer. */
-      readonly isLogDamaged?: boolean
-      /** Which of its fetches this is; left out where it does not say. */
-      readonly order?: number
+      /** The leader's own log is corrupt, which may be why the follower makes no progress. */
+      readonly isLogCorrupt?: boolean
+      /** The follower's fetch sequence number, if it sent one. */
+      readonly sequence?: number
     }
-  /** A follower owes this node its next fetch, which would have come long ago if it lived; or it is heard again. */
+  /** The follower's next fetch is long overdue, or has arrived after all. */
   | { readonly type: 'follower-silent'; readonly replica: number; readonly isSilent: boolean }
-  /** The quorum has committed a change of the partition: leader, epoch or ISR. */
+  /** The controller committed a change of leader, epoch or ISR. */
   | {
       readonly type: 'partition-committed'
       readonly partition: LeaderPartition
-      /** As the same metadata has them: another ISR may be enough only by settings that are over. Left out: as before. */
+      /**
+       * The configs from the same image, if they are given. Outdated ones could make the new ISR look large
+       * enough.
+       */
       readonly settings?: LeaderSettings
       readonly nowMs: number
     }
-  /** The quorum refused the ISR that was proposed, and will not take it later. */
-  | { readonly type: 'isr-refused' }
-  /** Active brokers and their epochs: only these may come into the ISR. */
+  /** The controller definitively rejected the proposed ISR. */
+  | { readonly type: 'isr-rejected' }
+  /** The epochs of the active brokers. Only these may join the ISR. */
   | { readonly type: 'brokers-changed'; readonly epochs: ReadonlyMap<number, bigint> }
   | { readonly type: 'settings-changed'; readonly settings: LeaderSettings }
-  /** Time passes; some part of the lag time apart. */
+  /** Sent several times per lag time. */
   | { readonly type: 'tick'; readonly nowMs: number }
 
-/** A member of a proposed ISR, by the life of its broker. */
 export interface IsrMember {
   readonly brokerId: number
   readonly brokerEpoch: bigint
@@ -96,26 +97,24 @@ export interface IsrMember {
 export type IsrChangeReason = 'caught-up' | 'lagging' | 'silent' | 'lost-records'
 
 export type LeaderEffect =
-  /** The high watermark is here now: consumers may read up to it. */
   | { readonly type: 'advance-high-watermark'; readonly offset: number }
-  /** Every acks=all that ends at or before `offset` is done: well, or with an ISR that has become too small (20). */
+  /** Complete every acks=all at or below `offset`, with 0 or NOT_ENOUGH_REPLICAS_AFTER_APPEND. */
   | { readonly type: 'complete-acks'; readonly offset: number; readonly errorCode: number }
-  /** The epoch is over: every ack that waits is refused. */
+  /** The epoch has ended. Fail every pending ack. */
   | { readonly type: 'fail-acks'; readonly errorCode: number }
-  /** Ask the quorum for this ISR; the outcome comes as an event. */
+  /** Send this ISR to the controller. The outcome arrives as an event. */
   | {
       readonly type: 'propose-isr'
       readonly leaderEpoch: number
       readonly partitionEpoch: number
       readonly isr: readonly IsrMember[]
-      /** Followers whose logs end before what is committed: nobody may elect them. */
+      /** Followers that lack committed records and must not be elected. */
       readonly lost: readonly number[]
       readonly reason: IsrChangeReason
     }
 
-const NOTHING: readonly LeaderEffect[] = []
+const NO_EFFECTS: readonly LeaderEffect[] = []
 
-/** The leader's part of one partition, from the moment at which this node leads it until the epoch ends. */
 export class PartitionLeader {
   readonly #nodeId: number
   #partition: LeaderPartition
@@ -123,39 +122,39 @@ export class PartitionLeader {
   #endOffset: number
   #highWatermark: number
   #epochStartOffset: number
-  #isOver = false
+  #hasEnded = false
   #followers = new Map<number, FollowerProgress>()
   #proposed: ReadonlySet<number> | null = null
-  /** The last proposal was refused: nobody comes in by a fetch until time has passed or the metadata moved. */
-  #wasRefused = false
+  /** The last proposal was rejected. Expansions wait for the next tick or metadata change. */
+  #wasRejected = false
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
   readonly #silent = new Set<number>()
 
-  constructor(facts: {
+  constructor(options: {
     readonly nodeId: number
     readonly partition: LeaderPartition
     readonly settings: LeaderSettings
     readonly brokerEpochs: ReadonlyMap<number, bigint>
-    /** What this replica has persisted. */
+    /** The persisted offset of the local log. */
     readonly endOffset: number
     /**
-     * Where the log ends as this epoch begins, persisted or not: all that was ever committed lies below, so a newcomer
-     * must have reached it.
+     * The log end offset, persisted or not, at the start of the epoch. Every record committed earlier lies
+     * below it, so a follower must reach it to join the ISR.
      */
     readonly epochStartOffset: number
-    /** From the checkpoint: a hint that is never taken back (trap 10). */
+    /** From the checkpoint. It is a lower bound of what is committed. */
     readonly highWatermark: number
     readonly nowMs: number
   }) {
-    this.#nodeId = facts.nodeId
-    this.#partition = facts.partition
-    this.#settings = facts.settings
-    this.#brokerEpochs = facts.brokerEpochs
-    this.#endOffset = facts.endOffset
-    this.#highWatermark = facts.highWatermark
-    this.#epochStartOffset = facts.epochStartOffset
-    for (const replica of facts.partition.replicas) {
-      if (replica !== this.#nodeId) this.#followers.set(replica, unknownFollower(facts.nowMs))
+    this.#nodeId = options.nodeId
+    this.#partition = options.partition
+    this.#settings = options.settings
+    this.#brokerEpochs = options.brokerEpochs
+    this.#endOffset = options.endOffset
+    this.#highWatermark = options.highWatermark
+    this.#epochStartOffset = options.epochStartOffset
+    for (const replica of options.partition.replicas) {
+      if (replica !== this.#nodeId) this.#followers.set(replica, unknownFollower(options.nowMs))
     }
   }
 
@@ -163,119 +162,123 @@ export class PartitionLeader {
     return this.#highWatermark
   }
 
-  /** In-sync replicas that the quorum has committed. */
+  /** The committed ISR. */
   get isr(): readonly number[] {
     return this.#partition.isr
   }
 
   get leads(): boolean {
-    return !this.#isOver
+    return !this.#hasEnded
   }
 
   get epochStartOffset(): number {
     return this.#epochStartOffset
   }
 
-  /** Fewer replicas are in sync than there are. */
   get isUnderReplicated(): boolean {
     return this.#partition.isr.length < this.#partition.replicas.length
   }
 
-  /** In-sync replicas beyond those that acks=all needs; negative when it is refused. */
+  /** The ISR size minus its minimum. acks=all is rejected while this is negative. */
   get spareReplicas(): number {
     return (
       this.#partition.isr.length - insyncReplicasNeeded(this.#partition, this.#settings.insyncReplicasMin)
     )
   }
 
-  /** What is known of a follower; undefined when it is no replica. */
+  /** Undefined if the broker is not a follower. */
   progressOf(replica: number): FollowerProgress | undefined {
     return this.#followers.get(replica)
   }
 
   /**
-   * Its log ends at `logEndOffset`, before what is committed, and yet it may be elected, or may be as soon as what is proposed
-   * is committed: it must not build on that, nor drop anything, before the quorum has decided.
+   * Whether the replica lacks committed records but is electable, or will be once the pending proposal
+   * commits. It must neither append nor truncate until the controller has decided.
    */
   isTrustedWrongly(replica: number, logEndOffset: number): boolean {
-    if (this.#isOver || logEndOffset >= this.#lostBelow(replica)) return false
-    return this.#isWaitedFor(replica) || mayBeElected(this.#partition, replica)
+    if (this.#hasEnded || logEndOffset >= this.#requiredEndOffset(replica)) return false
+    return this.#isInMaximalIsr(replica) || mayBeElected(this.#partition, replica)
   }
 
   /**
-   * A log that ends before has lost what may be committed. What earlier leaders had committed is known only when the high
-   * watermark has come to where this epoch began: until then also what a follower had of that, and has no more, counts.
+   * A follower whose log ends below this offset has lost records that may be committed. What earlier leaders
+   * committed is unknown until the high watermark reaches the epoch's start, so records from those epochs
+   * that the follower once had count too.
    */
-  #lostBelow(replica: number): number {
+  #requiredEndOffset(replica: number): number {
     const reachedOffset = this.#followers.get(replica)?.reachedOffset ?? 0
     return Math.max(this.#highWatermark, Math.min(reachedOffset, this.#epochStartOffset))
   }
 
-  /** 0, or 19 when an acks=all append must be refused before it is made. */
-  get appendRefusal(): number {
-    return this.#hasEnough() ? 0 : errorCode.NOT_ENOUGH_REPLICAS
+  /** NOT_ENOUGH_REPLICAS if an acks=all append must be rejected, otherwise 0. */
+  get appendError(): number {
+    return this.#hasMinIsr() ? 0 : errorCode.NOT_ENOUGH_REPLICAS
   }
 
   receive(event: LeaderEvent): readonly LeaderEffect[] {
     switch (event.type) {
       case 'persisted':
-        if (event.endOffset <= this.#endOffset) return NOTHING
+        if (event.endOffset <= this.#endOffset) return NO_EFFECTS
         this.#endOffset = event.endOffset
-        return this.#advance()
-      case 'taken-back':
-        this.#takenBack(event.endOffset)
-        return NOTHING
+        return this.#maybeAdvanceHighWatermark()
+      case 'rolled-back':
+        this.#onRolledBack(event.endOffset)
+        return NO_EFFECTS
       case 'follower-fetched':
-        return this.#followerFetched(event)
+        return this.#onFollowerFetched(event)
       case 'follower-silent':
         if (event.isSilent) this.#silent.add(event.replica)
         else this.#silent.delete(event.replica)
-        return this.#advance()
+        return this.#maybeAdvanceHighWatermark()
       case 'partition-committed':
-        return this.#committed(event)
-      case 'isr-refused':
+        return this.#onPartitionCommitted(event)
+      case 'isr-rejected':
         this.#proposed = null
-        this.#wasRefused = true
-        return this.#advance()
+        this.#wasRejected = true
+        return this.#maybeAdvanceHighWatermark()
       case 'brokers-changed':
         this.#brokerEpochs = event.epochs
-        this.#wasRefused = false
-        return this.#expand()
+        this.#wasRejected = false
+        return this.#maybeExpandIsr()
       case 'settings-changed':
         this.#settings = event.settings
-        return this.#advance()
+        return this.#maybeAdvanceHighWatermark()
       case 'tick':
         return this.#tick(event.nowMs)
     }
   }
 
-  /** What was never on its disk was not committed with its help: nobody has to reach what nobody can copy any more. */
-  #takenBack(endOffset: number): void {
+  /**
+   * The leader never persisted the rolled-back records and no follower can fetch them, so none has to reach
+   * them.
+   */
+  #onRolledBack(endOffset: number): void {
     this.#epochStartOffset = Math.min(this.#epochStartOffset, endOffset)
     this.#highWatermark = Math.min(this.#highWatermark, endOffset)
     this.#endOffset = Math.min(this.#endOffset, endOffset)
   }
 
-  #hasEnough(): boolean {
+  #hasMinIsr(): boolean {
     return this.spareReplicas >= 0
   }
 
-  /** Everybody whom the high watermark waits for: in the ISR, or on the way into it. */
-  #isWaitedFor(replica: number): boolean {
+  /** The high watermark waits for the committed ISR and for proposed members (KIP-497). */
+  #isInMaximalIsr(replica: number): boolean {
     return this.#partition.isr.includes(replica) || this.#proposed?.has(replica) === true
   }
 
-  #advance(): readonly LeaderEffect[] {
-    if (this.#isOver) return NOTHING
+  #maybeAdvanceHighWatermark(): readonly LeaderEffect[] {
+    if (this.#hasEnded) return NO_EFFECTS
     let lowest = this.#endOffset
     for (const [replica, { endOffset }] of this.#followers) {
-      if (!this.#isWaitedFor(replica)) continue
-      if (endOffset === null) return this.#goOnWithoutSilent()
+      if (!this.#isInMaximalIsr(replica)) continue
+      if (endOffset === null) return this.#maybeRemoveSilent()
       lowest = Math.min(lowest, endOffset)
     }
-    if (lowest <= this.#highWatermark) return this.#goOnWithoutSilent()
-    if (!this.#hasEnough()) {
-      // Readers must not see what the eligible leader replicas may lack (KIP-966); who waits is told that it is unsafe.
+    if (lowest <= this.#highWatermark) return this.#maybeRemoveSilent()
+    if (!this.#hasMinIsr()) {
+      // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
+      // error.
       return [
         { type: 'complete-acks', offset: lowest, errorCode: errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND },
       ]
@@ -284,51 +287,53 @@ export class PartitionLeader {
     return [
       { type: 'advance-high-watermark', offset: lowest },
       { type: 'complete-acks', offset: lowest, errorCode: 0 },
-      ...this.#goOnWithoutSilent(),
+      ...this.#maybeRemoveSilent(),
     ]
   }
 
   /**
-   * What is written waits for nobody who is silent, if the others are enough for acks=all and a majority of the replicas: with
-   * `min.insync.replicas=1` it would else come to lie on one disk alone for a moment's silence.
+   * Removes silent followers early, if the rest satisfy the minimum ISR and are a majority of the replicas.
+   * Without the majority, a short silence under `min.insync.replicas=1` would leave records on a single disk.
    */
-  #goOnWithoutSilent(): readonly LeaderEffect[] {
-    if (this.#silent.size === 0 || this.#proposed !== null || this.#wasRefused) return NOTHING
+  #maybeRemoveSilent(): readonly LeaderEffect[] {
+    if (this.#silent.size === 0 || this.#proposed !== null || this.#wasRejected) return NO_EFFECTS
     const { isr, replicas, addingReplicas = [] } = this.#partition
-    const kept = isr.filter((replica) => !this.#silent.has(replica) || !this.#lacksSomething(replica))
+    const kept = isr.filter((replica) => !this.#silent.has(replica) || !this.#isBehind(replica))
     const majority = Math.floor((replicas.length - addingReplicas.length) / 2) + 1
     const needed = insyncReplicasNeeded(this.#partition, this.#settings.insyncReplicasMin)
-    if (kept.length === isr.length || kept.length < Math.max(majority, needed)) return NOTHING
+    if (kept.length === isr.length || kept.length < Math.max(majority, needed)) return NO_EFFECTS
     return this.#propose(kept, 'silent')
   }
 
-  #lacksSomething(replica: number): boolean {
+  #isBehind(replica: number): boolean {
     return (this.#followers.get(replica)?.endOffset ?? 0) < this.#endOffset
   }
 
-  #followerFetched(event: Extract<LeaderEvent, { type: 'follower-fetched' }>): readonly LeaderEffect[] {
+  #onFollowerFetched(event: Extract<LeaderEvent, { type: 'follower-fetched' }>): readonly LeaderEffect[] {
     const before = this.#followers.get(event.replica)
-    if (before === undefined || this.#isOver) return NOTHING
-    // An earlier life of that broker speaks, late: what it had may be lost (KIP-903, trap 12).
-    if (event.brokerEpoch < before.brokerEpoch || isOutdated(before, event)) return NOTHING
-    this.#followers.set(event.replica, fetched(before, event, this.#endOffset))
+    if (before === undefined || this.#hasEnded) return NO_EFFECTS
+    // Ignore a delayed fetch from an earlier incarnation, whose data may be lost (KIP-903).
+    if (event.brokerEpoch < before.brokerEpoch || isOutdated(before, event)) return NO_EFFECTS
+    this.#followers.set(event.replica, applyFetch(before, event, this.#endOffset))
     this.#silent.delete(event.replica)
-    const mayGetOn = event.isLogDamaged !== true
-    const standsStill = mayGetOn && before.endOffset !== null && event.fetchOffset <= before.endOffset
-    const lost = this.#dropWhoLost(event.replica, event.logEndOffset ?? event.fetchOffset, standsStill)
-    return [...lost, ...this.#expand(event.replica), ...this.#advance()]
+    const canProgress = event.isLogCorrupt !== true
+    const isStalled = canProgress && before.endOffset !== null && event.fetchOffset <= before.endOffset
+    const lost = this.#maybeRemoveForLoss(event.replica, event.logEndOffset ?? event.fetchOffset, isStalled)
+    return [...lost, ...this.#maybeExpandIsr(event.replica), ...this.#maybeAdvanceHighWatermark()]
   }
 
   /**
-   * Who is in sync, or eligible, has all that is committed; one whose log ends before that has lost it, and must not be elected.
-   * With too few in sync nobody knows how much is committed: an eligible one that does not get to where this epoch began may
-   * have lost it too, and waits to be told so.
+   * Removes an electable follower that has lost committed records. While the ISR is below its minimum, the
+   * committed offset is unknown. An eligible replica that stalls below the epoch's start may then have lost
+   * records too, and waits for this removal.
    */
-  #dropWhoLost(replica: number, logEndOffset: number, standsStill: boolean): readonly LeaderEffect[] {
-    if (this.#proposed !== null || !mayBeElected(this.#partition, replica)) return NOTHING
-    const isUnsure = standsStill && !this.#hasEnough() && !this.#partition.isr.includes(replica)
-    const wanted = isUnsure ? Math.max(this.#highWatermark, this.#epochStartOffset) : this.#lostBelow(replica)
-    if (logEndOffset >= wanted) return NOTHING
+  #maybeRemoveForLoss(replica: number, logEndOffset: number, isStalled: boolean): readonly LeaderEffect[] {
+    if (this.#proposed !== null || !mayBeElected(this.#partition, replica)) return NO_EFFECTS
+    const isUnsure = isStalled && !this.#hasMinIsr() && !this.#partition.isr.includes(replica)
+    const requiredOffset = isUnsure
+      ? Math.max(this.#highWatermark, this.#epochStartOffset)
+      : this.#requiredEndOffset(replica)
+    if (logEndOffset >= requiredOffset) return NO_EFFECTS
     return this.#propose(
       this.#partition.isr.filter((member) => member !== replica),
       'lost-records',
@@ -337,46 +342,46 @@ export class PartitionLeader {
   }
 
   /**
-   * Followers that have all that is committed, and all from before this epoch, may come in: the one that fetches now, and
-   * those that have everything and therefore may not say more for long.
+   * Adds followers that have reached both the high watermark and the epoch's start. The candidates are the
+   * follower that is fetching now and those at the log end, whose next fetch may be far off.
    */
-  #expand(fetching: number | null = null): readonly LeaderEffect[] {
-    if (this.#proposed !== null || this.#wasRefused || this.#isOver || !this.isUnderReplicated) return NOTHING
-    const newcomers: number[] = []
+  #maybeExpandIsr(fetching: number | null = null): readonly LeaderEffect[] {
+    if (this.#proposed !== null || this.#wasRejected || this.#hasEnded || !this.isUnderReplicated)
+      return NO_EFFECTS
+    const joining: number[] = []
     for (const [replica, follower] of this.#followers) {
       const hasAll = follower.endOffset !== null && follower.endOffset >= this.#endOffset
-      if ((hasAll || replica === fetching) && this.#mayComeIn(replica, follower)) newcomers.push(replica)
+      if ((hasAll || replica === fetching) && this.#mayJoinIsr(replica, follower)) joining.push(replica)
     }
-    return newcomers.length === 0
-      ? NOTHING
-      : this.#propose([...this.#partition.isr, ...newcomers], 'caught-up')
+    return joining.length === 0
+      ? NO_EFFECTS
+      : this.#propose([...this.#partition.isr, ...joining], 'caught-up')
   }
 
-  #mayComeIn(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
+  #mayJoinIsr(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
     if (endOffset === null || this.#partition.isr.includes(replica)) return false
     if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false
-    // The life that fetched must be the one that stands in the metadata (KIP-903, trap 12).
+    // The fetch must come from the broker's current incarnation (KIP-903).
     return this.#brokerEpochs.get(replica) === brokerEpoch
   }
 
-  /** Who has everything need not fetch again to be in sync. */
   #tick(nowMs: number): readonly LeaderEffect[] {
-    if (this.#isOver) return NOTHING
-    this.#wasRefused = false
+    if (this.#hasEnded) return NO_EFFECTS
+    this.#wasRejected = false
     for (const [replica, follower] of this.#followers)
       if (follower.endOffset !== null && follower.endOffset >= this.#endOffset)
-        this.#followers.set(replica, seenCaughtUp(follower, nowMs))
-    const shrunk = [...this.#shrink(nowMs), ...this.#goOnWithoutSilent()]
-    return shrunk.length > 0 ? shrunk : this.#expand()
+        this.#followers.set(replica, markCaughtUp(follower, nowMs))
+    const shrunk = [...this.#maybeShrinkIsr(nowMs), ...this.#maybeRemoveSilent()]
+    return shrunk.length > 0 ? shrunk : this.#maybeExpandIsr()
   }
 
-  #shrink(nowMs: number): readonly LeaderEffect[] {
-    if (this.#proposed !== null) return NOTHING
+  #maybeShrinkIsr(nowMs: number): readonly LeaderEffect[] {
+    if (this.#proposed !== null) return NO_EFFECTS
     const kept = this.#partition.isr.filter((replica) => {
       const follower = this.#followers.get(replica)
-      return follower === undefined || !lags(follower, this.#endOffset, nowMs, this.#settings.lagMsMax)
+      return follower === undefined || !isLagging(follower, this.#endOffset, nowMs, this.#settings.lagMsMax)
     })
-    return kept.length === this.#partition.isr.length ? NOTHING : this.#propose(kept, 'lagging')
+    return kept.length === this.#partition.isr.length ? NO_EFFECTS : this.#propose(kept, 'lagging')
   }
 
   #propose(
@@ -393,20 +398,19 @@ export class PartitionLeader {
     return [{ type: 'propose-isr', leaderEpoch, partitionEpoch, isr: members, lost, reason }]
   }
 
-  #committed({
+  #onPartitionCommitted({
     partition,
     settings = this.#settings,
     nowMs,
   }: Extract<LeaderEvent, { type: 'partition-committed' }>): readonly LeaderEffect[] {
-    // News that are older than what is known say nothing.
-    if (this.#isOver || partition.partitionEpoch <= this.#partition.partitionEpoch) return NOTHING
+    if (this.#hasEnded || partition.partitionEpoch <= this.#partition.partitionEpoch) return NO_EFFECTS
     const isNewEpoch = partition.leaderEpoch !== this.#partition.leaderEpoch
     this.#partition = partition
     this.#settings = settings
     this.#proposed = null
-    this.#wasRefused = false
+    this.#wasRejected = false
     if (isNewEpoch) {
-      this.#isOver = true
+      this.#hasEnded = true
       return [{ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }]
     }
     for (const replica of partition.replicas) {
@@ -417,6 +421,6 @@ export class PartitionLeader {
     for (const replica of this.#followers.keys()) {
       if (!partition.replicas.includes(replica)) this.#followers.delete(replica)
     }
-    return [...this.#advance(), ...this.#expand()]
+    return [...this.#maybeAdvanceHighWatermark(), ...this.#maybeExpandIsr()]
   }
 }

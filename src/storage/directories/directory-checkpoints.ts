@@ -1,8 +1,9 @@
 /**
- * The checkpoint files of one log directory: recovery points, high watermarks, log starts, cleaner points.
+ * The checkpoint files of one log directory: recovery points, high watermarks, log start offsets and cleaner
+ * offsets.
  *
- * Each is replaced as a whole, writers are serialised per file (trap 5). A file that cannot be read tells
- * nothing: its lines are unknown, not zero.
+ * Each file is replaced atomically, by one writer at a time. The offsets in an unreadable file are unknown,
+ * not zero.
  */
 import type { Disk, DiskError } from '../../runtime/disk.ts'
 import { joinPath } from '../../runtime/disk.ts'
@@ -19,7 +20,7 @@ const FILES = {
 
 export type CheckpointKind = keyof typeof FILES
 
-/** What the files say; a kind is null when its file is missing or void. */
+/** A kind is null if its file is missing or invalid. */
 export type CheckpointedOffsets = Readonly<Record<CheckpointKind, ReadonlyMap<string, number> | null>>
 
 export class DirectoryCheckpoints {
@@ -55,13 +56,13 @@ export class DirectoryCheckpoints {
     return new Map(entries.map((entry) => [partitionDirName(entry.topic, entry.partition), entry.offset]))
   }
 
-  /** Writes a file without a line, if there is none. Throws `DiskError`. */
+  /** Creates an empty checkpoint unless the file exists. Throws `DiskError`. */
   createEmpty(kind: CheckpointKind): void {
     const { path } = this.#files[kind]
     if (this.#disk.status(path) === null) replaceFileSync(this.#disk, path, encodePartitionOffsets([]))
   }
 
-  /** Replaces one file with what `entries` gives when its turn comes. */
+  /** Replaces one file. Calls `entries` when the write starts. */
   write(
     kind: CheckpointKind,
     entries: () => PartitionOffset[],

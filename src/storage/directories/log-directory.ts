@@ -1,8 +1,8 @@
 /**
- * One entry of `log.dirs`: its lock, its identity, its partition folders, its checkpoints, and its fate.
+ * One log directory: its lock, `meta.properties`, logs, checkpoints and failure state.
  *
- * A directory that fails takes its partitions offline, not the broker (trap 7). The clean-shutdown marker is
- * removed before anything is opened and written after everything is closed (trap 6).
+ * A failure takes the directory's partitions offline, not the broker. The clean-shutdown marker is removed
+ * before any log is opened, and written only after every log is closed.
  */
 import { type DirectoryLock, type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -51,12 +51,12 @@ export class LogDirectory {
   #failure: DiskError | null = null
   #isDirty = false
   #isCheckpointing = false
-  /** Live logs, by folder name. Future replicas have no place in checkpoint files but the log starts'. */
+  /** Current logs, by directory name. */
   readonly logs = new Map<string, Log>()
-  /** Copies under way from another directory, by the folder name they will have. */
+  /** Future logs, by their final directory name. Only their start offsets are checkpointed. */
   readonly futureLogs = new Map<string, Log>()
-  readonly staleLines = new StaleCheckpoints()
-  /** Offsets up to which compaction has cleaned, by folder name. */
+  readonly staleEntries = new StaleCheckpoints()
+  /** The offsets up to which compaction has cleaned, by directory name. */
   readonly cleanerOffsets = new Map<string, number>()
 
   constructor(
@@ -84,18 +84,18 @@ export class LogDirectory {
       directoryPath: path,
       directoryFailed: (error) => this.fail(error),
       lowerRecoveryPoint: (topic, partition, recoveryPoint, done) =>
-        this.#lower('recoveryPoint', () =>
+        this.#writeWithRetry('recoveryPoint', () =>
           this.environment.lowerCleanedOffset(topic, partition, recoveryPoint, done),
         ),
       lowerCleanedOffset: (topic, partition, offset, done) => {
         const name = partitionDirName(topic, partition)
         const wasCleaned = (this.cleanerOffsets.get(name) ?? 0) > offset
         if (wasCleaned) this.cleanerOffsets.set(name, offset)
-        // What is lost of the records that follow the cut must not look like a gap that compaction made.
-        if (wasCleaned) this.#lower('cleaner', done)
+        // Records lost after the truncation point must not look like a gap from compaction.
+        if (wasCleaned) this.#writeWithRetry('cleaner', done)
         else done()
       },
-      saveLogStarts: (done) => this.#lower('logStart', done),
+      saveLogStarts: (done) => this.#writeWithRetry('logStart', done),
       onTruncated: (topic, partition, offset) => {
         const name = partitionDirName(topic, partition)
         const cleaned = this.cleanerOffsets.get(name)
@@ -108,7 +108,7 @@ export class LogDirectory {
     }
   }
 
-  /** null before the directory is formatted. */
+  /** Null until the directory is formatted. */
   get properties(): MetaProperties | null {
     return this.#properties
   }
@@ -118,16 +118,19 @@ export class LogDirectory {
   get isOffline(): boolean {
     return this.#failure !== null
   }
-  /** The last stop was clean: nothing has to be checked. */
+  /** The last shutdown was clean, so the logs need no recovery. */
   get wasClean(): boolean {
     return this.#wasClean
   }
-  /** Epoch of the broker that stopped cleanly; -1 otherwise. */
+  /** The broker epoch of the clean shutdown, or -1. */
   get brokerEpochAtStop(): number {
     return this.#brokerEpochAtStop
   }
 
-  /** Creates the folder if need be, takes the lock, reads identity and marker. Returns false when another process holds it; throws `DiskError`. */
+  /**
+   * Creates and locks the directory, and reads `meta.properties`. Returns false if another process holds the
+   * lock. Throws `DiskError`.
+   */
   open(): boolean {
     const { disk } = this.#world
     disk.makeDirectory(this.path)
@@ -139,15 +142,16 @@ export class LogDirectory {
   }
 
   /**
-   * Makes the names of the directory and of those it lies in survive a power cut (trap 4), whoever made them: a process
-   * that died right after that is as good as this one. Throws `DiskError`.
+   * Syncs every ancestor, so that the path survives a power failure. An earlier process may have created them
+   * and died before its own sync. Throws `DiskError`.
    */
   #syncPath(): void {
     for (let path = parentOf(this.path); ; path = parentOf(path)) {
       try {
         this.#world.disk.syncDirectorySync(path)
       } catch (error) {
-        // One that we may not open we cannot have made, nor in one that knows no such call.
+        // This process cannot have created entries in an ancestor that it may not open or that does not
+        // support sync.
         if (toDiskError(error).code === 'EIO') throw error
         return
       }
@@ -155,10 +159,10 @@ export class LogDirectory {
     }
   }
 
-  /** Gives a new directory its identity. Throws `DiskError`. */
+  /** Throws `DiskError`. */
   format(properties: MetaProperties): void {
     this.#syncPath()
-    // From now on a missing recovery-point file is a lost one, and no excuse for a torn log.
+    // From now on a missing recovery point file counts as lost, and does not excuse a torn log.
     this.#checkpoints.createEmpty('recoveryPoint')
     this.updateProperties(properties)
   }
@@ -178,27 +182,29 @@ export class LogDirectory {
     this.#properties = properties
   }
 
-  /** Reads the checkpoints, then makes sure that a crash from here on is seen as one. Throws `DiskError`. */
-  begin(): void {
+  /** Reads the checkpoints and durably removes the clean-shutdown marker. Throws `DiskError`. */
+  beginLoading(): void {
     const { disk } = this.#world
     const markerPath = joinPath(this.path, CLEAN_SHUTDOWN_FILE)
     const marker = readSmallFile(disk, markerPath)
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
-    // A cut lowers the recovery point before all else: the cleaner's may be from before it.
+    // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
     for (const [name, offset] of this.#offsets.cleaner ?? [])
       this.cleanerOffsets.set(name, Math.min(offset, this.#offsets.recoveryPoint?.get(name) ?? 0))
     this.#syncHadFailed = disk.status(this.#syncFailedPath) !== null
     if (marker !== null) disk.remove(markerPath)
-    // Also for the folders that a process had made when it was killed: nobody takes them for new any more.
+    // This also syncs partition directories that a killed process created, which would otherwise never be
+    // synced.
     disk.syncDirectorySync(this.path)
   }
 
-  /** What the checkpoints say of a folder. */
-  factsOf(name: string): LogCheckpoints {
+  /** The checkpointed offsets of a partition directory. */
+  checkpointsOf(name: string): LogCheckpoints {
     const offsets = this.#offsets
-    // A whole file without the line: the log is younger than the last checkpoint, nothing of it is proven.
+    // A valid file without an entry means that the log is newer than the checkpoint, so none of it is known
+    // to be synced.
     const recoveryPoints = offsets?.recoveryPoint ?? null
     return {
       wasClean: this.#wasClean,
@@ -214,15 +220,16 @@ export class LogDirectory {
     return joinPath(this.path, SYNC_FAILED_FILE)
   }
 
-  /** All logs are open: what the last run left is of no use any more. Throws `DiskError`. */
-  loaded(): void {
-    // A power cut may have taken what a log start had passed: what comes in its place is not deleted.
+  /** Discards the previous run's state once all logs are open. Throws `DiskError`. */
+  finishLoading(): void {
+    // A power failure may have left a log ending below its checkpointed start. New records there must not
+    // count as deleted.
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>
       (this.logs.get(name)?.logStartOffset ?? offset) < offset
-    if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#lower('logStart', () => {})
-    // Their logs went after the files were written last, and before the process ended.
-    for (const lines of Object.values(this.#offsets ?? {}))
-      for (const name of lines?.keys() ?? []) if (!this.logs.has(name)) this.staleLines.onLogRemoved(name)
+    if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#writeWithRetry('logStart', () => {})
+    // These logs were removed after the last checkpoint.
+    for (const entries of Object.values(this.#offsets ?? {}))
+      for (const name of entries?.keys() ?? []) if (!this.logs.has(name)) this.staleEntries.onLogRemoved(name)
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
@@ -235,13 +242,13 @@ export class LogDirectory {
     if (failure !== null) this.fail(failure)
   }
 
-  /** The disk failed for good: every log of the directory goes offline. */
+  /** Takes the directory and all its logs offline permanently. */
   fail(error: DiskError): void {
     if (this.#failure !== null) return
     this.#failure = error
-    // Before all that follows, as the process may die at any moment.
+    // Do this first, because the process may die at any moment.
     this.#markFailedSync()
-    this.#world.log.error('log directory failed', {
+    this.#world.log.error(`Log directory ${this.path} failed; its partitions are offline`, {
       directory: this.path,
       code: error.code,
       reason: error.message,
@@ -250,16 +257,19 @@ export class LogDirectory {
     this.#onFailure(this, error)
   }
 
-  /** Whatever failed may have been a sync. A disk that takes no mark will hardly take the next start either. */
+  /**
+   * The failed operation may have been a sync. If the marker cannot be written, the next startup will likely
+   * fail too.
+   */
   #markFailedSync(): void {
     if (this.#lock === null) return
     try {
-      const mark = new PooledFile(this.environment.files, this.#syncFailedPath)
-      mark.useOrCreate()
-      mark.close()
+      const marker = new PooledFile(this.environment.files, this.#syncFailedPath)
+      marker.useOrCreate()
+      marker.close()
     } catch (error) {
       const { code } = toDiskError(error)
-      this.#world.log.warn('no mark of the failure', { directory: this.path, code })
+      this.#world.log.warn('Cannot create the failed-sync marker', { directory: this.path, code })
     }
   }
 
@@ -279,15 +289,16 @@ export class LogDirectory {
       case 'highWatermark':
         return this.#entries((log) => log.highWatermark)
       case 'logStart':
-        // Kafka's rule: only starts that the first segment's name does not tell; it does when the others are gone for good. What is
-        // not written may yet be taken back.
+        // As in Kafka, omit a start offset that the first segment's name implies, but only once the deletion
+        // of earlier segments is durable. Cap it at the written offset, because unwritten records may still
+        // roll back.
         return this.#entries(
           ({ logStartOffset, writtenOffset, state, syncer }) => {
             const startOffset = Math.min(logStartOffset, writtenOffset)
-            const isTold = startOffset <= state.segments.first.baseOffset && !syncer.hasUnsyncedNames
-            return isTold || startOffset === 0 ? null : startOffset
+            const isImplied = startOffset <= state.segments.first.baseOffset && !syncer.hasUnsyncedNames
+            return isImplied || startOffset === 0 ? null : startOffset
           },
-          // A copy will have the name before the next checkpoint.
+          // A future log may be promoted before the next checkpoint.
           [...new Map([...this.futureLogs, ...this.logs]).values()],
         )
       case 'cleaner':
@@ -297,9 +308,12 @@ export class LogDirectory {
     }
   }
 
-  /** Again and again while there is no room, for a cut, or what is appended behind it, must not go before. */
-  #lower(kind: CheckpointKind, done: () => void): void {
-    // Without the lock the file may be another process's: the log, which is closed, cuts nothing.
+  /**
+   * Retries while the disk is full, because the truncation and later appends must not overtake this
+   * checkpoint.
+   */
+  #writeWithRetry(kind: CheckpointKind, done: () => void): void {
+    // Without the lock, another process may own the file. The log is closed, so it will not truncate.
     if (this.isOffline || this.#lock === null) {
       done()
       return
@@ -314,13 +328,12 @@ export class LogDirectory {
           done()
         } else
           this.#world.clock.schedule(limits.checkpointRetryMs, () => {
-            if (this.#lock !== null) this.#lower(kind, done)
+            if (this.#lock !== null) this.#writeWithRetry(kind, done)
           })
       },
     )
   }
 
-  /** `done` tells whether it is on the disk. */
   #write(kind: CheckpointKind, done: (isWritten: boolean) => void): void {
     if (this.isOffline) {
       done(false)
@@ -336,7 +349,10 @@ export class LogDirectory {
     )
   }
 
-  /** Saves what changed since the last time; one at a time. `done` tells whether all that it wrote is on the disk. */
+  /**
+   * Writes the checkpoint files if anything changed, one checkpoint at a time. `done` reports whether all
+   * writes succeeded.
+   */
   checkpoint(done: (isComplete: boolean) => void = () => {}): void {
     if (this.isOffline || this.#isCheckpointing || !this.#isDirty) {
       done(!this.isOffline)
@@ -344,22 +360,22 @@ export class LogDirectory {
     }
     this.#isDirty = false
     this.#isCheckpointing = true
-    this.staleLines.onWriteStarted()
+    this.staleEntries.onWriteStarted()
     const newLogs = [...this.logs.values()].filter(({ state }) => state.hasNewMarker)
     let isComplete = true
     const written = (next: () => void) => (isWritten: boolean) => {
       isComplete &&= isWritten
       next()
     }
-    // The log starts go first: epochs, which the logs save next, are cut to them. Then one file after another:
-    // the lines of ten thousand logs are work for a turn of their own.
+    // Log start offsets go first, because the logs then trim their epoch checkpoints to them. The other files
+    // follow one by one: encoding ten thousand entries needs an event loop turn of its own.
     const end = (): void => {
-      this.staleLines.onWriteEnded(isComplete)
+      this.staleEntries.onWriteEnded(isComplete)
       this.#isDirty ||= !isComplete
       forEachLimited(
         isComplete ? newLogs : [],
         limits.concurrentLogOperationsMax,
-        (log, next) => this.#unmark(log, next),
+        (log, next) => this.#removeNewLogMarker(log, next),
         () => {
           this.#isCheckpointing = false
           done(isComplete)
@@ -370,17 +386,17 @@ export class LogDirectory {
     this.#write(
       'logStart',
       written(() =>
-        this.#advanceAll(() =>
+        this.#advanceRecoveryPoints(() =>
           forEachLimited(kinds, 1, (kind, next) => this.#write(kind, written(next)), end),
         ),
       ),
     )
   }
 
-  /** The checkpoint files tell of it now. A mark that cannot be removed is tried again at the next checkpoint. */
-  #unmark(log: Log, done: () => void): void {
+  /** The checkpoints now cover the log. If the marker cannot be removed, the next checkpoint retries. */
+  #removeNewLogMarker(log: Log, done: () => void): void {
     const { state } = log
-    // The folder of one that was deleted meanwhile may be that of another, which bears a mark of its own.
+    // If the log was deleted meanwhile, its path may belong to a new log with its own marker.
     if (log.isOffline) {
       done()
       return
@@ -389,12 +405,12 @@ export class LogDirectory {
       this.#world.disk.remove(joinPath(state.dir, NEW_LOG_FILE))
       this.#world.disk.syncDirectory(state.dir, (error) => {
         state.hasNewMarker = error !== null
-        // One that is deleted by then has no folder of that name.
+        // A log that was deleted meanwhile no longer has this path.
         if (error !== null && !isTransient(error) && !log.isOffline) this.fail(error)
         done()
       })
     } catch (error) {
-      this.#world.log.warn('the mark of a new log stays', {
+      this.#world.log.warn('Cannot remove the new-log marker', {
         folder: state.dir,
         code: toDiskError(error).code,
       })
@@ -402,10 +418,10 @@ export class LogDirectory {
     }
   }
 
-  /** Lets every log move its recovery point, a few at a time. */
-  #advanceAll(done: () => void): void {
+  /** Advances the recovery point of every log, a few at a time. */
+  #advanceRecoveryPoints(done: () => void): void {
     forEachLimited(
-      // What damage stopped the recovery before is not proven by that the rest is durable now.
+      // A corrupt log keeps its recovery point: syncing does not make the corrupt range valid.
       [...this.logs.values()].filter(({ corruption }) => corruption === null),
       limits.concurrentLogOperationsMax,
       (log, next) => log.recoveryTracker.advance(next),
@@ -413,13 +429,12 @@ export class LogDirectory {
     )
   }
 
-  /** Saves the cleaner's progress. */
   cleanerMoved(name: string, offset: number): void {
     this.cleanerOffsets.set(name, offset)
     this.#isDirty = true
   }
 
-  /** Closes every log, writes the checkpoints, and last the marker; gives the lock back. */
+  /** Closes every log, writes the checkpoints and then the clean-shutdown marker, and releases the lock. */
   stop(brokerEpoch: number, done: () => void): void {
     const logs = [...this.logs.values(), ...this.futureLogs.values()]
     forEachLimited(
@@ -430,7 +445,8 @@ export class LogDirectory {
         this.#isDirty = true
         this.#isCheckpointing = false
         this.checkpoint((isComplete) => {
-          // A start that trusts the marker believes older files what they say of log starts, and of a log that is gone.
+          // With the marker, the next startup would trust outdated log start offsets and entries of deleted
+          // logs.
           if (isComplete) this.#markClean(brokerEpoch)
           this.release()
           done()
@@ -440,26 +456,29 @@ export class LogDirectory {
   }
 
   /**
-   * Not where a log is damaged, nor where there was no room for what its recovery point depends on: a start that trusts the
-   * marker would not find that.
+   * Writes no marker if a log is corrupt or a full disk held back its recovery point. The next startup would
+   * skip recovery and miss that.
    */
   #markClean(brokerEpoch: number): void {
-    const isSound = ({ corruption, recoveryTracker }: Log): boolean =>
+    const isValid = ({ corruption, recoveryTracker }: Log): boolean =>
       corruption === null && recoveryTracker.isComplete
-    // A copy begins where its original did, and may have nothing yet.
+    // A future log starts at the current log's start offset and may still be empty.
     const copies = [...this.futureLogs.values()].filter(({ sizeBytes }) => sizeBytes > 0)
-    if (this.isOffline || ![...this.logs.values(), ...copies].every(isSound)) return
+    if (this.isOffline || ![...this.logs.values(), ...copies].every(isValid)) return
     try {
       const path = joinPath(this.path, CLEAN_SHUTDOWN_FILE)
       replaceFileSync(this.#world.disk, path, encodeCleanShutdown(brokerEpoch))
     } catch (error) {
-      // Without the marker the next start checks more; nothing is lost.
+      // Without the marker, the next startup only runs more recovery.
       const { code } = toDiskError(error)
-      this.#world.log.warn('no clean-shutdown marker', { directory: this.path, code })
+      this.#world.log.warn('Cannot write the clean-shutdown marker; the next startup will recover the logs', {
+        directory: this.path,
+        code,
+      })
     }
   }
 
-  /** Gives the lock back without stopping anything. */
+  /** Releases the lock without closing anything. */
   release(): void {
     this.#lock?.release()
     this.#lock = null

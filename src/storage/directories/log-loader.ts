@@ -21,7 +21,7 @@ export function loadLogDirectories(
   const entries: { directory: LogDirectory; name: string }[] = []
   for (const directory of directories)
     directory.tryIo(() => {
-      directory.begin()
+      directory.beginLoading()
       for (const { name, kind } of disk.list(directory.path))
         if (kind === 'directory') entries.push({ directory, name })
     })

@@ -1,8 +1,7 @@
 /**
- * All logs of a broker, over all its log directories: opens, creates, deletes, moves and closes them.
+ * Opens, creates, deletes, moves and closes the logs in all of a broker's log directories.
  *
- * One failing directory takes its own partitions offline and no others. It decides nothing about which
- * partitions should exist: the owner says, and is told what was found.
+ * A failed directory takes only its own partitions offline. The caller decides which partitions should exist.
  */
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -36,21 +35,21 @@ export interface LogManagerOptions {
   readonly directories: readonly string[]
   /** `metadata.log.dir`, if it is not one of `directories`. It takes no partitions. */
   readonly metadataDirectory?: string | null
-  /** Settings of a topic; asked when a log is opened or created. */
+  /** Called when a log is opened or created. */
   readonly configOf: (topic: string) => LogConfig
-  /** Segment files that may be open at once. */
+  /** The maximum number of open segment files. */
   readonly openFilesMax: number
-  /** How often high watermarks and recovery points are saved when they moved. */
+  /** How often changed high watermarks and recovery points are checkpointed. */
   readonly checkpointIntervalMs: number
 }
 
 export interface DirectoryOpening {
   readonly path: string
-  /** null: not formatted yet. */
+  /** Null if the directory is not formatted. */
   readonly properties: MetaProperties | null
-  /** Why the directory cannot be used; null when it can. */
+  /** Why the directory is unusable, or null. */
   readonly failure: string | null
-  /** The failure is another live process on the same directory: a broker must not start beside it. */
+  /** Another process holds the directory's lock, so the broker must not start. */
   readonly isLocked: boolean
 }
 
@@ -66,9 +65,9 @@ export interface LoadedLogs {
   readonly logCount: number
   /** All directories had their clean-shutdown marker. */
   readonly wasClean: boolean
-  /** Epoch of the broker that stopped cleanly; -1 unless every directory says the same. */
+  /** The broker epoch of the clean shutdown, or -1 unless all directories agree. */
   readonly brokerEpochAtStop: number
-  /** Folders that hold a partition which another directory holds too. */
+  /** The paths of partition directories that duplicate one in another log directory. */
   readonly duplicates: readonly string[]
 }
 
@@ -88,18 +87,18 @@ export class LogManager {
   readonly #directories: LogDirectory[]
   readonly #logs = new Map<string, Log>()
   readonly #directoryOf = new WeakMap<Log, LogDirectory>()
-  readonly #deletedFolders: PartitionDeleter
+  readonly #deleter: PartitionDeleter
   readonly #strays: StrayLogs
   readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
-  /** Told once for each directory that fails after the start. */
+  /** Called once for each directory that fails after startup. */
   onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
     () => {}
 
   constructor(world: StorageWorld, options: LogManagerOptions) {
     this.#world = world
     this.#options = options
-    this.#deletedFolders = new PartitionDeleter(world, this)
+    this.#deleter = new PartitionDeleter(world, this)
     this.#strays = new StrayLogs(world.disk)
     const pools = {
       files: new OpenFiles(world.disk, options.openFilesMax),
@@ -109,16 +108,16 @@ export class LogManager {
     }
     const { directories, metadataDirectory } = options
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(
-      (path) => new LogDirectory(path, world, pools, (directory) => this.#directoryFailed(directory)),
+      (path) => new LogDirectory(path, world, pools, (directory) => this.#onDirectoryFailed(directory)),
     )
   }
 
-  #directoryFailed(directory: LogDirectory): void {
+  #onDirectoryFailed(directory: LogDirectory): void {
     if (!this.#isRunning) return
     this.onDirectoryFailed({ path: directory.path, directoryId: directory.properties?.directoryId ?? null })
   }
 
-  /** First step: locks the directories and reads their identities. */
+  /** Startup step 1: locks the directories and reads their `meta.properties`. */
   openDirectories(): DirectoryOpening[] {
     return this.#directories.map((directory) => {
       let isLocked = false
@@ -132,7 +131,7 @@ export class LogManager {
     })
   }
 
-  /** Gives every unformatted directory its identity; answers the directory ids of those that work. */
+  /** Formats the unformatted directories. Returns the ids of the online directories in `log.dirs`. */
   format(nodeId: number, clusterId: string): string[] {
     for (const directory of this.#directories) {
       if (directory.isOffline || directory.properties !== null) continue
@@ -147,18 +146,18 @@ export class LogManager {
     )
   }
 
-  /** Second step: opens every log. */
+  /** Startup step 2: opens every log. */
   async load(): Promise<LoadedLogs> {
     const duplicates: string[] = []
     await loadLogDirectories(this.#world, this.#directories, (directory, name, parsed) => {
       if (parsed.kind === 'stray') this.#strays.add(directory, name, parsed.partition)
-      else this.#openFolder(directory, name, parsed, duplicates)
+      else this.#openPartitionDir(directory, name, parsed, duplicates)
     })
-    return this.#loaded(duplicates)
+    return this.#finishLoading(duplicates)
   }
 
-  #loaded(duplicates: readonly string[]): LoadedLogs {
-    for (const directory of this.#directories) directory.tryIo(() => directory.loaded())
+  #finishLoading(duplicates: readonly string[]): LoadedLogs {
+    for (const directory of this.#directories) directory.tryIo(() => directory.finishLoading())
     this.#isRunning = true
     this.#scheduleCheckpoint()
     const working = this.#directories.filter((directory) => !directory.isOffline)
@@ -172,20 +171,25 @@ export class LogManager {
     }
   }
 
-  #openFolder(directory: LogDirectory, name: string, parsed: PartitionDirName, duplicates: string[]): void {
+  #openPartitionDir(
+    directory: LogDirectory,
+    name: string,
+    parsed: PartitionDirName,
+    duplicates: string[],
+  ): void {
     const { path, environment } = directory
     const { partition, kind } = parsed
     const topic = fullTopicName(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
     const key = partitionDirName(topic, partition)
     const identity = { topic, partition, folder: joinPath(path, name) }
-    const facts = directory.factsOf(name)
-    const log = openLog(environment, identity, this.#options.configOf(topic), facts)
+    const checkpoints = directory.checkpointsOf(name)
+    const log = openLog(environment, identity, this.#options.configOf(topic), checkpoints)
     if (log === null) return
-    const checkpointedOffset = Math.max(facts.recoveryPoint ?? 0, facts.highWatermark ?? 0)
+    const checkpointedOffset = Math.max(checkpoints.recoveryPoint ?? 0, checkpoints.highWatermark ?? 0)
     if (log.logEndOffset < checkpointedOffset && !log.state.hasNewMarker) this.#shortened.add(log)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
-      this.#world.log.error('partition stands in two directories', { directory: path, folder: name })
+      this.#world.log.error(`Found a duplicate of partition ${key}`, { directory: path, folder: name })
     }
     if (log.state.hasNewMarker && !directory.wasClean) directory.cleanerOffsets.delete(key)
     if (kind === 'live') this.#add(directory, log)
@@ -226,11 +230,14 @@ export class LogManager {
   #add(directory: LogDirectory, log: Log): void {
     this.#directoryOf.set(log, directory)
     directory.logs.set(partitionDirName(log.topic, log.partition), log)
-    this.#offer(log)
+    this.#makeCurrentIfAhead(log)
   }
 
-  /** Of two topics that had the name only the owner knows which one has it now. */
-  #offer(log: Log): void {
+  /**
+   * Makes the log current if it is ahead of its duplicate. Only the caller knows which topic id is the right
+   * one.
+   */
+  #makeCurrentIfAhead(log: Log): void {
     const key = partitionDirName(log.topic, log.partition)
     const known = this.#logs.get(key)
     if (known === undefined || isAhead(log, known)) this.#logs.set(key, log)
@@ -266,7 +273,7 @@ export class LogManager {
     return this.#logs.get(partitionDirName(topic, partition)) ?? null
   }
 
-  /** The copy that is being made of a partition in another directory. */
+  /** The destination log of a pending log directory move. */
   futureLog(topic: string, partition: number): Log | null {
     const key = partitionDirName(topic, partition)
     for (const directory of this.#directories) {
@@ -290,41 +297,41 @@ export class LogManager {
     if (this.log(topic, partition) !== null) {
       return { ok: false, reason: 'exists', message: `${topic}-${partition} exists` }
     }
-    const directory = this.#choose(directoryId)
+    const directory = this.#chooseDirectory(directoryId)
     if (directory === null) return { ok: false, reason: 'no-directory', message: 'no working log directory' }
     const identity = {
       topic,
       partition,
       folder: joinPath(directory.path, partitionDirName(topic, partition)),
     }
-    let made: string | null = null
+    let createdDir: string | null = null
     try {
       const { disk } = this.#world
       if (disk.status(identity.folder)?.kind === 'directory' && isForeignDirectory(disk, identity.folder))
         return { ok: false, reason: 'exists', message: `${identity.folder} holds other files; move it away` }
       moveStrayDirAside(this.#world, directory.path, topic, partition)
-      made = identity.folder
-      const hasNamesake = directory.staleLines.has(partitionDirName(topic, partition))
+      createdDir = identity.folder
+      const hasStaleCheckpoint = directory.staleEntries.has(partitionDirName(topic, partition))
       const config = this.#options.configOf(topic)
-      const log = createLog(directory.environment, identity, config, topicId, 0, hasNamesake)
+      const log = createLog(directory.environment, identity, config, topicId, 0, hasStaleCheckpoint)
       this.#add(directory, log)
       return { ok: true, log }
     } catch (thrown) {
-      return this.#creationFailed(directory, made, toDiskError(thrown))
+      return this.#creationFailed(directory, createdDir, toDiskError(thrown))
     }
   }
 
-  /** `made`: what there is of the new folder; null where the way was not clear. */
-  #creationFailed(directory: LogDirectory, made: string | null, error: DiskError): CreateOutcome {
-    const isLeft = made !== null && !directory.isOffline
-    const failure = isLeft ? catchDiskError(() => removeUnfinished(this.#world.disk, made)) : null
-    // Where no log can be made for want of a descriptor, none is left to remove a folder with either.
+  /** `createdDir` is the incomplete partition directory, or null if creation did not get that far. */
+  #creationFailed(directory: LogDirectory, createdDir: string | null, error: DiskError): CreateOutcome {
+    const isLeft = createdDir !== null && !directory.isOffline
+    const failure = isLeft ? catchDiskError(() => removeUnfinished(this.#world.disk, createdDir)) : null
+    // If creation ran out of file descriptors, the cleanup does too. That is not a disk failure.
     if (failure !== null && !isTransient(failure)) directory.fail(failure)
     if (error.code === 'EIO' || error.code === 'EROFS') directory.fail(error)
     return { ok: false, reason: 'disk-failed', message: error.message }
   }
 
-  #choose(directoryId: string | null): LogDirectory | null {
+  #chooseDirectory(directoryId: string | null): LogDirectory | null {
     let best: LogDirectory | null = null
     for (const directory of directoryId === null ? this.directories : this.#directories) {
       if (directory.isOffline || directory.properties === null) continue
@@ -335,7 +342,10 @@ export class LogManager {
     return best
   }
 
-  /** Takes a log away at once; its files follow after `file.delete.delay.ms`. False when there is none. */
+  /**
+   * Removes the log at once and its files after `file.delete.delay.ms`. Returns false if there is no such
+   * log.
+   */
   delete(topic: string, partition: number): boolean {
     this.abandonFuture(topic, partition)
     const log = this.log(topic, partition)
@@ -345,60 +355,60 @@ export class LogManager {
   }
 
   /**
-   * Takes a log away that no partition claims; a namesake takes its place. One that is a `stray` an operator may look at, but at
-   * no copy of it.
+   * Removes a log that belongs to no partition. A duplicate, if any, takes its place. `stray` keeps the files
+   * for an operator, but not those of a future log.
    */
   takeAway(log: Log, kind: 'delete' | 'stray'): void {
     this.abandonFuture(log.topic, log.partition)
     this.#retire(log, kind)
-    for (const other of this.#namesakes(log)) this.#offer(other)
+    for (const other of this.#duplicatesOf(log)) this.#makeCurrentIfAhead(other)
   }
 
-  /** The log is the right one of its name; what other directories hold is old, or of other topics. */
+  /** Keeps `log` and sets aside its duplicates, which are outdated or belong to other topics. */
   setNamesakesAside(log: Log): void {
-    for (const other of this.#namesakes(log)) this.#retire(other, 'stray')
+    for (const other of this.#duplicatesOf(log)) this.#retire(other, 'stray')
   }
 
-  #namesakes(log: Log): Log[] {
+  #duplicatesOf(log: Log): Log[] {
     const key = partitionDirName(log.topic, log.partition)
     return this.#directories.flatMap(({ logs }) => logs.get(key) ?? []).filter((other) => other !== log)
   }
 
-  /** Renames the folder away, so that a new partition of the same name can begin at once. */
+  /** Renames the log's directory, so that a new partition with the same name can be created at once. */
   #retire(log: Log, kind: 'delete' | 'stray'): void {
     const directory = this.#directoryOf.get(log)
     if (directory === undefined) return
     const key = partitionDirName(log.topic, log.partition)
     if (directory.logs.get(key) === log) {
       directory.logs.delete(key)
-      directory.staleLines.onLogRemoved(key)
+      directory.staleEntries.onLogRemoved(key)
       directory.cleanerOffsets.delete(key)
       if (this.#logs.get(key) === log) this.#logs.delete(key)
     }
     if (directory.futureLogs.get(key) === log) {
       directory.futureLogs.delete(key)
-      // Where it was to begin may be told there already.
-      directory.staleLines.onLogRemoved(key)
+      // The checkpoint may already hold the future log's start offset.
+      directory.staleEntries.onLogRemoved(key)
     }
     log.retire()
-    this.#deletedFolders.moveAside(directory, log, kind)
+    this.#deleter.moveAside(directory, log, kind)
   }
 
-  /** As `#retire`, and its name does not come back after a power cut: another log goes on in its place. */
-  #retireForGood(log: Log): void {
+  /** Also syncs the rename, so that a power failure cannot bring the log back beside its replacement. */
+  #retireDurably(log: Log): void {
     this.#retire(log, 'delete')
     const directory = this.#directoryOf.get(log)
     if (directory === undefined || directory.isOffline) return
     try {
       this.#world.disk.syncDirectorySync(directory.path)
     } catch (thrown) {
-      // For want of room or descriptors it may come back: a start that finds both takes the newer one.
+      // After a transient error the log may come back. Startup then picks the newer of the two.
       const error = toDiskError(thrown)
       if (!isTransient(error)) directory.fail(error)
     }
   }
 
-  /** Begins a copy of a partition in another directory (AlterReplicaLogDirs, KIP-113). */
+  /** Creates the destination log of a log directory move (AlterReplicaLogDirs, KIP-113). */
   createFuture(topic: string, partition: number, path: string): CreateOutcome {
     const key = partitionDirName(topic, partition)
     const current = this.log(topic, partition)
@@ -407,7 +417,7 @@ export class LogManager {
       return { ok: false, reason: 'no-directory', message: `no partition ${key} or no directory ${path}` }
     }
     if (directory.logs.has(key) || this.futureLog(topic, partition) !== null) {
-      return { ok: false, reason: 'exists', message: `${key} is in ${path} or on its way` }
+      return { ok: false, reason: 'exists', message: `${key} is already in ${path} or is being moved` }
     }
     const uniqueId = this.#world.random.bytes(16).toString('hex')
     const folder = joinPath(directory.path, suffixedDirName(topic, partition, 'future', uniqueId))
@@ -429,8 +439,8 @@ export class LogManager {
   }
 
   /**
-   * The copy has all that the original has: it takes the original's place, whose folder is deleted. Answers the
-   * log that the owner must use from now on; null when there was no copy, or its folder cannot be renamed now.
+   * Replaces the current log with its caught-up future log, and deletes the old one. Returns the new log, or
+   * null if there is no future log or its directory cannot be renamed now.
    */
   promoteFuture(topic: string, partition: number): Log | null {
     const key = partitionDirName(topic, partition)
@@ -440,14 +450,13 @@ export class LogManager {
     const old = this.log(topic, partition)
     if (directory.isOffline || !renameFutureDir(this.#world, directory, future)) return null
     directory.futureLogs.delete(key)
-    if (old !== null) this.#retireForGood(old)
+    if (old !== null) this.#retireDurably(old)
     future.setHighWatermark(old?.highWatermark ?? future.logEndOffset)
     this.#add(directory, future)
     directory.environment.checkpointsChanged()
     return future
   }
 
-  /** Gives a copy up. */
   abandonFuture(topic: string, partition: number): void {
     const future = this.futureLog(topic, partition)
     if (future !== null) this.#retire(future, 'delete')
@@ -460,37 +469,28 @@ export class LogManager {
     )
   }
 
-  /** How many offsets a copy is behind its original. */
+  /** How many offsets a future log is behind the current log. */
   #lagOf(future: Log): number {
     return Math.max(0, (this.log(future.topic, future.partition)?.logEndOffset ?? 0) - future.logEndOffset)
   }
 
-  /** Saves the checkpoints now. */
   checkpoint(): Promise<void> {
-    return new Promise((resolve) => {
-      forEachLimited(
-        this.#directories,
-        this.#directories.length,
-        (directory, next) => directory.checkpoint(next),
-        resolve,
-      )
-    })
+    return this.#forEachDirectory((directory, done) => directory.checkpoint(done))
   }
 
-  /** Closes everything cleanly. */
+  /** Shuts every directory down cleanly. */
   stop(brokerEpoch: number): Promise<void> {
     this.#isRunning = false
-    return new Promise((resolve) => {
-      forEachLimited(
-        this.#directories,
-        this.#directories.length,
-        (directory, next) => directory.stop(brokerEpoch, next),
-        resolve,
-      )
-    })
+    return this.#forEachDirectory((directory, done) => directory.stop(brokerEpoch, done))
   }
 
-  /** Gives the locks back and leaves all else as after a crash. */
+  #forEachDirectory(work: (directory: LogDirectory, done: () => void) => void): Promise<void> {
+    return new Promise((resolve) =>
+      forEachLimited(this.#directories, this.#directories.length, work, resolve),
+    )
+  }
+
+  /** Releases the locks and leaves everything else as a crash would. */
   abandon(): void {
     this.#isRunning = false
     for (const directory of this.#directories) directory.release()

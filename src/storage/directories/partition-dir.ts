@@ -45,7 +45,7 @@ export function renameFutureDir(world: DirWorld, directory: LogDirectory, future
   try {
     // After a failed sync, the directory already has its new name.
     if (state.dir !== dir) {
-      if (directory.staleLines.has(name)) {
+      if (directory.staleEntries.has(name)) {
         // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
         directory.environment.checkpointsChanged()
         directory.checkpoint()

@@ -23,6 +23,6 @@ describe('settings', () => {
   })
 
   it('name what nobody has defined', () => {
-    expect(() => new Settings(7, new Map()).number('no.such')).toThrow('no broker setting is called no.such')
+    expect(() => new Settings(7, new Map()).number('no.such')).toThrow('Unknown broker config no.such')
   })
 })

@@ -79,23 +79,23 @@ describe('tls settings', () => {
     [
       'a store in two places',
       { ...FILES, 'ssl.keystore.key': 'KEY' },
-      'ssl.keystore.location: ssl.keystore.key and',
+      'ssl.keystore.location: cannot be combined with ssl.keystore.key and',
     ],
     [
       'a password of a PEM store',
       { ...FILES, 'ssl.keystore.password': 'x' },
-      'ssl.keystore.password: a PEM store has none',
+      'ssl.keystore.password: a PEM store has no password',
     ],
     ['no key at all', { 'ssl.keystore.type': 'PEM' }, 'SSL needs a key and a certificate'],
     [
       'a chain without a key',
       { 'ssl.keystore.type': 'PEM', 'ssl.keystore.certificate.chain': 'C' },
-      'its key is missing',
+      'ssl.keystore.key: required',
     ],
     [
       'a key without a chain',
       { 'ssl.keystore.type': 'PEM', 'ssl.keystore.key': 'K' },
-      'its certificates are missing',
+      'ssl.keystore.certificate.chain: required',
     ],
   ])('refuse %s', (_what, settings, problem) => {
     expect(messageOf(settings)).toContain(problem)

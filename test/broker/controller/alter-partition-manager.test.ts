@@ -37,7 +37,11 @@ class Bench {
     log: silentLog,
   })
 
-  proposal(partition: number, refused: (code: number) => void = () => {}, lost: number[] = []): IsrProposal {
+  proposal(
+    partition: number,
+    onRejected: (code: number) => void = () => {},
+    lost: number[] = [],
+  ): IsrProposal {
     return {
       topic: 't',
       topicId: topicByName(this.image, 't')?.id ?? '',
@@ -46,7 +50,7 @@ class Bench {
       partitionEpoch: 4,
       isr: [{ brokerId: 1, brokerEpoch: 1n }],
       lost,
-      refused,
+      onRejected,
     }
   }
 
@@ -160,7 +164,7 @@ describe('ISR proposals', () => {
     bench.proposals.proposeIsr(proposal)
     bench.clock.advance(0)
     const { topicId } = proposal
-    bench.proposals.giveUp({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
+    bench.proposals.resign({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
     await bench.answer(0, 7)
     bench.clock.advance(1_000)
     await bench.answer(REFUSED)
@@ -171,11 +175,11 @@ describe('ISR proposals', () => {
   it('remove a leader that cannot serve its partition', () => {
     const bench = new Bench()
     const { topicId } = bench.proposal(0)
-    bench.proposals.giveUp({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
+    bench.proposals.resign({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
     bench.clock.advance(0)
     const [partition] = bench.asked[0]?.topics[0]?.partitions ?? []
     expect(partition?.newIsrWithEpochs.map(({ brokerId }) => brokerId)).toEqual([2, 3])
-    bench.proposals.giveUp({
+    bench.proposals.resign({
       topic: 't',
       topicId,
       partition: 0,
@@ -194,7 +198,7 @@ describe('ISR proposals', () => {
     if (topic === undefined || partition === undefined) throw new Error('there is no such partition')
     const led = { ...topic, partitions: topic.partitions.with(0, { ...partition, leader: 2 }) }
     bench.image = { ...bench.image, topics: bench.image.topics.with(topicId, led) }
-    bench.proposals.giveUp({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'no room' })
+    bench.proposals.resign({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'no room' })
     bench.clock.advance(0)
     const [asked] = bench.asked[0]?.topics[0]?.partitions ?? []
     expect(asked?.newIsrWithEpochs.map(({ brokerId }) => brokerId)).toEqual([2, 3])
@@ -214,7 +218,7 @@ describe('ISR proposals', () => {
       topics: new Map([[topicId, { ...topic, partitions: new Map([[0, alone]]) }]]),
       brokers: new Map([...bench.image.brokers, [3, { ...dead, fenced: true }]]),
     } as unknown as MetadataImage
-    bench.proposals.giveUp({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
+    bench.proposals.resign({ topic: 't', topicId, partition: 0, leaderEpoch: 0, reason: 'damage' })
     bench.clock.advance(0)
     const [asked] = bench.asked[0]?.topics[0]?.partitions ?? []
     expect(asked?.newIsrWithEpochs.map(({ brokerId }) => brokerId)).toEqual([2])

@@ -34,7 +34,7 @@ class Bench {
       this.image = applied(this.image, records)
       return Promise.resolve(reply)
     }
-    const quorum = { submit, whenServed: () => Promise.resolve(), appliedOffset: 0 }
+    const quorum = { submit, whenApplied: () => Promise.resolve(), appliedOffset: 0 }
     return { quorum, node, receivedBy: 2 } as unknown as ControllerContext
   }
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ControllerContext } from '../../../src/broker/controller/command.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand } from '../../../src/broker/handlers/raft-voters.ts'
-import { VotersRefused } from '../../../src/broker/quorum/errors.ts'
+import { VoterChangeRejected } from '../../../src/broker/quorum/errors.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 
 const HIGH_WATERMARK = 40
@@ -27,9 +27,9 @@ async function add(refusals: number) {
       highWatermark: HIGH_WATERMARK,
     },
     changeVoters: async () => {
-      if (asked++ < refusals) throw new VotersRefused('not-caught-up')
+      if (asked++ < refusals) throw new VoterChangeRejected('not-caught-up')
     },
-    whenServed: async (offset: number, nodeIds: () => Iterable<number>, deadlineMs: number) => {
+    whenApplied: async (offset: number, nodeIds: () => Iterable<number>, deadlineMs: number) => {
       waits.push([offset, [...nodeIds()], deadlineMs])
     },
   }
@@ -67,7 +67,7 @@ describe('removing a voter', () => {
       clusterId: 'cluster',
       status: { voters: [voter] },
       changeVoters: async () => {
-        throw new VotersRefused(reason)
+        throw new VoterChangeRejected(reason)
       },
     }
     const facts = { quorum } as unknown as ControllerContext

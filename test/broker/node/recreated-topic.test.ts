@@ -144,7 +144,7 @@ it('a disk that fails as a log is told its topic has failed: another replica may
   await bench.start()
   bench.world.disk.fault = (_, path) => (path.startsWith(FILE) ? 'EIO' : null)
   expect(bench.storage?.logs.open('t', uuid(1), 0, bench.world.config, true)).toBeNull()
-  expect(bench.storage?.logs.hasFailed).toBe(true)
+  expect(bench.storage?.logs.hasOfflineDirectory).toBe(true)
 })
 
 describe('a directory that had failed is back with a log of an earlier topic', () => {
@@ -185,7 +185,7 @@ describe('a directory that had failed is back with a log of an earlier topic', (
   it('and neither stays where no topic has that name any more', async () => {
     const bench = await withBoth()
     await bench.start()
-    bench.storage?.logs.removeUnassigned({ claims: () => false, isElsewhere: () => false })
+    bench.storage?.logs.removeUnassigned({ isAssigned: () => false, isAssignedElsewhere: () => false })
     expect(bench.storage?.manager.log('t', 0)).toBeNull()
   })
 

@@ -1,29 +1,29 @@
 import { describe, expect, it } from 'vitest'
-import { ParkedAcks } from '../../../src/broker/partitions/parked-acks.ts'
+import { PendingAcks } from '../../../src/broker/partitions/parked-acks.ts'
 
-function parked(ends: readonly number[]): { acks: ParkedAcks; settled: [number, number][] } {
-  const acks = new ParkedAcks()
+function parked(ends: readonly number[]): { acks: PendingAcks; settled: [number, number][] } {
+  const acks = new PendingAcks()
   const settled: [number, number][] = []
-  for (const endOffset of ends) acks.park({ endOffset, settle: (code) => settled.push([endOffset, code]) })
+  for (const endOffset of ends) acks.add({ endOffset, settle: (code) => settled.push([endOffset, code]) })
   return { acks, settled }
 }
 
-describe('ParkedAcks', () => {
+describe('PendingAcks', () => {
   it('settles in the order of offsets, as far as the mark has come', () => {
     const { acks, settled } = parked([1, 3, 5, 9])
-    acks.reached(5)
+    acks.completeUpTo(5)
     expect(settled).toEqual([
       [1, 0],
       [3, 0],
       [5, 0],
     ])
-    acks.reached(8)
+    acks.completeUpTo(8)
     expect(acks.size).toBe(1)
   })
 
   it('trap 15: a retried batch waits for its own old offset, not for what came after it', () => {
     const { acks, settled } = parked([10, 20, 4])
-    acks.reached(4)
+    acks.completeUpTo(4)
     expect(settled).toEqual([[4, 0]])
   })
 
@@ -31,7 +31,7 @@ describe('ParkedAcks', () => {
     const { acks, settled } = parked([5, 8, 12])
     acks.failFrom(8, 56)
     expect(settled).toEqual([[12, 56]])
-    acks.reached(100)
+    acks.completeUpTo(100)
     expect(settled).toEqual([
       [12, 56],
       [5, 0],
@@ -50,13 +50,13 @@ describe('ParkedAcks', () => {
   })
 
   it('stays small while thousands pass through', () => {
-    const acks = new ParkedAcks()
+    const acks = new PendingAcks()
     let settled = 0
     for (let offset = 1; offset <= 10_000; offset++) {
-      acks.park({ endOffset: offset, settle: () => settled++ })
-      if (offset % 7 === 0) acks.reached(offset - 3)
+      acks.add({ endOffset: offset, settle: () => settled++ })
+      if (offset % 7 === 0) acks.completeUpTo(offset - 3)
     }
-    acks.reached(10_000)
+    acks.completeUpTo(10_000)
     expect(settled).toBe(10_000)
     expect(acks.size).toBe(0)
   })

@@ -39,7 +39,7 @@ async function withHomelessReplica(): Promise<ReplicaCluster> {
   disk.fault = (operation) => (operation === 'makeDirectory' ? 'ENOSPC' : null)
   made.commit([addedReplica(made, 0)])
   await made.run(100)
-  expect(made.node(2).registry.homelessCount).toBe(1)
+  expect(made.node(2).registry.unplacedCount).toBe(1)
   return made
 }
 
@@ -81,7 +81,7 @@ it('is led by another broker where this one was to lead it, and holds nobody up 
 it('is forgotten with its topic, though this broker has no other partition of it', async () => {
   const made = await withHomelessReplica()
   made.commit([{ type: 'RemoveTopicRecord', value: { topicId: made.topicId } }])
-  expect(made.node(2).registry.homelessCount).toBe(0)
+  expect(made.node(2).registry.unplacedCount).toBe(0)
 })
 
 it('is not tried with all others again and again while the disk is full', async () => {
@@ -96,13 +96,13 @@ it('is not tried with all others again and again while the disk is full', async 
   }
   made.commit(Array.from({ length: 20 }, (_, partition) => addedReplica(made, partition)))
   await made.run(100)
-  expect(made.node(2).registry.homelessCount).toBe(20)
+  expect(made.node(2).registry.unplacedCount).toBe(20)
   tries = 0
   await made.run(10_000)
   expect(tries).toBeGreaterThan(0)
   expect(tries).toBeLessThan(5)
   disk.fault = () => null
-  await made.until(() => made.node(2).registry.homelessCount === 0, 10_000)
+  await made.until(() => made.node(2).registry.unplacedCount === 0, 10_000)
 })
 
 it('is nowhere yet where it was assigned to other brokers before, so no directory that failed can hold it', () => {
@@ -121,15 +121,15 @@ it('is nowhere yet where it was assigned to other brokers before, so no director
     delete() {},
     setAside() {},
     lostRecords: () => false,
-    hasFailed: true,
+    hasOfflineDirectory: true,
   }
   const settings = { number: () => 0, logConfig: () => defaultLogConfig, leaderSettings: () => SETTINGS }
   const registry = new PartitionRegistry(2, store, settings, new TestClock(), new MetricsRegistry())
-  registry.follow(before, deltaBetween(emptyImage, before))
+  registry.applyDelta(before, deltaBetween(emptyImage, before))
   expect(existed).toEqual([true])
   const topicId = topicByName(before, 't')?.id ?? ''
   const moved = fitting(before, [addedReplica({ topicId, image: before }, 0)])
-  registry.follow(moved.image, moved.delta)
+  registry.applyDelta(moved.image, moved.delta)
   expect(existed).toEqual([true, false])
   registry.stop()
 })
@@ -155,5 +155,5 @@ it.each([
   ])
   await made.run(2_000)
   const { registry } = made.node(1)
-  expect(registry.surelyLeads(made.node(1).partition())).toBe(isSure)
+  expect(registry.isConfirmedLeader(made.node(1).partition())).toBe(isSure)
 })

@@ -47,7 +47,7 @@ it('appends nothing more under the epoch of its successor', async () => {
     },
   })
   const assigned = { ...partition.assigned, leader: 2, leaderEpoch: 5, partitionEpoch: 5 }
-  partition.assignmentChanged(assigned, { insyncReplicasMin: 1, lagMsMax: 30_000 }, storage.clock.nowMs)
+  partition.onAssignmentChanged(assigned, { insyncReplicasMin: 1, lagMsMax: 30_000 }, storage.clock.nowMs)
   expect([codes, partition.log.logEndOffset]).toEqual([[NOT_LEADER_OR_FOLLOWER, NOT_LEADER_OR_FOLLOWER], 1])
 })
 
@@ -61,7 +61,7 @@ async function ledAnew(): Promise<{ storage: ManagedWorld; partition: Partition 
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
   const assigned = { ...partition.assigned, leaderEpoch: 7, partitionEpoch: 7 }
-  partition.assignmentChanged(assigned, { insyncReplicasMin: 1, lagMsMax: 30_000 }, storage.clock.nowMs)
+  partition.onAssignmentChanged(assigned, { insyncReplicasMin: 1, lagMsMax: 30_000 }, storage.clock.nowMs)
   expect(partition.log.endOffsetForLeaderEpoch(6)).toEqual(UP_TO_EPOCH_4)
   return { storage, partition }
 }
@@ -95,7 +95,7 @@ it('acknowledges nothing early where the records went that it had followed up to
   storage.settle()
   const settings = { insyncReplicasMin: 1, lagMsMax: 30_000 }
   const follows = { leader: 2, leaderEpoch: 5, partitionEpoch: 5, replicas: [1, 2], isr: [2] }
-  partition.assignmentChanged(follows, settings, 0)
+  partition.onAssignmentChanged(follows, settings, 0)
   storage.disk.capacityBytes = storage.disk.usedBytes()
   partition.appendFromLeader(testBatch({ baseOffset: 1, leaderEpoch: 5 }), 5, 0)
   partition.followHighWatermark(2)
@@ -103,7 +103,7 @@ it('acknowledges nothing early where the records went that it had followed up to
   expect(partition.log.logEndOffset).toBe(1)
   storage.disk.capacityBytes = Number.POSITIVE_INFINITY
   // Its leader is gone for good, and nobody else is there.
-  partition.assignmentChanged(
+  partition.onAssignmentChanged(
     { ...follows, leader: 1, leaderEpoch: 6, partitionEpoch: 6, isr: [1] },
     settings,
     0,
@@ -122,22 +122,22 @@ it('lets followers come in up to where its log ends where what it had copied fou
   const proposed: number[][] = []
   const controller = {
     proposeIsr: ({ isr }: IsrProposal) => proposed.push(isr.map(({ brokerId }) => brokerId)),
-    giveUp() {},
+    resign() {},
   }
   const assigned = { leader: 1, leaderEpoch: 4, partitionEpoch: 4, replicas: [1, 2], isr: [1] }
   const partition = partitionOn(storage, assigned, SETTINGS, controller)
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
   const follows = { ...assigned, leader: 2, leaderEpoch: 5, partitionEpoch: 5, isr: [1, 2] }
-  partition.assignmentChanged(follows, SETTINGS, 0)
+  partition.onAssignmentChanged(follows, SETTINGS, 0)
   storage.disk.capacityBytes = storage.disk.usedBytes()
   partition.appendFromLeader(testBatch({ baseOffset: 1, leaderEpoch: 5 }), 5, 0)
   // Its leader dies while that is on the way to the file.
-  partition.assignmentChanged({ ...assigned, leaderEpoch: 6, partitionEpoch: 6 }, SETTINGS, 0)
+  partition.onAssignmentChanged({ ...assigned, leaderEpoch: 6, partitionEpoch: 6 }, SETTINGS, 0)
   storage.settle()
   expect([partition.isLeader, partition.log.logEndOffset]).toEqual([true, 1])
-  const fetched = { replica: 2, brokerEpoch: 2n, logStartOffset: 0, nowMs: 0, order: 1 }
-  partition.followerFetched({ ...fetched, persistedOffset: 1, logEndOffset: 1 })
+  const fetched = { replica: 2, brokerEpoch: 2n, logStartOffset: 0, nowMs: 0, sequence: 1 }
+  partition.onFollowerFetched({ ...fetched, persistedOffset: 1, logEndOffset: 1 })
   expect(proposed).toEqual([[1, 2]])
   expect(partition.isHighWatermarkBehind).toBe(false)
 })
@@ -155,7 +155,7 @@ it('syncs what was written while flushing was relaxed as soon as it is not any m
   storage.settle()
   expect([partition.log.persistedOffset, partition.log.durableOffset]).toEqual([1, 0])
   partition.log.updateConfig({ ...partition.log.config, durability: { kind: 'group-commit' } })
-  partition.settingsChanged({ insyncReplicasMin: 1, lagMsMax: 30_000 })
+  partition.onSettingsChanged({ insyncReplicasMin: 1, lagMsMax: 30_000 })
   storage.settle()
   expect(partition.log.persistedOffset).toBe(1)
 })
@@ -168,7 +168,7 @@ it('begins no later than it ends where the records went up to which its leader h
   storage.settle()
   const settings = { insyncReplicasMin: 1, lagMsMax: 30_000 }
   const follows = { leader: 2, leaderEpoch: 5, partitionEpoch: 5, replicas: [1, 2], isr: [2] }
-  partition.assignmentChanged(follows, settings, 0)
+  partition.onAssignmentChanged(follows, settings, 0)
   storage.disk.capacityBytes = storage.disk.usedBytes()
   partition.appendFromLeader(testBatch({ baseOffset: 1, leaderEpoch: 5 }), 5, 0)
   partition.followHighWatermark(2)

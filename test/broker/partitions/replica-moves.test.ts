@@ -1,7 +1,7 @@
 /** Moves between the directories of one broker, as administrators ask for them. */
 import { beforeEach, expect, it } from 'vitest'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
-import { ReplicaMoves } from '../../../src/broker/partitions/replica-moves.ts'
+import { LogDirectoryMoves } from '../../../src/broker/partitions/replica-moves.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { sizedBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
@@ -9,22 +9,26 @@ import { partitionOn } from '../support/partition.ts'
 
 let storage: ManagedWorld
 let partition: Partition
-let moves: ReplicaMoves
+let moves: LogDirectoryMoves
+
+function createMoves(): LogDirectoryMoves {
+  const { manager, clock } = storage
+  return new LogDirectoryMoves(manager, { byName: () => partition, *all() {} }, { clock, log: silentLog })
+}
 
 beforeEach(async () => {
   storage = new ManagedWorld({}, ['/a', '/b'])
   await storage.start()
-  const { clock } = storage
   partition = partitionOn(storage)
   partition.append(sizedBatch(400), { origin: 'client', nowMs: 0 })
   storage.settle()
-  moves = new ReplicaMoves(storage.manager, { byName: () => partition, *all() {} }, { clock, log: silentLog })
+  moves = createMoves()
 })
 
 it('go on when they are asked for once more, rather than begin anew', () => {
-  expect(moves.begin('t', 0, '/b')).toBe(0)
+  expect(moves.start('t', 0, '/b')).toBe(0)
   const copy = storage.manager.futureLog('t', 0)
-  expect(moves.begin('t', 0, '/b')).toBe(0)
+  expect(moves.start('t', 0, '/b')).toBe(0)
   expect(storage.manager.futureLog('t', 0)).toBe(copy)
   storage.settle()
   expect(partition.log).toBe(copy)
@@ -34,8 +38,9 @@ it('go on when there was no file descriptor for a moment', async () => {
   await storage.stop()
   await storage.start()
   partition.replaceLog(storage.log())
+  moves = createMoves()
   storage.disk.fault = (operation) => (operation === 'read' ? 'EMFILE' : null)
-  expect(moves.begin('t', 0, '/b')).toBe(0)
+  expect(moves.start('t', 0, '/b')).toBe(0)
   storage.settle()
   storage.disk.fault = () => null
   storage.clock.advance(5_000)
@@ -46,9 +51,10 @@ it('rest when their broker has stopped, for another one may have the directories
   await storage.stop()
   await storage.start()
   partition.replaceLog(storage.log())
+  moves = createMoves()
   const { disk, clock, manager } = storage
   disk.fault = (operation) => (operation === 'read' ? 'EMFILE' : null)
-  expect(moves.begin('t', 0, '/b')).toBe(0)
+  expect(moves.start('t', 0, '/b')).toBe(0)
   const stopped = manager.stop(5)
   clock.advance(500)
   await stopped

@@ -11,7 +11,7 @@ class Bench {
   #turned: (status: RaftStatus) => void = () => {}
   readonly contact = new MajorityContact(
     1,
-    { appliedOffset: 5, onTurned: (listener) => (this.#turned = listener) },
+    { appliedOffset: 5, onStatus: (listener) => (this.#turned = listener) },
     this.clock,
   )
 
@@ -37,7 +37,7 @@ class Bench {
   }
 
   get isFollowed(): boolean {
-    return this.contact.followedLately(this.clock.nowMs, WITHIN_MS)
+    return this.contact.hasRecentMajority(this.clock.nowMs, WITHIN_MS)
   }
 }
 

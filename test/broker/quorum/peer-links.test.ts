@@ -47,7 +47,7 @@ class Nodes {
       null,
     )
     const aim = (...ids: readonly number[]): void =>
-      links.aim(new Map(ids.map((other) => [other, { host: `node-${other}`, port: 1 }])))
+      links.setTargets(new Map(ids.map((other) => [other, { host: `node-${other}`, port: 1 }])))
     return { id, links, told, aim }
   }
 
@@ -150,7 +150,7 @@ describe('streams between nodes', () => {
     const nodes = new Nodes()
     const a = await nodes.node(1)
     await nodes.node(2)
-    a.links.aim(new Map([[3, { host: 'node-2', port: 1 }]]))
+    a.links.setTargets(new Map([[3, { host: 'node-2', port: 1 }]]))
     nodes.run(3_000)
     expect(a.told).toEqual([])
     const { stream, isClosed } = nodes.rawStream('node-1')

@@ -31,7 +31,7 @@ describe('a command that changes nothing', () => {
     // The disk is full. The log ends where it did; what became of the decision is told when this turn is over.
     endOffset = 5
     const second = proposals.submit(set)
-    proposals.takenBack(5, emptyImage)
+    proposals.onRolledBack(5, emptyImage)
     proposals.takeCommitted(5)?.settle()
     await expect(first).rejects.toBeInstanceOf(MetadataUnavailable)
     await expect(second).rejects.toBeInstanceOf(MetadataUnavailable)

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import {
   decodeQuorumState,
   encodeQuorumState,
-  firstState,
+  initialQuorumState,
   QuorumStateFile,
   readQuorumState,
 } from '../../../src/broker/quorum/log/quorum-state-file.ts'
@@ -43,7 +43,7 @@ describe('quorum-state', () => {
     expect(encodeQuorumState(voted).toString()).toBe(
       '{"leaderId":-1,"leaderEpoch":7,"votedId":2,"votedDirectoryId":"Xv3_1d6tT8Ox8oVqv5cDpA","data_version":1}',
     )
-    for (const state of [voted, led, firstState])
+    for (const state of [voted, led, initialQuorumState])
       expect(decodeQuorumState(encodeQuorumState(state))).toEqual(state)
     const older =
       '{"clusterId":"","leaderId":1,"leaderEpoch":4,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}'
@@ -124,8 +124,8 @@ describe('quorum-state', () => {
     const { world } = open()
     const read = (logEpoch: number, isOnlyVoter: boolean): DurableState =>
       readQuorumState(world.disk, DIRECTORY, logEpoch, isOnlyVoter)
-    expect(read(0, false)).toEqual(firstState)
-    expect(read(5, true)).toEqual({ ...firstState, epoch: 5 })
+    expect(read(0, false)).toEqual(initialQuorumState)
+    expect(read(5, true)).toEqual({ ...initialQuorumState, epoch: 5 })
     expect(() => read(5, false)).toThrow('is missing')
   })
 
@@ -134,6 +134,6 @@ describe('quorum-state', () => {
     write(voted)
     world.settle()
     expect(readQuorumState(world.disk, DIRECTORY, 7, false)).toEqual(voted)
-    expect(readQuorumState(world.disk, DIRECTORY, 9, false)).toEqual({ ...firstState, epoch: 9 })
+    expect(readQuorumState(world.disk, DIRECTORY, 9, false)).toEqual({ ...initialQuorumState, epoch: 9 })
   })
 })

@@ -43,7 +43,7 @@ function open() {
   const raftLog = new RaftLog(log, quorumWorld, {
     written: () => {},
     persisted: (endOffset) => told.push(`persisted ${endOffset}`),
-    takenBack: (fromOffset) => told.push(`taken back ${fromOffset}`),
+    rolledBack: (fromOffset) => told.push(`taken back ${fromOffset}`),
     failed: (reason) => told.push(`failed ${reason}`),
   })
   const announce = (span: { baseOffset: number; endOffset: number; epoch: number }): void => {
@@ -152,7 +152,7 @@ describe('the metadata log of a Raft node', () => {
     world.settle()
     told.length = 0
     raftLog.appendDecision(batch('mine'), 3, announce)
-    raftLog.forgetOwn()
+    raftLog.discardUnannounced()
     raftLog.appendReplica(replica(1, 4, ['theirs', 'too']), 3, 4)
     world.settle()
     expect(content()).toEqual(['0:3', '1:4', '2:4'])

@@ -142,7 +142,7 @@ describe('a quorum of three over gRPC', () => {
     const leader = await nextLeader(quorums)
     expect(await leader.submit(setting('a'))).toBe('a')
     await Promise.all(quorums.map((quorum) => quorum.whenCaughtUp()))
-    await leader.whenServed(leader.status.highWatermark, () => IDS, 5_000)
+    await leader.whenApplied(leader.status.highWatermark, () => IDS, 5_000)
     for (const quorum of quorums) expect(quorum.image.configs.size).toBe(1)
     const { leaderId, leaderEpoch } = leader.status
     const others = quorums.filter((quorum) => quorum !== leader)
@@ -164,7 +164,7 @@ describe('a quorum of three over gRPC', () => {
     const loopback = new Loopback()
     const quorums = await Promise.all(IDS.map((id) => started(id, loopback)))
     const tooLarge = decided(quorums, settings(limits.peerMessageBytesMax))
-    await expect(tooLarge).rejects.toThrow('more than a batch can hold')
+    await expect(tooLarge).rejects.toThrow('exceed the maximum batch size')
     expect(await decided(quorums, setting('b'))).toBe('b')
   })
 })

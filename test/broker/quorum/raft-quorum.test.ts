@@ -285,7 +285,7 @@ describe('a quorum of three', () => {
       expect(voter.logEndOffset).toBe(leader.log.logEndOffset)
       expect(voter.appliedOffset).toBe(leader.log.logEndOffset)
       expect(voter.directoryId).not.toBe('AAAAAAAAAAAAAAAAAAAAAA')
-      expect(cluster.clock.nowMs - voter.lastHeardMs).toBeLessThan(300)
+      expect(cluster.clock.nowMs - voter.lastResponseMs).toBeLessThan(300)
       expect(cluster.clock.nowMs - voter.lastCaughtUpMs).toBeLessThan(300)
       expect(voter.endpoints).toEqual([{ name: 'CONTROLLER', host: `node-${voter.id}`, port: 9093 }])
     }
@@ -300,7 +300,7 @@ describe('waiting until all serve a change', () => {
     const offset = quorum.status.highWatermark
     let isServed = false
     const served = quorum
-      .whenServed(offset, () => [1, 2, 3], 5_000)
+      .whenApplied(offset, () => [1, 2, 3], 5_000)
       .then(() => {
         isServed = true
       })
@@ -319,12 +319,12 @@ describe('waiting until all serve a change', () => {
     const { quorum } = cluster.theLeader
     const offset = quorum.status.highWatermark
     const before = cluster.clock.nowMs
-    await cluster.settled(quorum.whenServed(offset, () => [away.id], 300))
+    await cluster.settled(quorum.whenApplied(offset, () => [away.id], 300))
     expect(cluster.clock.nowMs - before).toBeGreaterThanOrEqual(300)
     const living = new Set([away.id])
     let isServed = false
     const served = quorum
-      .whenServed(offset, () => living, 60_000)
+      .whenApplied(offset, () => living, 60_000)
       .then(() => {
         isServed = true
       })
@@ -344,7 +344,7 @@ describe('waiting until all serve a change', () => {
     for (const other of cluster.others) cluster.cut(former, other)
     let isOver = false
     const waiting = quorum
-      .whenServed(offset + 1, () => [1, 2, 3], 3_600_000)
+      .whenApplied(offset + 1, () => [1, 2, 3], 3_600_000)
       .then(() => {
         isOver = true
       })
@@ -353,7 +353,7 @@ describe('waiting until all serve a change', () => {
     expect(isOver).toBe(true)
     await waiting
     const before = cluster.clock.nowMs
-    await cluster.settled(quorum.whenServed(offset + 1, () => [1, 2, 3], 3_600_000))
+    await cluster.settled(quorum.whenApplied(offset + 1, () => [1, 2, 3], 3_600_000))
     expect(cluster.clock.nowMs - before).toBeLessThanOrEqual(1)
   })
 })

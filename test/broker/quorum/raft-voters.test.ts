@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { VotersRefused } from '../../../src/broker/quorum/errors.ts'
+import { VoterChangeRejected } from '../../../src/broker/quorum/errors.ts'
 import type { QuorumReplica } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { QuorumCluster, type QuorumNode } from './support/quorum-cluster.ts'
 
@@ -73,7 +73,7 @@ describe('observers', () => {
     const { quorum } = cluster.theLeader
     await cluster.set('b')
     const before = cluster.clock.nowMs
-    await cluster.settled(quorum.whenServed(quorum.status.highWatermark, () => [1, 2, 3, 4], 5_000))
+    await cluster.settled(quorum.whenApplied(quorum.status.highWatermark, () => [1, 2, 3, 4], 5_000))
     expect(cluster.clock.nowMs - before).toBeLessThan(50)
   })
 })
@@ -143,8 +143,8 @@ describe('voters', () => {
       [[...voters, stranger], 'not-caught-up'],
     ] as const) {
       const error = await refusal(quorum.changeVoters(proposed))
-      expect(error).toBeInstanceOf(VotersRefused)
-      if (error instanceof VotersRefused) expect(error.reason).toBe(reason)
+      expect(error).toBeInstanceOf(VoterChangeRejected)
+      if (error instanceof VoterChangeRejected) expect(error.reason).toBe(reason)
     }
     const follower = cluster.others[0]
     await expect(cluster.settled(follower?.quorum.changeVoters(voters) ?? Promise.resolve())).rejects.toThrow(
@@ -152,7 +152,7 @@ describe('voters', () => {
     )
     const adding = quorum.changeVoters([...voters, { ...observerOf(cluster, 4), endpoints: endpoints(4) }])
     const again = await refusal(quorum.changeVoters(voters.slice(1)))
-    expect(again).toBeInstanceOf(VotersRefused)
+    expect(again).toBeInstanceOf(VoterChangeRejected)
     await cluster.settled(adding)
   })
 

@@ -15,9 +15,13 @@ const second = { offset: 9, voters: [voter(1), voter(2)] }
 describe('the voters by the log', () => {
   it('are the configuration’s until the log names others', () => {
     const log = new VoterLog(configured, [])
-    expect([log.current, log.namedBefore(100)]).toEqual([configured, null])
+    expect([log.current, log.loggedBefore(100)]).toEqual([configured, null])
     log.add(first)
-    expect([log.current, log.namedBefore(5), log.namedBefore(6)]).toEqual([first.voters, null, first.voters])
+    expect([log.current, log.loggedBefore(5), log.loggedBefore(6)]).toEqual([
+      first.voters,
+      null,
+      first.voters,
+    ])
   })
 
   it('go back when the log is cut', () => {
@@ -32,17 +36,17 @@ describe('the voters by the log', () => {
   it('are a snapshot’s once it is the beginning, or the configuration’s when it names none', () => {
     const log = new VoterLog(configured, [first])
     log.reset(20, second.voters)
-    expect([log.current, log.namedBefore(20)]).toEqual([second.voters, second.voters])
+    expect([log.current, log.loggedBefore(20)]).toEqual([second.voters, second.voters])
     log.truncate(20)
     expect(log.current).toBe(second.voters)
     log.reset(30, null)
-    expect([log.current, log.namedBefore(30)]).toEqual([configured, null])
+    expect([log.current, log.loggedBefore(30)]).toEqual([configured, null])
   })
 
   it('are kept as far as some offset of the log needs them', () => {
     const log = new VoterLog(configured, [first, second, { offset: 12, voters: [voter(2)] }])
     log.prune(10)
-    expect(log.namedBefore(10)).toBe(second.voters)
+    expect(log.loggedBefore(10)).toBe(second.voters)
     expect(log.sets.map(({ offset }) => offset)).toEqual([-1, 9, 12])
     log.prune(2)
     expect(log.sets.length).toBe(3)

@@ -15,11 +15,11 @@ it('tells the next leader nothing of a log that is still being cut, and takes no
   const partition = partitionOn(storage, { leader: 2, replicas: [1, 2] })
   const elect = (leader: number, epoch: number): void => {
     const assigned = { ...partition.assigned, leader, leaderEpoch: epoch, partitionEpoch: epoch }
-    partition.assignmentChanged(assigned, SETTINGS, clock.nowMs)
+    partition.onAssignmentChanged(assigned, SETTINGS, clock.nowMs)
   }
   // The cut has to wait until that is written.
   partition.appendFromLeader(testBatch({ leaderEpoch: 0 }), 0, 0)
-  partition.cut(
+  partition.truncate(
     (log, done) => log.truncateTo(0, done),
     () => clock.nowMs,
     () => {},
@@ -29,17 +29,17 @@ it('tells the next leader nothing of a log that is still being cut, and takes no
 
   const wishes: string[] = []
   const owner = {
-    wishChanged: ({ wants }: FollowedPartition) => wishes.push(wants),
-    backedOff() {},
-    persistedMoved() {},
+    onStateChanged: ({ nextRequest }: FollowedPartition) => wishes.push(nextRequest),
+    onBackOff() {},
+    onPersisted() {},
   }
   const counts = { maxLag: () => 0, failedPartitions: () => 0, memoryBytes: () => 0 }
   const metrics = new ReplicationMetrics(new MetricsRegistry(), counts)
   const followed = new FollowedPartition(partition, owner, { clock, log: silentLog }, metrics, 1_000)
-  followed.leaderKnown(2, 2)
-  expect([followed.wants, partition.log.logEndOffset]).toEqual(['nothing', 1])
+  followed.onLeaderKnown(2, 2)
+  expect([followed.nextRequest, partition.log.logEndOffset]).toEqual(['nothing', 1])
 
   storage.settle()
-  expect([followed.wants, followed.position.fetchOffset]).toEqual(['records', 0])
+  expect([followed.nextRequest, followed.position.fetchOffset]).toEqual(['records', 0])
   expect(wishes.at(-1)).toBe('records')
 })

@@ -29,7 +29,7 @@ class Leader {
   async connection(): Promise<LeaderConnection> {
     await this.#network.of('leader').listen('leader', 9092, (socket) => this.#accept(socket))
     const world = { clock: this.clock, network: this.#network.of('follower') }
-    const options = { clientId: 'follower', connectTimeoutMs: 100, patienceMs: PATIENCE_MS }
+    const options = { clientId: 'follower', connectTimeoutMs: 100, responseTimeoutMs: PATIENCE_MS }
     return this.run(LeaderConnection.open(world, new SlabPool(), 'leader', 9092, options))
   }
 
@@ -99,7 +99,7 @@ describe('a leader that owes an answer', () => {
 
 it('leaves no connection open to a leader that does not greet', async () => {
   const leader = new Leader(errorCode.CLUSTER_AUTHORIZATION_FAILED)
-  await expect(leader.connection()).rejects.toThrow('greeting')
+  await expect(leader.connection()).rejects.toThrow('ApiVersions failed')
   await leader.run(new Promise((resolve) => leader.clock.schedule(10, () => resolve(null))))
   expect(leader.isLeft).toBe(true)
 })

@@ -29,7 +29,7 @@ it('does not have a replica forgotten that went and came back before the next re
   const before = followed('t', 0, 100)
   const other = followed('t', 1, 7)
   session.request(new Set([before, other]), [], 1_000)
-  session.answered(5)
+  session.onResponse(5)
   const again = followed('t', 0, 0)
   const request = session.request(new Set([again]), [again], 1_000)
   expect(request.topics[0]?.partitions).toMatchObject([{ partition: 0, fetchOffset: 0n }])

@@ -19,7 +19,7 @@ import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal, PartitionController } from '../../../src/broker/partitions/partition-controller.ts'
 import { PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
 import { ReplicaFetchers } from '../../../src/broker/replication/replica-fetchers.ts'
-import { LeaderDoubts } from '../../../src/broker/replication/suspected-leaders.ts'
+import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
 import { Dispatcher } from '../../../src/broker/requests/dispatcher.ts'
 import { BrokerConnection } from '../../../src/client/connection.ts'
 import { apply } from '../../../src/coordination/metadata/apply.ts'
@@ -73,7 +73,7 @@ export class ReplicaNode {
       log: silentLog,
       descriptorsMax: 1_000,
     } as unknown as World
-    const leaderDoubts = new LeaderDoubts(clock)
+    const suspectedLeaders = new SuspectedLeaders(clock)
     this.fetchers = new ReplicaFetchers({
       nodeId: id,
       world,
@@ -81,7 +81,7 @@ export class ReplicaNode {
       metrics: this.metrics,
       brokerEpoch: () => this.brokerEpoch,
       interBrokerListener: () => 'PLAINTEXT',
-      leaderDoubts,
+      suspectedLeaders,
     })
     const logConfig = storage.config
     const settings = {
@@ -99,7 +99,7 @@ export class ReplicaNode {
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
       setAside: (topic: string, index: number) => storage.manager.delete(topic, index),
       lostRecords: () => false,
-      hasFailed: false,
+      hasOfflineDirectory: false,
     }
     const replication = { controller, following: this.fetchers }
     this.registry = new PartitionRegistry(id, store, settings, clock, this.metrics, replication)
@@ -121,7 +121,7 @@ export class ReplicaNode {
       handlers,
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
-      leaderDoubts,
+      suspectedLeaders,
       quorum: {
         clusterId: 'cluster',
         get image() {
@@ -157,7 +157,7 @@ export class ReplicaNode {
     if (this.isDeaf) return
     this.image = image
     this.settings.follow(image)
-    this.registry.follow(image, delta)
+    this.registry.applyDelta(image, delta)
   }
 
   partition(index = 0): Partition {
@@ -243,7 +243,7 @@ export class ReplicaCluster {
         this.proposals.push(proposal)
         if (this.controllerAnswers) this.clock.schedule(1, () => this.decide())
       },
-      giveUp: () => this.givenUp.push(id),
+      resign: () => this.givenUp.push(id),
     }
     const node = await ReplicaNode.start(id, storage, this.network, controller, this.#statics)
     this.nodes.set(id, node)
@@ -333,7 +333,7 @@ export class ReplicaCluster {
   decide(): void {
     for (let next = this.proposals.shift(); next !== undefined; next = this.proposals.shift()) {
       const { partitionEpoch, leaderEpoch } = this.assigned(next.partition)
-      if (next.partitionEpoch !== partitionEpoch || next.leaderEpoch !== leaderEpoch) next.refused(6)
+      if (next.partitionEpoch !== partitionEpoch || next.leaderEpoch !== leaderEpoch) next.onRejected(6)
       else this.#change(next.partition, { isr: next.isr.map(({ brokerId }) => brokerId) })
     }
   }

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { LeaderDoubts } from '../../../src/broker/replication/suspected-leaders.ts'
+import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-type Wishes = Parameters<LeaderDoubts['reply']>[0]['connection']
+type Wishes = Parameters<SuspectedLeaders['reply']>[0]['connection']
 
 /** Who leads, as the metadata has it; and a client that asks. */
 class Scene {
   readonly clock = new TestClock()
-  readonly doubts = new LeaderDoubts(this.clock)
+  readonly doubts = new SuspectedLeaders(this.clock)
   leader = 1
   readonly told: number[] = []
   readonly #closed: (() => void)[] = []
@@ -52,14 +52,14 @@ class Scene {
 it('tells at once while no leader is in doubt, and of leaders that are not', () => {
   const scene = new Scene()
   scene.ask()
-  scene.doubts.begin(2)
+  scene.doubts.suspect(2)
   scene.ask()
   expect(scene.told).toEqual([1, 1])
 })
 
 it('tells the successor as soon as there is one, once, and leaves nothing behind', () => {
   const scene = new Scene()
-  scene.doubts.begin(1)
+  scene.doubts.suspect(1)
   scene.ask()
   scene.ask()
   scene.elect(1)
@@ -73,7 +73,7 @@ it('tells the successor as soon as there is one, once, and leaves nothing behind
 
 it('tells what it has when the moment is over, and is in doubt no longer', () => {
   const scene = new Scene()
-  scene.doubts.begin(1)
+  scene.doubts.suspect(1)
   scene.clock.advance(limits.suspectedLeaderMs - 1)
   scene.ask()
   expect(scene.told).toEqual([])
@@ -85,15 +85,15 @@ it('tells what it has when the moment is over, and is in doubt no longer', () =>
 
 it('tells of a leader that answers again, which was only cut off for a moment', () => {
   const scene = new Scene()
-  scene.doubts.begin(1)
+  scene.doubts.suspect(1)
   scene.ask()
-  scene.doubts.end(1)
+  scene.doubts.clear(1)
   expect(scene.told).toEqual([1])
 })
 
 it('makes way for a request that waits behind it', () => {
   const scene = new Scene()
-  scene.doubts.begin(1)
+  scene.doubts.suspect(1)
   scene.ask()
   scene.requestWaits()
   expect(scene.told).toEqual([1])
@@ -103,7 +103,7 @@ it('makes way for a request that waits behind it', () => {
 
 it('waits no longer for a client that is gone', () => {
   const scene = new Scene()
-  scene.doubts.begin(1)
+  scene.doubts.suspect(1)
   scene.ask()
   scene.closes()
   expect(scene.wishes).toBe(0)
@@ -111,14 +111,14 @@ it('waits no longer for a client that is gone', () => {
 
 it('waits only briefly where a connection that came from the leader is gone, unless ours breaks too', () => {
   const scene = new Scene()
-  scene.doubts.beginBriefly(1)
+  scene.doubts.suspectBriefly(1)
   scene.ask()
   scene.clock.advance(limits.suspectedLeaderBriefMs)
   expect(scene.told).toEqual([1])
-  scene.doubts.beginBriefly(1)
+  scene.doubts.suspectBriefly(1)
   scene.ask()
-  scene.doubts.begin(1)
-  scene.doubts.beginBriefly(1)
+  scene.doubts.suspect(1)
+  scene.doubts.suspectBriefly(1)
   scene.clock.advance(limits.suspectedLeaderMs - 1)
   expect(scene.told).toEqual([1])
   scene.elect(2)

@@ -10,7 +10,7 @@ import type { ManagedWorld } from '../../storage/support/managed-world.ts'
 export const SETTINGS: LeaderSettings = { insyncReplicasMin: 1, lagMsMax: 30_000 }
 
 /** Hears what is proposed, and does nothing. */
-const deafController: PartitionController = { proposeIsr() {}, giveUp() {} }
+const deafController: PartitionController = { proposeIsr() {}, resign() {} }
 
 /** Led by this node from epoch 0 on, with all replicas in sync, but for what `assigned` says. */
 export function partitionOn(

@@ -161,7 +161,7 @@ export class HistoryBroker implements StoryWorld {
   }
 
   /** As a leader with nothing to serve: others shall lead. */
-  giveUp(): void {
+  resign(): void {
     const { isr, eligibleLeaderReplicas, leader, leaderEpoch, partitionEpoch } = partitionOf(this.#image)
     if (leader !== this.id || this.#waiting !== null || this.#underWay !== null) return
     const inSync = isr.filter((id) => id !== this.id)
@@ -196,7 +196,7 @@ export class HistoryBroker implements StoryWorld {
     this.#underWay = null
     if (!TOLD_BY_METADATA.has(code) && this.#standing === proposal) {
       this.#standing = null
-      this.node.lead({ type: 'isr-refused' })
+      this.node.lead({ type: 'isr-rejected' })
     }
     this.#send()
   }

@@ -43,11 +43,11 @@ export class HistoryPromises {
     const hasHope = trusted.some((id) => brokers.get(id)?.isRuined === false)
     if (!allowsUnclean && hasHope)
       this.problems.push(`${after.leader} is elected uncleanly, though ${trusted.join(' ')} may come back`)
-    this.giveUp(after.leaderEpoch, brokers)
+    this.resign(after.leaderEpoch, brokers)
   }
 
   /** What counts is what the leader of that epoch, or of a later one, begins with. */
-  giveUp(leaderEpoch: number, brokers: ReadonlyMap<number, HistoryBroker>): void {
+  resign(leaderEpoch: number, brokers: ReadonlyMap<number, HistoryBroker>): void {
     this.#givenUpIn = leaderEpoch
     for (const broker of brokers.values()) broker.isStray = true
   }

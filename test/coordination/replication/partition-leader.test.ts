@@ -48,7 +48,7 @@ describe('one replica', () => {
 
   it('is the whole ISR: what it has persisted is committed', () => {
     const machine = leader(alone)
-    expect(machine.appendRefusal).toBe(0)
+    expect(machine.appendError).toBe(0)
     expect(machine.receive(persisted(10))).toEqual([
       { type: 'advance-high-watermark', offset: 10 },
       { type: 'complete-acks', offset: 10, errorCode: 0 },
@@ -110,22 +110,22 @@ describe('high watermark', () => {
 describe('min.insync.replicas', () => {
   it('refuses appends before, and acks after, when the ISR is too small; readers see nothing more (KIP-966)', () => {
     const machine = leader({ isr: [1] })
-    expect(machine.appendRefusal).toBe(19)
+    expect(machine.appendError).toBe(19)
     expect(machine.receive(persisted(10))).toEqual([{ type: 'complete-acks', offset: 10, errorCode: 20 }])
     expect(machine.highWatermark).toBe(0)
     const relaxed = { ...settings, insyncReplicasMin: 1 }
     expect(highWatermarks(machine.receive({ type: 'settings-changed', settings: relaxed }))).toEqual([10])
-    expect(machine.appendRefusal).toBe(0)
+    expect(machine.appendError).toBe(0)
   })
 
   it('observed 23: counts as the number of replicas where it is larger', () => {
-    expect(leader({ replicas: [1], isr: [1] }, 0, 5).appendRefusal).toBe(0)
-    expect(leader({ replicas: [1, 2], isr: [1] }, 0, 5).appendRefusal).toBe(19)
+    expect(leader({ replicas: [1], isr: [1] }, 0, 5).appendError).toBe(0)
+    expect(leader({ replicas: [1, 2], isr: [1] }, 0, 5).appendError).toBe(19)
   })
 
   it('is not more than there were before a move: who is still to come may never be in sync', () => {
     const machine = leader({ replicas: [1, 2, 3], isr: [1], addingReplicas: [2, 3] })
-    expect(machine.appendRefusal).toBe(0)
+    expect(machine.appendError).toBe(0)
     expect(highWatermarks(machine.receive(persisted(10)))).toEqual([10])
   })
 })
@@ -224,7 +224,7 @@ describe('the ISR shrinks', () => {
   it('names none that waits for what its leader cannot serve', () => {
     const machine = leader({ isr: [1], eligibleLeaderReplicas: [2] }, 10)
     const proposals = () =>
-      machine.receive({ ...fetches(2, 4), isLogDamaged: true }).filter(({ type }) => type === 'propose-isr')
+      machine.receive({ ...fetches(2, 4), isLogCorrupt: true }).filter(({ type }) => type === 'propose-isr')
     expect([proposals(), proposals()]).toEqual([[], []])
   })
 
@@ -238,7 +238,7 @@ describe('the ISR shrinks', () => {
   it('tries again after a refusal', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     expect(machine.receive({ type: 'tick', nowMs: 31_000 })).toHaveLength(1)
-    machine.receive({ type: 'isr-refused' })
+    machine.receive({ type: 'isr-rejected' })
     expect(machine.receive({ type: 'tick', nowMs: 31_000 })).toHaveLength(1)
   })
 })
@@ -312,7 +312,7 @@ describe('a follower that is silent', () => {
     machine.receive(persisted(10))
     expect(machine.receive(silent(3))).toHaveLength(1)
     expect(machine.receive(persisted(20))).toEqual([])
-    expect(machine.receive({ type: 'isr-refused' })).toEqual([])
+    expect(machine.receive({ type: 'isr-rejected' })).toEqual([])
     expect(machine.receive(persisted(30))).toEqual([])
     expect(machine.receive({ type: 'tick', nowMs: 500 })).toHaveLength(1)
   })
@@ -380,7 +380,7 @@ describe('the ISR grows', () => {
     machine.receive(persisted(20))
     machine.receive(fetches(2, 20))
     expect(machine.highWatermark).toBe(10)
-    expect(highWatermarks(machine.receive({ type: 'isr-refused' }))).toEqual([20])
+    expect(highWatermarks(machine.receive({ type: 'isr-rejected' }))).toEqual([20])
   })
 })
 
@@ -431,7 +431,7 @@ describe('any course of events', () => {
           } else if (proposal !== null) {
             const isr: readonly number[] = amount % 3 === 0 ? committed.isr : proposal
             proposal = null
-            if (amount % 3 === 0) effects = machine.receive({ type: 'isr-refused' })
+            if (amount % 3 === 0) effects = machine.receive({ type: 'isr-rejected' })
             else {
               committed = { ...committed, isr, partitionEpoch: committed.partitionEpoch + 1 }
               effects = machine.receive({ type: 'partition-committed', partition: committed, nowMs })
@@ -460,10 +460,10 @@ describe('a fetch that the network has kept', () => {
   it('says nothing once a younger one of the same life has spoken', () => {
     const machine = leader({ isr: [1, 3] }, 0, 1)
     machine.receive(persisted(100))
-    machine.receive({ ...fetches(3, 100), order: 1 })
-    expect(machine.receive({ ...fetches(2, 100), order: 8 })).toMatchObject([{ type: 'propose-isr' }])
-    machine.receive({ type: 'isr-refused' })
-    expect(machine.receive({ ...fetches(2, 15), order: 5 })).toEqual([])
+    machine.receive({ ...fetches(3, 100), sequence: 1 })
+    expect(machine.receive({ ...fetches(2, 100), sequence: 8 })).toMatchObject([{ type: 'propose-isr' }])
+    machine.receive({ type: 'isr-rejected' })
+    expect(machine.receive({ ...fetches(2, 15), sequence: 5 })).toEqual([])
     expect(machine.progressOf(2)?.endOffset).toBe(100)
     // It is in sync again as soon as it may be, though it has nothing more to say.
     expect(machine.receive({ type: 'brokers-changed', epochs: brokerEpochs })).toMatchObject([
@@ -474,8 +474,8 @@ describe('a fetch that the network has kept', () => {
   it('is believed of a later life, which counts anew, and of one that tells no order', () => {
     const machine = leader({}, 0, 1)
     machine.receive(persisted(100))
-    machine.receive({ ...fetches(2, 100), order: 8 })
-    machine.receive({ ...fetches(2, 50, 0, 99n), order: 1 })
+    machine.receive({ ...fetches(2, 100), sequence: 8 })
+    machine.receive({ ...fetches(2, 50, 0, 99n), sequence: 1 })
     expect(machine.progressOf(2)?.endOffset).toBe(50)
     machine.receive(fetches(2, 40, 0, 99n))
     expect(machine.progressOf(2)?.endOffset).toBe(40)

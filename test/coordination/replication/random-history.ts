@@ -188,11 +188,11 @@ export class RandomHistory {
     const { id, life, node } = broker
     const { follower, brokerEpoch } = node
     const leader = this.#brokers.get(follower?.leader ?? -1)
-    if (!node.isUp || follower === null || leader === undefined || follower.wants === 'nothing') return
-    const order = ++broker.fetches
-    const isAwaited = (): boolean => broker.life === life && broker.fetches === order
+    if (!node.isUp || follower === null || leader === undefined || follower.nextRequest === 'nothing') return
+    const sequence = ++broker.fetches
+    const isAwaited = (): boolean => broker.life === life && broker.fetches === sequence
     const { leaderEpoch } = follower
-    if (follower.wants === 'offsets') {
+    if (follower.nextRequest === 'offsets') {
       this.#send(`${id} asks ${leader.id} for its offsets`, () => {
         if (!leader.isServing || leader.node.leader === null) return
         const { logStartOffset: startOffset, logEndOffset: endOffset } = leader.node.log
@@ -201,7 +201,7 @@ export class RandomHistory {
       })
       return
     }
-    const at: Position = { ...node.position, order }
+    const at: Position = { ...node.position, sequence }
     const where = `${at.offset} after epoch ${at.lastEpoch}, persisted ${at.persisted}`
     this.#send(`${id} fetches from ${leader.id} in epoch ${at.leaderEpoch} from ${where}`, () => {
       if (!leader.isServing) return
@@ -257,7 +257,7 @@ export class RandomHistory {
     // Without the feature the last one in sync stays, whatever it has lost.
     const { keepsEligible } = rulesOf(this.#controller.image)
     if (hasLostDisk && !keepsEligible && this.#controller.partition.isr.includes(id))
-      this.promises.giveUp(this.#controller.partition.leaderEpoch, this.#brokers)
+      this.promises.resign(this.#controller.partition.leaderEpoch, this.#brokers)
   }
 
   #end(broker: HistoryBroker, isPowerCut: boolean): void {
@@ -301,7 +301,7 @@ export class RandomHistory {
     const offset = this.#dice.below(durableOffset)
     this.say(`the log of ${id} is damaged at ${offset}`)
     node.log.rot(offset, this.#dice.below(2) === 0)
-    node.follow({ type: 'log-damaged' })
+    node.follow({ type: 'log-corrupt' })
   }
 
   /** What is not in the file yet may find no room there. */
@@ -330,7 +330,7 @@ export class RandomHistory {
     this.say(`${byMs} ms pass`)
     for (const broker of this.#everyBroker) {
       if (!broker.node.isUp) continue
-      if (broker.isRuined && broker.node.leader !== null) broker.giveUp()
+      if (broker.isRuined && broker.node.leader !== null) broker.resign()
       broker.node.lead({ type: 'tick', nowMs: this.nowMs })
       broker.node.follow({ type: 'tick', nowMs: this.nowMs })
     }

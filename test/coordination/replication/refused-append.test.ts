@@ -14,7 +14,7 @@ const ANSWER = {
   hasRecords: true,
 } as const
 
-it.each(['append-taken-back', 'append-refused'] as const)(
+it.each(['append-rolled-back', 'append-rejected'] as const)(
   'waits longer each time (%s), until records stay',
   (type) => {
     const log = {
@@ -23,7 +23,7 @@ it.each(['append-taken-back', 'append-refused'] as const)(
       highWatermark: 5,
       latestLeaderEpoch: 0,
       corruption: null,
-      isTrusted: true,
+      isElectable: true,
       endOffsetForLeaderEpoch: () => ({ leaderEpoch: 0, endOffset: 5 }),
       leaderEpochOf: () => 0,
     }
@@ -31,15 +31,15 @@ it.each(['append-taken-back', 'append-refused'] as const)(
     follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 })
     const answered = (): readonly FollowerEffect[] =>
       follower.receive({
-        type: 'answered',
+        type: 'fetch-response',
         leaderEpoch: 0,
         fetchOffset: log.logEndOffset,
-        answer: ANSWER,
+        response: ANSWER,
         nowMs: 0,
       })
     const waitedMs = (): number => {
       answered()
-      if (type === 'append-taken-back') follower.receive({ type: 'appended' })
+      if (type === 'append-rolled-back') follower.receive({ type: 'appended' })
       const [backOff] = follower.receive({ type, errorCode: 56, firstOffset: 5, nextOffset: 8, nowMs: 0 })
       if (backOff?.type !== 'back-off') return expect.unreachable(backOff?.type)
       follower.receive({ type: 'tick', nowMs: backOff.untilMs })

@@ -27,7 +27,7 @@ export class StoryLog implements FollowedLog {
   checkpointedHighWatermark = 0
   checkpointedPersistedOffset = 0
   corruption: { readonly offset: number; readonly isEndUnknown: boolean } | null = null
-  isTrusted = false
+  isElectable = false
   records: StoryRecord[] = []
   #epochs: EpochStart[] = []
   #end = 0

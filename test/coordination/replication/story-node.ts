@@ -5,7 +5,7 @@
 import {
   type FollowerEffect,
   type FollowerEvent,
-  type LeaderAnswer,
+  type LeaderResponse,
   PartitionFollower,
 } from '../../../src/coordination/replication/partition-follower.ts'
 import {
@@ -23,10 +23,10 @@ export interface Position {
   readonly lastEpoch: number
   readonly persisted: number
   /** Which of the follower's fetches this is; left out where nothing comes late. */
-  readonly order?: number
+  readonly sequence?: number
 }
 
-export interface NodeAnswer extends LeaderAnswer {
+export interface NodeAnswer extends LeaderResponse {
   readonly records: readonly StoryRecord[]
 }
 
@@ -82,7 +82,7 @@ export class StoryNode {
     const isNewEpoch = this.partition?.leaderEpoch !== partition.leaderEpoch
     this.partition = partition
     const { isr, eligibleLeaderReplicas: eligible = [] } = partition
-    this.log.isTrusted = isr.includes(this.id) || eligible.includes(this.id)
+    this.log.isElectable = isr.includes(this.id) || eligible.includes(this.id)
     const { insyncReplicasMin, lagMsMax, nowMs } = this.#world
     const settings = { insyncReplicasMin, lagMsMax }
     if (this.leader !== null) this.lead({ type: 'partition-committed', partition, settings, nowMs })
@@ -96,7 +96,7 @@ export class StoryNode {
     this.follower ??= new PartitionFollower({ log, backOffMsMax: BACK_OFF_MS_MAX })
     if (!this.hasSlowDisk) this.persist()
     this.follow({ type: 'leader-known', leader: partition.leader, leaderEpoch: partition.leaderEpoch })
-    if (log.corruption !== null) this.follow({ type: 'log-damaged' })
+    if (log.corruption !== null) this.follow({ type: 'log-corrupt' })
   }
 
   #becomeLeader(partition: LeaderPartition): void {
@@ -127,7 +127,7 @@ export class StoryNode {
         : log.corruption !== null
           ? errorCode.KAFKA_STORAGE_ERROR
           : acks === 'all'
-            ? leader.appendRefusal
+            ? leader.appendError
             : 0
     if (leader === null || refusal !== 0) {
       if (acks !== '0') this.#world.say(`${this.id} refuses: ${codeText(refusal)}`)
@@ -155,8 +155,8 @@ export class StoryNode {
     log.truncateTo(endOffset)
     this.#acks = this.#acks.filter((ack) => ack.endOffset <= endOffset)
     if (this.leader !== null && partition !== null) log.assignEpoch(partition.leaderEpoch)
-    this.lead({ type: 'taken-back', endOffset })
-    this.follow({ type: 'append-taken-back', nowMs: this.#world.nowMs })
+    this.lead({ type: 'rolled-back', endOffset })
+    this.follow({ type: 'append-rolled-back', nowMs: this.#world.nowMs })
   }
 
   lead(event: LeaderEvent): void {
@@ -217,7 +217,7 @@ export class StoryNode {
       return this.#refuse(this.#believe(replica, brokerEpoch, at) || errorCode.OFFSET_OUT_OF_RANGE)
     const end = log.endOffsetForLeaderEpoch(at.lastEpoch)
     if (end.leaderEpoch >= 0 && (end.leaderEpoch < at.lastEpoch || end.endOffset < at.offset))
-      return { ...this.#answer([]), divergingEpoch: { epoch: end.leaderEpoch, endOffset: end.endOffset } }
+      return { ...this.#response([]), divergingEpoch: { epoch: end.leaderEpoch, endOffset: end.endOffset } }
     if (at.offset > log.logEndOffset) return this.#refuse(errorCode.OFFSET_OUT_OF_RANGE)
     const unfit = this.#believe(replica, brokerEpoch, at)
     if (unfit !== 0) return this.#refuse(unfit)
@@ -225,13 +225,13 @@ export class StoryNode {
     if (at.offset >= wholeOffset && at.offset < log.logEndOffset)
       return this.#refuse(errorCode.KAFKA_STORAGE_ERROR)
     const whole = log.records.filter(({ offset }) => offset >= at.offset && offset < wholeOffset)
-    return this.#answer(whole.slice(0, recordsMax))
+    return this.#response(whole.slice(0, recordsMax))
   }
 
-  #believe(replica: number, brokerEpoch: bigint, { persisted, offset, order = 0 }: Position): number {
+  #believe(replica: number, brokerEpoch: bigint, { persisted, offset, sequence = 0 }: Position): number {
     const nowMs = this.#world.nowMs
-    const isLogDamaged = this.log.corruption !== null
-    const fetched = { fetchOffset: persisted, logEndOffset: offset, order, isLogDamaged }
+    const isLogCorrupt = this.log.corruption !== null
+    const fetched = { fetchOffset: persisted, logEndOffset: offset, sequence, isLogCorrupt }
     this.lead({ type: 'follower-fetched', replica, brokerEpoch, ...fetched, nowMs })
     return this.leader?.isTrustedWrongly(replica, offset) === true ? errorCode.INELIGIBLE_REPLICA : 0
   }
@@ -248,7 +248,7 @@ export class StoryNode {
     }
   }
 
-  #answer(records: readonly StoryRecord[]): NodeAnswer {
+  #response(records: readonly StoryRecord[]): NodeAnswer {
     const { highWatermark, logStartOffset } = this.log
     return {
       errorCode: 0,
@@ -261,13 +261,13 @@ export class StoryNode {
     }
   }
 
-  answered(sent: Position, answer: NodeAnswer): void {
-    this.#records = answer.records
+  answered(sent: Position, response: NodeAnswer): void {
+    this.#records = response.records
     this.follow({
-      type: 'answered',
+      type: 'fetch-response',
       leaderEpoch: sent.leaderEpoch,
       fetchOffset: sent.offset,
-      answer,
+      response,
       nowMs: this.#world.nowMs,
     })
   }
@@ -288,14 +288,14 @@ export class StoryNode {
       case 'truncate-to':
         this.#world.say(`${this.id} cuts to ${effect.offset}`)
         log.truncateTo(effect.offset)
-        this.follow({ type: 'cut' })
+        this.follow({ type: 'truncated' })
         return
       case 'restart-at':
         this.#world.say(`${this.id} restarts at ${effect.offset}`)
         log.restartAt(effect.offset)
-        this.follow({ type: 'cut' })
+        this.follow({ type: 'truncated' })
         return
-      case 'cut-below-high-watermark':
+      case 'truncation-below-high-watermark':
         this.#world.say(`${this.id} GIVES UP committed ${effect.offset}-${effect.highWatermark - 1}`)
         return
       case 'follow-high-watermark':

@@ -176,7 +176,7 @@ export class Story implements StoryWorld {
       case 'damage':
         this.#excused.add(step.node)
         this.#node(step.node).log.rot(Number(step.text('at', '0')), step.has('hides-end'))
-        this.#node(step.node).follow({ type: 'log-damaged' })
+        this.#node(step.node).follow({ type: 'log-corrupt' })
         return
       case 'offline':
         this.#node(step.node).follow({ type: 'log-offline' })
@@ -235,7 +235,7 @@ export class Story implements StoryWorld {
     const { follower } = node
     if (!node.isUp || follower === null) return
     const leader = this.#nodes.get(follower.leader)
-    if (follower.wants === 'nothing') {
+    if (follower.nextRequest === 'nothing') {
       this.say(`${id} is ${follower.phase}`)
       return
     }
@@ -243,7 +243,7 @@ export class Story implements StoryWorld {
       this.say(`${id} cannot reach ${follower.leader}`)
       return
     }
-    if (follower.wants === 'offsets') {
+    if (follower.nextRequest === 'offsets') {
       const { logStartOffset, logEndOffset } = leader.log
       this.say(`${id} asks ${leader.id}: its log is ${logStartOffset} to ${logEndOffset}`)
       node.follow({
@@ -278,7 +278,7 @@ export class Story implements StoryWorld {
       this.#lines = []
       const before = this.#fingerprint()
       for (const [id, { follower }] of this.#nodes)
-        if (follower !== null && follower.wants !== 'nothing') this.#fetch(id, 1_000)
+        if (follower !== null && follower.nextRequest !== 'nothing') this.#fetch(id, 1_000)
       const isDone = this.#fingerprint() === before
       if (!isDone) quiet.push(...this.#lines)
       if (isDone) break
@@ -378,7 +378,7 @@ export class Story implements StoryWorld {
         continue
       }
       this.say('  refused')
-      if (isCurrent) this.#node(node).lead({ type: 'isr-refused' })
+      if (isCurrent) this.#node(node).lead({ type: 'isr-rejected' })
     }
   }
 

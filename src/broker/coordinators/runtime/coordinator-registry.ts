@@ -19,7 +19,7 @@ export interface CoordinatorServices {
   readonly world: CoordinatorOptions['world']
   readonly settings: Pick<Settings, 'number'>
   readonly quorum: { readonly image: MetadataImage; readonly status: { readonly leaderId: number } }
-  readonly partitions: Pick<PartitionRegistry, 'byName' | 'surelyLeads'>
+  readonly partitions: Pick<PartitionRegistry, 'byName' | 'isConfirmedLeader'>
   readonly controllerLease: Pick<ControllerLease, 'holds'>
 }
 
@@ -121,7 +121,7 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
     const { machine, commitTimeoutMs } = this.#definition
     // Contact with either the followers or the controller would reveal a new leader. Without both, one may exist.
     const mayBeDeposed = (): boolean => {
-      if (partitions.surelyLeads(partition)) return false
+      if (partitions.isConfirmedLeader(partition)) return false
       const sessionMs = settings.number('broker.session.timeout.ms')
       return quorum.status.leaderId < 0 || !controllerLease.holds(world.clock.monotonicMs(), sessionMs)
     }

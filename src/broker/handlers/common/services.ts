@@ -10,9 +10,9 @@ import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
-import type { ReplicaMoves } from '../../partitions/replica-moves.ts'
+import type { LogDirectoryMoves } from '../../partitions/replica-moves.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
-import type { LeaderDoubts } from '../../replication/suspected-leaders.ts'
+import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
 
 export interface BrokerServices {
@@ -26,9 +26,9 @@ export interface BrokerServices {
   readonly controller: Controller
   readonly controllerLease: ControllerLease
   readonly partitions: PartitionRegistry
-  readonly moves: ReplicaMoves
+  readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager
   readonly groups: GroupCoordinators
   readonly fetchSessions: FetchSessions
-  readonly leaderDoubts: LeaderDoubts
+  readonly suspectedLeaders: SuspectedLeaders
 }

@@ -1,18 +1,21 @@
 /**
- * Which topics the cluster has deleted while this node was away, as its metadata log tells.
+ * Finds the topics that were deleted while this node was down.
  *
- * Only the record of a deletion proves it. A cluster that has lost its metadata knows none of its topics either, and then
- * their files are all that is left of them; Kafka 4.3.1 therefore keeps the files of both for ever.
+ * Only a RemoveTopicRecord proves a deletion. A topic is also missing from the image if the cluster has lost
+ * its metadata, and then its files are all that is left. Kafka 4.3.1 keeps the files in both cases.
  */
 import type { Log } from '../../../runtime/log.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ClusterQuorum } from '../metadata-quorum.ts'
 import { metadataRecordsOf } from './metadata-batches.ts'
-import { metadataLogPieces } from './metadata-log-reader.ts'
+import { metadataLogChunks } from './metadata-log-reader.ts'
 
-/** Of the topics that have a log here, once this node has caught up; without those whose deletion the log reaches back to no more. */
-export async function deletedMeanwhile(
+/**
+ * Returns topic ids of local logs. Call after catching up. Deletions before the metadata log's start are not
+ * found.
+ */
+export async function findDeletedTopics(
   manager: LogManager,
   metadataLog: PartitionLog,
   { image, appliedOffset }: Pick<ClusterQuorum, 'image' | 'appliedOffset'>,
@@ -25,12 +28,14 @@ export async function deletedMeanwhile(
   const deleted = new Set<string>()
   if (unknown.size === 0) return deleted
   try {
-    for await (const { batches } of metadataLogPieces(metadataLog, appliedOffset))
+    for await (const { batches } of metadataLogChunks(metadataLog, appliedOffset))
       for (const { type, value } of metadataRecordsOf(batches, 0))
         if (type === 'RemoveTopicRecord' && unknown.has(value.topicId)) deleted.add(value.topicId)
   } catch (error) {
-    // The node can do without: it keeps more than it need.
-    log.warn('it is not known which topics were deleted', { reason: String(error) })
+    // Not fatal: the node only keeps files that it could have deleted.
+    log.warn('Cannot read topic deletions from the metadata log; keeping the logs of unknown topics', {
+      reason: String(error),
+    })
   }
   return deleted
 }

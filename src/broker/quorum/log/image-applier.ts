@@ -1,9 +1,9 @@
 /**
- * Makes committed entries the truth of this node: applies them to the image, tells the listeners, gives the replies.
+ * Applies committed entries to the metadata image, notifies the listeners and releases the responses.
  *
- * One thing at a time, in the order of the log. While this node leads, the changes are those that were decided here;
- * otherwise they are read from the log. A snapshot from the leader replaces the image, and listeners are told of all
- * that differs. It never applies what is not committed.
+ * It works serially, in log order. The active controller reuses the images that it computed when deciding.
+ * Other nodes read the records from the log. A snapshot from the leader replaces the image, and the listeners
+ * receive the difference.
  */
 import { apply } from '../../../coordination/metadata/apply.ts'
 import type { MetadataDelta } from '../../../coordination/metadata/delta.ts'
@@ -16,10 +16,10 @@ import { metadataRecordsOf } from './metadata-batches.ts'
 import type { RaftLog } from './raft-log.ts'
 
 export interface ApplierOwner {
-  /** Everything below is served; `sizeBytes` of the log were applied since the last call. */
-  applied(offset: number, sizeBytes: number): void
-  /** The log holds what cannot be read or applied: nothing may go on. */
-  failed(error: Error): void
+  /** Everything below `offset` is applied. `sizeBytes` counts the log data since the last call. */
+  onApplied(offset: number, sizeBytes: number): void
+  /** A record cannot be read or applied. The node must leave the quorum. */
+  onFailed(error: Error): void
 }
 
 interface Replacement {
@@ -35,16 +35,19 @@ export class ImageApplier {
   #appliedOffset: number
   #highWatermark: number
   #replacement: Replacement | null = null
-  /** Own decisions are all that follows from here on, apart from control batches; null while others lead. */
+  /**
+   * From this offset on, the log holds only this node's commands and control batches. Null unless it is
+   * active.
+   */
   #decidesFrom: number | null = null
   readonly #listeners: MetadataListener[] = []
-  #newcomers: Array<{ readonly listener: MetadataListener; readonly told: () => void }> = []
+  #newListeners: Array<{ readonly listener: MetadataListener; readonly resolve: () => void }> = []
   #isRunning = false
-  /** Something came while it was running: it looks again before it rests. */
+  /** New work arrived during a run, so the loop checks again before it exits. */
   #isWoken = false
-  /** A snapshot is being made the beginning of the log. */
+  /** A snapshot is being installed. */
   #isHeld = false
-  /** The log could not be read, and is looked into again. */
+  /** A read failed, and a retry is scheduled. */
   #isDelayed = false
   #isStopped = false
 
@@ -73,30 +76,28 @@ export class ImageApplier {
     this.#listeners.push(listener)
   }
 
-  /** The listener hears of the whole image first. */
+  /** The listener first receives the whole image. */
   follow(listener: MetadataListener): Promise<void> {
-    return new Promise((told) => {
-      this.#newcomers.push({ listener, told })
+    return new Promise((resolve) => {
+      this.#newListeners.push({ listener, resolve })
       this.#run()
     })
   }
 
-  /** Entries below `highWatermark` are committed; they are applied when it looks again. */
+  /** Records the high watermark. `wake` applies the entries. */
   commit(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark)
   }
 
-  /** More may be there to apply. */
-  look(): void {
+  wake(): void {
     this.#run()
   }
 
-  /** From `offset` on, what is committed was decided here. */
   decidesFrom(offset: number | null): void {
     this.#decidesFrom = offset
   }
 
-  /** Reads nothing until `replace` or `release`. */
+  /** Stops reading until `replace` or `release`. */
   hold(): void {
     this.#isHeld = true
   }
@@ -106,7 +107,7 @@ export class ImageApplier {
     this.#run()
   }
 
-  /** The image is `image` now, made of everything below `offset`. */
+  /** Installs the image of a snapshot that ends at `offset`. */
   replace(image: MetadataImage, offset: number): void {
     this.#isHeld = false
     this.#replacement = { image, offset }
@@ -124,18 +125,18 @@ export class ImageApplier {
     this.#isRunning = true
     this.#work().catch((error: unknown) => {
       this.#isStopped = true
-      this.#owner.failed(error instanceof Error ? error : new Error(String(error)))
+      this.#owner.onFailed(error instanceof Error ? error : new Error(String(error)))
     })
   }
 
   async #work(): Promise<void> {
     while (this.#isWoken && !this.#isStopped) {
-      const newcomer = this.#newcomers.shift()
-      if (newcomer !== undefined) {
-        await newcomer.listener(this.#image, deltaBetween(emptyImage, this.#image))
-        this.#listeners.push(newcomer.listener)
-        newcomer.told()
-      } else if (this.#replacement !== null) await this.#replaced(this.#replacement)
+      const added = this.#newListeners.shift()
+      if (added !== undefined) {
+        await added.listener(this.#image, deltaBetween(emptyImage, this.#image))
+        this.#listeners.push(added.listener)
+        added.resolve()
+      } else if (this.#replacement !== null) await this.#applySnapshot(this.#replacement)
       else await this.#steps()
     }
     this.#isRunning = false
@@ -146,48 +147,48 @@ export class ImageApplier {
     if (await this.#step()) this.#isWoken = true
   }
 
-  async #replaced({ image, offset }: Replacement): Promise<void> {
+  async #applySnapshot({ image, offset }: Replacement): Promise<void> {
     this.#replacement = null
     const delta = deltaBetween(this.#image, image)
     this.#image = image
-    await this.#tell(image, delta)
-    this.#moved(offset, 0)
+    await this.#notify(image, delta)
+    this.#advanceTo(offset, 0)
   }
 
-  /** One decision, or one piece of the log; false when there is nothing to do. */
+  /** Applies one command or one chunk of the log. Returns false if there is nothing to do. */
   async #step(): Promise<boolean> {
     const highWatermark = Math.min(this.#highWatermark, this.#log.writtenOffset)
     const decided = this.#proposals.takeCommitted(highWatermark)
     if (decided !== null) {
       const { change, endOffset, settle } = decided
-      // A snapshot that has come since holds it: the image of then is older than the one of now.
+      // Skip a change that a newer snapshot already includes.
       if (change !== null && endOffset > this.#appliedOffset) {
         this.#image = change.image
-        await this.#tell(change.image, change.delta)
+        await this.#notify(change.image, change.delta)
       }
-      this.#moved(endOffset, change?.sizeBytes ?? 0)
+      this.#advanceTo(endOffset, change?.sizeBytes ?? 0)
       settle()
       this.#proposals.decideMore()
       return true
     }
     if (this.#isHeld || this.#appliedOffset >= highWatermark) return false
     if (this.#decidesFrom !== null && this.#appliedOffset >= this.#decidesFrom) {
-      this.#moved(highWatermark, 0)
+      this.#advanceTo(highWatermark, 0)
       return true
     }
-    return this.#readOn(highWatermark)
+    return this.#applyFromLog(highWatermark)
   }
 
-  async #readOn(highWatermark: number): Promise<boolean> {
+  async #applyFromLog(highWatermark: number): Promise<boolean> {
     const from = this.#appliedOffset
     const slice = await this.#log.read(from, highWatermark, limits.readChunkBytes)
     if (slice === null || slice.sizeBytes === 0) {
       slice?.release()
-      // A snapshot has taken the place of what was to be read, or the disk is gone: then others say so.
+      // A snapshot has replaced the range, or the disk has failed, which the log reports itself.
       if (this.#replacement !== null) return true
       if (this.#isHeld || this.#log.isBroken || this.#isStopped) return false
       if (slice === null && from >= this.#log.startOffset) return this.#readLater()
-      throw new Error(`the metadata log cannot be read at offset ${from}`)
+      throw new Error(`Cannot read the metadata log at offset ${from}`)
     }
     const { nextOffset, sizeBytes } = slice
     const bytes = Buffer.concat(slice.buffers)
@@ -195,19 +196,17 @@ export class ImageApplier {
     if (this.#isHeld || this.#replacement !== null) return true
     const result = apply(this.#image, metadataRecordsOf(bytes, from))
     if (!result.ok)
-      throw new Error(
-        `the metadata log holds a record that cannot be applied: ${JSON.stringify(result.problem)}`,
-      )
+      throw new Error(`Cannot apply a record of the metadata log: ${JSON.stringify(result.problem)}`)
     this.#image = result.image
-    await this.#tell(result.image, result.delta)
-    this.#moved(nextOffset, sizeBytes)
+    await this.#notify(result.image, result.delta)
+    this.#advanceTo(nextOffset, sizeBytes)
     return true
   }
 
-  /** No file descriptor is left for the moment. */
+  /** The process is temporarily out of file descriptors. */
   #readLater(): false {
     if (!this.#isDelayed)
-      this.#log.later(() => {
+      this.#log.retryAfterDelay(() => {
         this.#isDelayed = false
         this.#run()
       })
@@ -215,12 +214,12 @@ export class ImageApplier {
     return false
   }
 
-  async #tell(image: MetadataImage, delta: MetadataDelta): Promise<void> {
+  async #notify(image: MetadataImage, delta: MetadataDelta): Promise<void> {
     for (const listener of this.#listeners) await listener(image, delta)
   }
 
-  #moved(offset: number, sizeBytes: number): void {
+  #advanceTo(offset: number, sizeBytes: number): void {
     this.#appliedOffset = Math.max(this.#appliedOffset, offset)
-    this.#owner.applied(this.#appliedOffset, sizeBytes)
+    this.#owner.onApplied(this.#appliedOffset, sizeBytes)
   }
 }

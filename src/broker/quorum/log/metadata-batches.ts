@@ -1,8 +1,7 @@
 /**
- * The batches of the metadata log: how decisions and the quorum's own control records become bytes, and back.
+ * Encodes and decodes the batches of the metadata log, in Kafka's formats (KIP-595, KIP-631, KIP-853).
  *
- * Records of one decision go into one batch, so that they are there together or not at all. Everything is in Kafka's
- * formats (KIP-595, KIP-631, KIP-853). It touches no log.
+ * The records of one command share a batch, which makes them atomic.
  */
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import type { MetadataRecord } from '../../../coordination/metadata/record.ts'
@@ -37,35 +36,38 @@ import {
   votersRecords,
 } from '../voters/voter-records.ts'
 
-/** A set of voters and the base offset of the batch that holds it. */
+/** A voter set and the base offset of its batch. */
 export interface VotersAt {
   readonly offset: number
   readonly voters: readonly Voter[]
-  /** Who is not in it any more lost its disk, and shall come back with another. */
+  /** The removed voter lost its disk and will be added again with a new one. */
   readonly isRenewal?: boolean
   readonly history?: ClusterHistory | null
 }
 
-/** The batch of one decision; `records` must not be empty. The log sets offset and epoch. */
+/** `records` must not be empty. The log assigns the offset and the epoch. */
 export function decisionBatch(records: readonly MetadataRecord[], timestampMs: number): Buffer {
   return buildBatch(
     records.map((record) => ({ key: null, value: encodeMetadataRecord(record), timestampMs })),
   )
 }
 
-/** With it a leader's epoch begins, and where the log does not name the voters yet, `named` are those that it names. */
+/**
+ * The first batch of a leader epoch. `initialVoters` is written too if it is not empty, for a log without a
+ * voter set.
+ */
 export function leaderChangeBatch(
   leaderId: number,
   voters: readonly Voter[],
-  named: readonly Voter[],
+  initialVoters: readonly Voter[],
   timestampMs: number,
   history: ClusterHistory | null = null,
 ): Buffer {
-  const records = named.length === 0 ? [] : votersRecords(named, false, history)
+  const records = initialVoters.length === 0 ? [] : votersRecords(initialVoters, false, history)
   return controlBatch([leaderChangeRecord(leaderId, voters), ...records], timestampMs)
 }
 
-/** From its append on the quorum has these voters. */
+/** The voter set takes effect when it is appended. */
 export function votersBatch(
   voters: readonly Voter[],
   isRenewal: boolean,
@@ -82,14 +84,14 @@ function controlBatch(records: readonly ControlRecordInput[], timestampMs: numbe
   )
 }
 
-/** Where each whole batch of `buffer` begins. */
+/** The position of each batch. */
 function* positions(buffer: Buffer): Generator<number> {
   for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at)) yield at
 }
 
 /**
- * The entries that lie in `buffers`, epoch by epoch. null when these are not whole, unharmed batches that follow each
- * other: nothing that came from another node is believed before this was asked.
+ * The epoch spans of `buffers`, or null unless they are complete, valid and contiguous batches. Data from a
+ * peer must pass this check before use.
  */
 export function checkedSpans(buffers: readonly Buffer[]): EntrySpan[] | null {
   const spans: EntrySpan[] = []
@@ -108,14 +110,14 @@ export function checkedSpans(buffers: readonly Buffer[]): EntrySpan[] | null {
   return spans
 }
 
-/** One past the last offset of whole batches; they must not be empty. */
+/** One past the last offset. `batches` must not be empty. */
 export function endOffsetOf(batches: Buffer): number {
   let endOffset = -1
   for (const at of positions(batches)) endOffset = lastOffset(batches, at) + 1
   return endOffset
 }
 
-/** Adds one batch; false when it does not follow the one before. */
+/** Adds one batch. Returns false if it does not follow the previous one. */
 function extend(spans: EntrySpan[], epoch: number, base: number, endOffset: number): boolean {
   const last = spans.at(-1)
   if (!Number.isSafeInteger(base) || base < 0 || endOffset <= base || epoch < 0) return false
@@ -129,7 +131,7 @@ function extend(spans: EntrySpan[], epoch: number, base: number, endOffset: numb
   return true
 }
 
-/** The metadata records in whole batches, from `fromOffset` on. Throws when one cannot be read. */
+/** The metadata records from `fromOffset` on. Throws on a malformed record. */
 export function metadataRecordsOf(batches: Buffer, fromOffset: number): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (const at of positions(batches)) {
@@ -143,15 +145,14 @@ export function metadataRecordsOf(batches: Buffer, fromOffset: number): Metadata
   return records
 }
 
-/** One record of the log or of a snapshot. Throws when it cannot be read. */
+/** Throws on a malformed record. */
 export function metadataRecordOf(value: Buffer): MetadataRecord {
   const record = decodeMetadataRecord(value)
-  if (!record.ok)
-    throw new Error(`the metadata log holds a record that cannot be read: ${record.error.message}`)
+  if (!record.ok) throw new Error(`Malformed record in the metadata log: ${record.error.message}`)
   return record.value
 }
 
-/** The sets of voters that whole batches hold, oldest first. */
+/** The voter sets in the batches, oldest first. */
 export function votersIn(batches: Buffer): VotersAt[] {
   const found: VotersAt[] = []
   for (const at of positions(batches)) {
@@ -160,7 +161,7 @@ export function votersIn(batches: Buffer): VotersAt[] {
       if (key === null || value === null || controlTypeOf(key) !== 'kRaftVoters') continue
       const record = decodeControlRecord(key, value)
       if (!record.ok || record.value.type !== 'kRaftVoters')
-        throw new Error('the metadata log holds voters that cannot be read')
+        throw new Error('Malformed Voters record in the metadata log')
       const { value: set } = record.value
       found.push({
         offset: baseOffset(batches, at),
@@ -175,9 +176,8 @@ export function votersIn(batches: Buffer): VotersAt[] {
 
 function recordsIn(batches: Buffer, at: number): BatchedRecord[] {
   const payload = batches.subarray(at + BATCH_HEADER_BYTES, at + batchSizeBytes(batches, at))
-  if (compressionCode(batches, at) !== 0) throw new Error('the metadata log holds a compressed batch')
+  if (compressionCode(batches, at) !== 0) throw new Error('Unsupported compressed batch in the metadata log')
   const records = decodeRecords(payload, recordCount(batches, at))
-  if (!records.ok)
-    throw new Error(`the metadata log holds a batch that cannot be read: ${records.error.message}`)
+  if (!records.ok) throw new Error(`Malformed batch in the metadata log: ${records.error.message}`)
   return records.value
 }

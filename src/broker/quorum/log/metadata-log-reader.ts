@@ -1,26 +1,23 @@
-/**
- * The metadata log as it lies on this node's disk, from its beginning, piece by piece: for a start, which looks through it.
- *
- * Hands out whole batches. Rejects with an error for people where the log cannot be read.
- */
+/** Scans the local metadata log at startup, in chunks of whole batches. */
 import { limits } from '../../../runtime/limits.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogSlice } from '../../../storage/log/read-outcome.ts'
 
-export interface MetadataLogPiece {
+export interface MetadataLogChunk {
   readonly batches: Buffer
   /** One past its last offset. */
   readonly nextOffset: number
 }
 
-/** Everything below `endOffset`. */
-export async function* metadataLogPieces(
+/** Yields everything below `endOffset`. Throws if the log cannot be read. */
+export async function* metadataLogChunks(
   log: PartitionLog,
   endOffset: number,
-): AsyncGenerator<MetadataLogPiece> {
+): AsyncGenerator<MetadataLogChunk> {
   for (let offset = log.logStartOffset; offset < endOffset; ) {
     const slice = await read(log, offset, endOffset)
-    if (slice.sizeBytes === 0) throw new Error(`the metadata log ends at ${offset} instead of ${endOffset}`)
+    if (slice.sizeBytes === 0)
+      throw new Error(`The metadata log ends at offset ${offset}, expected ${endOffset}`)
     const batches = Buffer.concat(slice.buffers)
     slice.release()
     offset = slice.nextOffset
@@ -38,7 +35,7 @@ function read(log: PartitionLog, offset: number, endOffset: number): Promise<Log
     }
     log.read(offset, options, (outcome) => {
       if (outcome.ok) resolve(outcome)
-      else reject(new Error(`the metadata log cannot be read at offset ${offset}: ${outcome.message}`))
+      else reject(new Error(`Cannot read the metadata log at offset ${offset}: ${outcome.message}`))
     })
   })
 }

@@ -1,9 +1,10 @@
 /**
- * `quorum-state`: epoch and vote of this node, in Kafka's JSON, on the disk before anybody is told (trap 14).
+ * The `quorum-state` file: this node's epoch and vote in Kafka's JSON format. It is durable before any peer
+ * learns of them.
  *
- * The file is replaced as a whole, file and directory synced, so a crash leaves the old or the new one and never a torn
- * one. A file that is missing or unreadable beside a log with entries is damage by other hands: the votes it knew are
- * lost, and a node that guessed could vote twice in one epoch. It is refused, unless this node is the only voter.
+ * The file is replaced atomically, so a crash cannot tear it. If it is missing or malformed beside a log with
+ * entries, the votes are lost and the node could vote twice in one epoch. The node then refuses to start,
+ * unless it is the only voter.
  */
 import type { DurableState } from '../../../coordination/raft/event.ts'
 import { UNKNOWN_DIRECTORY } from '../../../coordination/raft/message.ts'
@@ -15,25 +16,24 @@ import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export const QUORUM_STATE_FILE = 'quorum-state'
 const DATA_VERSION = 1
-const NOBODY = -1
+const NO_NODE = -1
 
 /** The state of a node that has never voted. */
-export const firstState: DurableState = { epoch: 0, votedFor: null, leaderId: null }
+export const initialQuorumState: DurableState = { epoch: 0, votedFor: null, leaderId: null }
 
-/** The JSON that Kafka writes. */
 export function encodeQuorumState(state: DurableState): Buffer {
   return Buffer.from(
     JSON.stringify({
-      leaderId: state.leaderId ?? NOBODY,
+      leaderId: state.leaderId ?? NO_NODE,
       leaderEpoch: state.epoch,
-      votedId: state.votedFor?.id ?? NOBODY,
+      votedId: state.votedFor?.id ?? NO_NODE,
       votedDirectoryId: state.votedFor?.directoryId ?? UNKNOWN_DIRECTORY,
       data_version: DATA_VERSION,
     }),
   )
 }
 
-/** null when it is no such file; versions 0 and 1 are read. */
+/** Reads versions 0 and 1. Returns null if the content is malformed. */
 export function decodeQuorumState(content: Buffer): DurableState | null {
   let fields: unknown
   try {
@@ -42,26 +42,25 @@ export function decodeQuorumState(content: Buffer): DurableState | null {
     return null
   }
   if (typeof fields !== 'object' || fields === null) return null
-  const leaderId = 'leaderId' in fields ? fields.leaderId : NOBODY
+  const leaderId = 'leaderId' in fields ? fields.leaderId : NO_NODE
   const epoch = 'leaderEpoch' in fields ? fields.leaderEpoch : null
-  const votedId = 'votedId' in fields ? fields.votedId : NOBODY
+  const votedId = 'votedId' in fields ? fields.votedId : NO_NODE
   const directoryId = 'votedDirectoryId' in fields ? fields.votedDirectoryId : UNKNOWN_DIRECTORY
   if (!isId(leaderId) || !isId(votedId) || typeof directoryId !== 'string') return null
   if (typeof epoch !== 'number' || !Number.isInteger(epoch) || epoch < 0) return null
   return {
     epoch,
-    votedFor: votedId === NOBODY ? null : { id: votedId, directoryId },
-    leaderId: leaderId === NOBODY ? null : leaderId,
+    votedFor: votedId === NO_NODE ? null : { id: votedId, directoryId },
+    leaderId: leaderId === NO_NODE ? null : leaderId,
   }
 }
 
 function isId(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= NOBODY
+  return typeof value === 'number' && Number.isInteger(value) && value >= NO_NODE
 }
 
 /**
- * What the node may start with. `logEpoch` is the epoch at the end of its log, 0 when that is empty. Throws an error
- * for people when the votes are not known.
+ * Loads the state. `logEpoch` is the log's last epoch, or 0 if it is empty. Throws if the votes are unknown.
  */
 export function readQuorumState(
   disk: Disk,
@@ -71,74 +70,74 @@ export function readQuorumState(
 ): DurableState {
   const content = readSmallFile(disk, joinPath(folder, QUORUM_STATE_FILE))
   const state = content === null ? null : decodeQuorumState(content)
-  if (state !== null) return state.epoch >= logEpoch ? state : { ...firstState, epoch: logEpoch }
-  if (content === null && logEpoch === 0) return firstState
-  if (isOnlyVoter) return { ...firstState, epoch: logEpoch }
+  if (state !== null) return state.epoch >= logEpoch ? state : { ...initialQuorumState, epoch: logEpoch }
+  if (content === null && logEpoch === 0) return initialQuorumState
+  if (isOnlyVoter) return { ...initialQuorumState, epoch: logEpoch }
   throw new Error(
-    `${joinPath(folder, QUORUM_STATE_FILE)} ${content === null ? 'is missing' : 'cannot be read'}, so the votes of this node are not known: ` +
-      'bring the file back, or remove the whole log directory and let the node join anew',
+    `${joinPath(folder, QUORUM_STATE_FILE)} ${content === null ? 'is missing' : 'cannot be read'}, so this node's votes are unknown. ` +
+      'Restore the file, or remove the whole log directory and let the node rejoin.',
   )
 }
 
-/** Writes states one after the other; one that cannot be written for want of room is tried again. */
+/** Writes states in order, and retries while the disk is full. */
 export class QuorumStateFile {
   readonly #file: AtomicFile
   readonly #world: QuorumWorld
   readonly #failed: (error: DiskError) => void
-  /** States that nobody was told of yet, oldest first; the file is to say the newest. */
-  #untold: Array<{ readonly state: DurableState; readonly done: () => void }> = []
+  /** Unconfirmed states, oldest first. Only the newest is written. */
+  #pending: Array<{ readonly state: DurableState; readonly done: () => void }> = []
   #retryIsSet = false
   #isClosed = false
 
-  /** `failed`: the disk is broken for good. */
+  /** Calls `failed` on a permanent disk error. */
   constructor(world: QuorumWorld, folder: string, failed: (error: DiskError) => void) {
     this.#file = new AtomicFile(world.disk, joinPath(folder, QUORUM_STATE_FILE))
     this.#world = world
     this.#failed = failed
   }
 
-  /** `done` runs when this state, or a newer one, is on the disk; those of several run in order. */
+  /** Calls `done` when this state or a newer one is durable. Callbacks run in order. */
   write(state: DurableState, done: () => void): void {
-    this.#untold.push({ state, done })
-    this.#put()
+    this.#pending.push({ state, done })
+    this.#flush()
   }
 
-  #put(): void {
-    const newest = this.#untold.at(-1)
+  #flush(): void {
+    const newest = this.#pending.at(-1)
     if (this.#isClosed || newest === undefined) return
     let covered = newest
     this.#file.replace(
       () => {
-        // Its turn may come later, and more may have been asked for by then.
-        covered = this.#untold.at(-1) ?? newest
+        // The write may start later, after newer states have arrived.
+        covered = this.#pending.at(-1) ?? newest
         return encodeQuorumState(covered.state)
       },
       (error) => {
         if (this.#isClosed) return
-        if (error === null) this.#tell(covered)
-        else if (isTransient(error)) this.#putLater(error)
+        if (error === null) this.#confirm(covered)
+        else if (isTransient(error)) this.#retryLater(error)
         else this.#failed(error)
       },
     )
   }
 
-  /** Everybody up to `covered`, unless that was done already. */
-  #tell(covered: { readonly state: DurableState; readonly done: () => void }): void {
-    const told = this.#untold.splice(0, this.#untold.indexOf(covered) + 1)
-    for (const { done } of told) done()
+  /** Confirms all states up to `covered` that are still pending. */
+  #confirm(covered: { readonly state: DurableState; readonly done: () => void }): void {
+    const confirmed = this.#pending.splice(0, this.#pending.indexOf(covered) + 1)
+    for (const { done } of confirmed) done()
   }
 
-  #putLater(error: DiskError): void {
-    this.#world.log.warn('the quorum state cannot be written yet', { reason: error.message })
+  #retryLater(error: DiskError): void {
+    this.#world.log.warn('Cannot write the quorum-state file; retrying', { reason: error.message })
     if (this.#retryIsSet) return
     this.#retryIsSet = true
     this.#world.clock.schedule(limits.quorumDiskRetryMs, () => {
       this.#retryIsSet = false
-      this.#put()
+      this.#flush()
     })
   }
 
-  /** Nothing is written any more, and nobody is told. */
+  /** Stops all writes and callbacks. */
   close(): void {
     this.#isClosed = true
   }

@@ -1,9 +1,9 @@
 /**
- * The metadata log as a Raft node's host uses it: appends, cuts and what the disk says about them, in order.
+ * Adapts the metadata log to Raft: orders appends and truncations, and reports their progress.
  *
- * An entry of this node is announced only once it is in the file, so that what a full disk takes back was never there
- * for Raft. What must get in (the leader's entries on a follower, control batches of a leader) waits here until there
- * is room; decisions do not wait, their commands are told. It never appends while the log is being cut.
+ * A local entry is reported to Raft only after it is written, so Raft never sees an entry that a full disk
+ * rolls back. Replicated entries and a leader's control batches are retried until there is space. Commands
+ * fail instead. Nothing is appended during a truncation.
  */
 import type { EntrySpan } from '../../../coordination/raft/message.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -15,21 +15,21 @@ import type { LogSlice } from '../../../storage/log/read-outcome.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export interface RaftLogListener {
-  /** Everything below is in the file. */
+  /** Everything below `endOffset` is written. */
   written(endOffset: number): void
-  /** Everything below that Raft knows of is on the disk. */
+  /** Everything below `endOffset` is durable and known to Raft. */
   persisted(endOffset: number): void
-  /** Decisions from this offset on are not in the log, for want of room. */
-  takenBack(fromOffset: number): void
-  /** The log is broken for good. */
+  /** A full disk rolled back the commands from this offset on. */
+  rolledBack(fromOffset: number): void
+  /** The log has failed permanently. */
   failed(reason: string): void
 }
 
-/** An entry of this node that is on its way to the file; `announce` runs when it is there. */
+/** A local entry that is not written yet. `announce` runs once it is. */
 interface OwnEntry {
   readonly span: EntrySpan
   readonly announce: (span: EntrySpan) => void
-  /** A control batch, to be appended again when it was taken back. */
+  /** Set for a control batch, which is appended again after a rollback. */
   readonly control: ControlEntry | null
 }
 
@@ -43,11 +43,11 @@ interface ReplicaEntries {
   readonly batches: Buffer
   readonly endOffset: number
   readonly epoch: number
-  /** The log has them, in memory at least. */
+  /** The log has accepted them, though it may not have written them. */
   isQueued: boolean
 }
 
-/** `full`: the log takes nothing now; `too-large`: it will never take this batch. */
+/** `full` is temporary. `too-large` is permanent for this batch. */
 export type DecisionAppend = EntrySpan | 'full' | 'too-large'
 
 export class RaftLog implements LogListener {
@@ -57,15 +57,15 @@ export class RaftLog implements LogListener {
   #own: OwnEntry[] = []
   #controls: ControlEntry[] = []
   #replica: ReplicaEntries[] = []
-  /** Of entries that are not in the file, those that wait for a cut included. */
+  /** The size of unwritten replicated entries, including those that wait for a truncation. */
   #replicaBytes = 0
-  /** Where the log ends for Raft; own entries that are not announced lie behind. */
+  /** The log end offset as Raft knows it, without unannounced local entries. */
   #knownEndOffset: number
-  #isCutting = false
-  /** Cuts that are not done: until then the disk may speak of what is being cut. */
-  #cutsPending = 0
+  #isTruncating = false
+  /** While this is positive, the durable offset may include entries that are being truncated. */
+  #pendingTruncations = 0
   #waiting: Array<() => void> = []
-  /** The log took appends back, and why is about to be known. */
+  /** The log rolled back appends, and it is not yet known whether the failure is permanent. */
   #isFailing = false
   #retryIsSet = false
   #isClosed = false
@@ -82,7 +82,6 @@ export class RaftLog implements LogListener {
     return this.#log.logStartOffset
   }
 
-  /** Where the next decision will stand. */
   get endOffset(): number {
     return this.#log.logEndOffset
   }
@@ -95,82 +94,81 @@ export class RaftLog implements LogListener {
     return this.#log.isOffline || this.#log.corruption !== null
   }
 
-  /** The epoch of the entry before `offset`; -1 when the log does not hold it. */
+  /** The epoch of the entry before `offset`, or -1 if the log lacks it. */
   epochBefore(offset: number): number {
     return offset <= this.#log.logStartOffset ? -1 : this.#log.leaderEpochOf(offset - 1)
   }
 
-  /** Appends the batch of one decision. */
   appendDecision(batch: Buffer, epoch: number, announce: (span: EntrySpan) => void): DecisionAppend {
-    if (this.#isCutting || this.#isFailing || this.#isClosed) return 'full'
+    if (this.#isTruncating || this.#isFailing || this.#isClosed) return 'full'
     return this.#appendOwn(batch, epoch, announce, null)
   }
 
-  /** Appends a control batch of a leader, again and again until it is in, or until `forgetOwn`. */
+  /** Appends a leader's control batch. Retries until it succeeds or `discardUnannounced` is called. */
   appendControl(batch: () => Buffer, epoch: number, announce: (span: EntrySpan) => void): void {
     this.#controls.push({ batch, epoch, announce })
-    this.#whenUncut(() => this.#pumpControls())
+    this.#afterTruncation(() => this.#appendPendingControls())
   }
 
-  /** Entries as the leader sent them; they follow the end of the log as Raft knows it. */
+  /** Appends the leader's entries. They must follow the log end offset that Raft knows. */
   appendReplica(batches: Buffer, endOffset: number, epoch: number): void {
     this.#knownEndOffset = endOffset
     this.#replicaBytes += batches.length
     if (this.#replicaBytes > limits.quorumWaitingEntriesBytesMax)
-      this.#listener.failed('the disk does not keep up with the entries of the leader')
-    this.#whenUncut(() => {
+      this.#listener.failed('the disk cannot keep up with the leader')
+    this.#afterTruncation(() => {
       this.#replica.push({ batches, endOffset, epoch, isQueued: false })
-      this.#pumpReplica()
+      this.#appendPendingReplica()
     })
   }
 
-  /** Drops everything from `offset` on; `done` when that is on the disk. */
+  /** Removes everything from `offset` on. Calls `done` when that is durable. */
   truncate(offset: number, done: () => void): void {
     this.#knownEndOffset = Math.min(this.#knownEndOffset, offset)
-    this.#cut(
-      (cut) => {
-        this.#cutReplica(offset)
-        this.#log.truncateTo(offset, cut)
+    this.#runTruncation(
+      (truncate) => {
+        this.#truncatePending(offset)
+        this.#log.truncateTo(offset, truncate)
       },
       () => {
         done()
-        this.#tellPersisted()
+        this.#reportPersisted()
       },
     )
   }
 
-  /** Drops everything; the log goes on, empty, at `offset`. */
+  /** Empties the log and starts it at `offset`. */
   restartAt(offset: number, done: () => void): void {
     this.#knownEndOffset = offset
-    this.#cut((cut) => {
-      this.#cutReplica(0)
-      this.#log.truncateFullyAndStartAt(offset, cut)
+    this.#runTruncation((truncate) => {
+      this.#truncatePending(0)
+      this.#log.truncateFullyAndStartAt(offset, truncate)
     }, done)
   }
 
-  /** This node leads no more: own entries that Raft was never told of go, before anything follows. */
-  forgetOwn(): void {
+  /** On resignation, truncates the local entries that Raft never saw, before anything else is appended. */
+  discardUnannounced(): void {
     const first = this.#own[0]
     this.#own = []
     this.#controls = []
     if (first === undefined) return
     const { baseOffset } = first.span
-    this.#cut(
-      (cut) => this.#log.truncateTo(baseOffset, cut),
-      () => this.#tellPersisted(),
+    this.#runTruncation(
+      (truncate) => this.#log.truncateTo(baseOffset, truncate),
+      () => this.#reportPersisted(),
     )
   }
 
-  /** The log begins at `offset` from now on; all below is in a snapshot. */
-  dropBefore(offset: number): void {
+  /** Advances the log start offset. A snapshot must cover everything below it. */
+  deleteBefore(offset: number): void {
     this.#log.deleteRecordsBefore(offset)
   }
 
-  noteHighWatermark(offset: number): void {
+  setHighWatermark(offset: number): void {
     this.#log.setHighWatermark(offset)
   }
 
-  /** Whole batches from the one that holds `fromOffset` on, all below `upperBoundOffset`; null when they cannot be had. */
+  /** Whole batches from `fromOffset` to below `upperBoundOffset`, or null if the read fails. */
   read(fromOffset: number, upperBoundOffset: number, sizeBytesMax: number): Promise<LogSlice | null> {
     return new Promise((resolve) => {
       const options = { sizeBytesMax, upperBoundOffset, atLeastOneBatch: true, skipsEmptyBatches: false }
@@ -178,14 +176,14 @@ export class RaftLog implements LogListener {
     })
   }
 
-  /** Does the work when a disk that had no room, or no file descriptor, may have some again. */
-  later(work: () => void): void {
+  /** Schedules a retry after a transient disk error. */
+  retryAfterDelay(work: () => void): void {
     this.#world.clock.schedule(limits.quorumDiskRetryMs, () => {
       if (!this.#isClosed) work()
     })
   }
 
-  /** Nothing is appended or told any more. */
+  /** Stops all appends and callbacks. */
   close(): void {
     this.#isClosed = true
     this.#waiting = []
@@ -203,37 +201,38 @@ export class RaftLog implements LogListener {
     this.#syncSoon()
   }
 
-  /** What follows from new entries in the same turn shares their sync: above all what a new leader decides first. */
+  /** Delays the sync so that follow-up entries share it, above all a new leader's first commands. */
   #syncSoon(): void {
     const { clock } = this.#world
-    // It is decided by the end of this turn, and written by the next.
+    // Those are decided by the end of this turn and written by the end of the next.
     clock.endOfTurn(() => clock.endOfTurn(() => this.#log.requestDurable()))
   }
 
   durable(endOffset: number): void {
-    if (this.#isClosed || this.#cutsPending > 0) return
+    if (this.#isClosed || this.#pendingTruncations > 0) return
     this.#listener.persisted(Math.min(endOffset, this.#knownEndOffset))
   }
 
   failed(fromOffset: number): void {
     if (this.#isClosed) return
-    // A disk that failed for good says so right after this: only then is it known what those who wait are told.
+    // A permanent failure is reported right after this call. Wait for it, because it decides the error that
+    // commands get.
     this.#isFailing = true
     this.#world.clock.endOfTurn(() => {
       this.#isFailing = false
       if (this.#isClosed || this.#log.isOffline) return
-      this.#takenBack(fromOffset)
+      this.#onRolledBack(fromOffset)
       this.#runWaiting()
     })
   }
 
-  #takenBack(fromOffset: number): void {
+  #onRolledBack(fromOffset: number): void {
     const lost = this.#own.filter(({ span }) => span.baseOffset >= fromOffset)
     this.#own = this.#own.filter(({ span }) => span.baseOffset < fromOffset)
     this.#controls.unshift(...lost.flatMap(({ control }) => (control === null ? [] : [control])))
     for (const entries of this.#replica) if (entries.endOffset > fromOffset) entries.isQueued = false
     this.#retryLater()
-    this.#listener.takenBack(fromOffset)
+    this.#listener.rolledBack(fromOffset)
   }
 
   logStartOffsetMoved(): void {}
@@ -242,8 +241,8 @@ export class RaftLog implements LogListener {
     if (!this.#isClosed) this.#listener.failed(reason)
   }
 
-  /** After a cut: what the disk said while it was pending was not told. */
-  #tellPersisted(): void {
+  /** Reports the durable offset, which was suppressed during the truncation. */
+  #reportPersisted(): void {
     this.durable(this.#log.durableOffset)
   }
 
@@ -262,8 +261,8 @@ export class RaftLog implements LogListener {
     return span
   }
 
-  #pumpControls(): void {
-    // What the leader before sent comes first, though there was no room for it yet.
+  #appendPendingControls(): void {
+    // The previous leader's entries must come first, even if they still wait for space.
     if (this.#replica.some(({ isQueued }) => !isQueued)) return
     for (let control = this.#controls.shift(); control !== undefined; control = this.#controls.shift()) {
       const appended = this.#appendOwn(control.batch(), control.epoch, control.announce, control)
@@ -274,7 +273,7 @@ export class RaftLog implements LogListener {
     }
   }
 
-  #pumpReplica(): void {
+  #appendPendingReplica(): void {
     for (const entries of this.#replica) {
       if (entries.isQueued) continue
       const outcome = this.#log.append(entries.batches, {
@@ -287,13 +286,15 @@ export class RaftLog implements LogListener {
         return
       }
       if (this.#log.logEndOffset !== entries.endOffset)
-        throw new Error(`the metadata log ends at ${this.#log.logEndOffset} instead of ${entries.endOffset}`)
+        throw new Error(
+          `The metadata log ends at offset ${this.#log.logEndOffset}, expected ${entries.endOffset}`,
+        )
       entries.isQueued = true
     }
   }
 
-  /** What waits or is on its way to the file, as far as it lies below `offset`. */
-  #cutReplica(offset: number): void {
+  /** Keeps only the pending replicated entries below `offset`. */
+  #truncatePending(offset: number): void {
     this.#setReplica(
       this.#replica
         .map((entries) =>
@@ -318,25 +319,25 @@ export class RaftLog implements LogListener {
     this.#world.clock.schedule(limits.quorumDiskRetryMs, () => {
       this.#retryIsSet = false
       if (this.#isClosed || this.isBroken) return
-      this.#whenUncut(() => {
-        this.#pumpReplica()
-        this.#pumpControls()
+      this.#afterTruncation(() => {
+        this.#appendPendingReplica()
+        this.#appendPendingControls()
       })
     })
   }
 
-  #cut(cut: (done: () => void) => void, done: () => void): void {
-    this.#cutsPending++
-    this.#whenUncut(() => {
-      this.#isCutting = true
-      cut(() => {
-        // What should stay is bad, and nothing is gone: what lies there would pass for the entries that follow.
+  #runTruncation(truncate: (done: () => void) => void, done: () => void): void {
+    this.#pendingTruncations++
+    this.#afterTruncation(() => {
+      this.#isTruncating = true
+      truncate(() => {
+        // The retained part is corrupt and nothing was removed. The old entries would pass for the new ones.
         if (this.#log.corruption !== null) {
           this.offline(this.#log.corruption.reason)
           return
         }
-        this.#isCutting = false
-        this.#cutsPending--
+        this.#isTruncating = false
+        this.#pendingTruncations--
         if (this.#isClosed) return
         done()
         this.#runWaiting()
@@ -344,14 +345,14 @@ export class RaftLog implements LogListener {
     })
   }
 
-  /** Runs the work now, or behind the cut that is under way and what waits for it. */
-  #whenUncut(work: () => void): void {
+  /** Runs `work` now, or after the current truncation and the work queued behind it. */
+  #afterTruncation(work: () => void): void {
     this.#waiting.push(work)
     this.#runWaiting()
   }
 
   #runWaiting(): void {
-    while (!this.#isCutting && !this.#isFailing && !this.#isClosed) {
+    while (!this.#isTruncating && !this.#isFailing && !this.#isClosed) {
       const work = this.#waiting.shift()
       if (work === undefined) return
       work()
@@ -359,7 +360,7 @@ export class RaftLog implements LogListener {
   }
 }
 
-/** The entries of a log, epoch by epoch, oldest first. Throws when the log does not know its epochs. */
+/** The log's epoch spans, oldest first. Throws if an offset has no epoch. */
 export function epochSpans(log: PartitionLog): EntrySpan[] {
   const spans: EntrySpan[] = []
   let offset = log.logStartOffset
@@ -367,14 +368,13 @@ export function epochSpans(log: PartitionLog): EntrySpan[] {
     const epoch = log.leaderEpochOf(offset)
     const { endOffset } = log.endOffsetForLeaderEpoch(epoch)
     if (epoch < 0 || endOffset <= offset)
-      throw new Error(`the metadata log does not know the epoch of its offset ${offset}`)
+      throw new Error(`The metadata log has no leader epoch for offset ${offset}`)
     spans.push({ epoch, baseOffset: offset, endOffset })
     offset = endOffset
   }
   return spans
 }
 
-/** The whole batches of `batches` that lie below `offset`. */
 function batchesBelow(batches: Buffer, offset: number): Buffer {
   let at = 0
   while (at < batches.length && baseOffset(batches, at) < offset) at += batchSizeBytes(batches, at)

@@ -1,9 +1,9 @@
 /**
- * The snapshots of this node's metadata: writes them when they are due, hands out pieces, takes a leader's in.
+ * Writes, serves and installs metadata snapshots (KIP-630).
  *
- * A snapshot is written on every node by itself, at a size or an age; the log then begins at the one before, so that a
- * node that is a little behind still finds entries. It never drops from the log what no snapshot on the disk holds, and
- * never a snapshot that was being sent a moment ago (trap 14, KIP-630).
+ * Each node writes its own snapshots, by log size or age. The log then starts at the previous snapshot, so a
+ * slightly lagging node can still fetch entries. Entries are deleted only if a durable snapshot covers them,
+ * and a snapshot is kept while it is being sent.
  */
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import { apply } from '../../../coordination/metadata/apply.ts'
@@ -20,7 +20,7 @@ import type { RaftLog } from './raft-log.ts'
 
 type SnapshotPolicy = Pick<RaftQuorumOptions, 'bytesBetweenSnapshots' | 'snapshotIntervalMs'>
 
-/** A snapshot as it counts: its image, and the voters that it names, if it does. */
+/** A decoded snapshot. `voters` is null if it has no voter set. */
 export interface LoadedSnapshot {
   readonly id: SnapshotId
   readonly image: MetadataImage
@@ -28,10 +28,10 @@ export interface LoadedSnapshot {
   readonly history: ClusterHistory | null
 }
 
-/** What a snapshot of the disk says. Throws when its records cannot be applied. */
+/** Throws if the snapshot's records cannot be applied. */
 export function loadedSnapshot(snapshot: Snapshot): LoadedSnapshot {
   const result = apply(emptyImage, snapshot.values.map(metadataRecordOf))
-  if (!result.ok) throw new Error(`a metadata snapshot cannot be applied: ${JSON.stringify(result.problem)}`)
+  if (!result.ok) throw new Error(`Cannot apply the metadata snapshot: ${JSON.stringify(result.problem)}`)
   const record = snapshot.controls.findLast((control) => control.type === 'kRaftVoters')?.value
   return {
     id: { endOffset: snapshot.endOffset, epoch: snapshot.epoch },
@@ -41,7 +41,7 @@ export function loadedSnapshot(snapshot: Snapshot): LoadedSnapshot {
   }
 }
 
-export class SnapshotKeeper {
+export class SnapshotManager {
   readonly #world: QuorumWorld
   readonly #storage: QuorumStorage
   readonly #log: RaftLog
@@ -50,11 +50,11 @@ export class SnapshotKeeper {
   #newestMs: number
   #bytesSince: number
   #isWriting = false
-  /** When a piece of a snapshot was sent last, by its end offset. */
+  /** When a chunk of each snapshot was last sent, by end offset. */
   readonly #sentMs = new Map<number, number>()
-  /** Pieces of the leader's snapshot on their way to the disk, one after the other. */
-  #keeping: Promise<void> = Promise.resolve()
-  #keptIsTorn = false
+  /** Serializes the writes of received chunks. */
+  #chunkWrites: Promise<void> = Promise.resolve()
+  #isChunkMissing = false
 
   constructor(
     world: QuorumWorld,
@@ -73,18 +73,18 @@ export class SnapshotKeeper {
     this.#bytesSince = bytesSince
   }
 
-  /** The epoch of the newest snapshot when it ends at `endOffset`; -1 otherwise. */
+  /** The epoch of the newest snapshot if it ends at `endOffset`, otherwise -1. */
   epochAt(endOffset: number): number {
     return this.#newest?.endOffset === endOffset ? this.#newest.epoch : -1
   }
 
-  noteApplied(sizeBytes: number): void {
+  onApplied(sizeBytes: number): void {
     this.#bytesSince += sizeBytes
   }
 
   /**
-   * Writes a snapshot of `image`, made of everything below `endOffset`, when one is due; `voters` are those
-   * that the log names up to there, null none. Resolves with its id, or with null when none was written. One at a time.
+   * Writes a snapshot of `image` at `endOffset` if one is due and none is being written. `voters` is the
+   * log's voter set at that offset, if any. Resolves with the snapshot's id, or null if none was written.
    */
   async writeIfDue(
     image: MetadataImage,
@@ -103,14 +103,14 @@ export class SnapshotKeeper {
       const { snapshots } = this.#storage
       await snapshots.write(endOffset, epoch, encodedRecords(image), this.#newestMs, leading)
     } catch (error) {
-      // The log still holds everything; the next one is due when it has grown again.
+      // The log still has everything. The next attempt follows when it has grown again.
       const reason = error instanceof Error ? error.message : String(error)
-      this.#world.log.warn('no metadata snapshot was written', { reason, bytes: bytesBefore })
+      this.#world.log.warn('Cannot write a metadata snapshot', { reason, bytes: bytesBefore })
       return null
     } finally {
       this.#isWriting = false
     }
-    return this.#written({ endOffset, epoch })
+    return this.#onWritten({ endOffset, epoch })
   }
 
   #isDue(): boolean {
@@ -120,17 +120,17 @@ export class SnapshotKeeper {
     return isOld || this.#bytesSince >= this.#policy.bytesBetweenSnapshots()
   }
 
-  #written(id: SnapshotId): SnapshotId | null {
-    // The leader's snapshot came in the meantime and is newer: the log begins behind this one.
+  #onWritten(id: SnapshotId): SnapshotId | null {
+    // A newer snapshot from the leader was installed in the meantime.
     if (this.#log.startOffset > id.endOffset) return null
     const kept = this.#newest
     this.#newest = id
-    if (kept !== null) this.#log.dropBefore(kept.endOffset)
+    if (kept !== null) this.#log.deleteBefore(kept.endOffset)
     const oldest = this.#oldestNeeded(kept ?? id)
     try {
       this.#storage.snapshots.removeOlderThan(oldest)
     } catch (error) {
-      this.#world.log.warn('old metadata snapshots were not removed', {
+      this.#world.log.warn('Cannot delete old metadata snapshots', {
         reason: error instanceof Error ? error.message : String(error),
       })
     }
@@ -147,41 +147,41 @@ export class SnapshotKeeper {
     return oldest
   }
 
-  /** A piece for another node; null when it cannot be had any more. */
-  readPiece(id: SnapshotId, position: number): Promise<SnapshotChunk | null> {
+  /** Resolves with null if the snapshot is no longer available. */
+  readChunk(id: SnapshotId, position: number): Promise<SnapshotChunk | null> {
     this.#sentMs.set(id.endOffset, this.#world.clock.monotonicMs())
     return this.#storage.snapshots.readChunk(id, position, limits.quorumSnapshotChunkBytesMax)
   }
 
-  /** A piece of the leader's snapshot. */
-  keep(id: SnapshotId, position: number, bytes: Buffer): void {
-    if (position === 0) this.#keptIsTorn = false
-    this.#keeping = this.#keeping.then(async () => {
-      // Without the pieces before it this one is of no use.
-      if (this.#keptIsTorn) return
+  /** Stores a chunk of the leader's snapshot. */
+  writeChunk(id: SnapshotId, position: number, bytes: Buffer): void {
+    if (position === 0) this.#isChunkMissing = false
+    this.#chunkWrites = this.#chunkWrites.then(async () => {
+      // An earlier chunk is missing.
+      if (this.#isChunkMissing) return
       try {
         await this.#storage.snapshots.writeFetchedChunk(id, position, bytes)
       } catch (error) {
-        this.#keptIsTorn = true
+        this.#isChunkMissing = true
         const reason = error instanceof Error ? error.message : String(error)
-        this.#world.log.warn('a piece of a metadata snapshot was not kept', { reason })
+        this.#world.log.warn('Cannot write a chunk of the metadata snapshot from the leader', { reason })
       }
     })
   }
 
   /**
-   * Makes the snapshot whose pieces were kept the beginning of the log, which goes on behind it, empty. Resolves with
-   * null, and nothing changed, when it is not whole or there is no room.
+   * Installs the received snapshot and restarts the log after it. Resolves with null, and changes nothing, if
+   * the snapshot is incomplete or the disk is full.
    */
   async install(id: SnapshotId): Promise<LoadedSnapshot | null> {
-    await this.#keeping
-    if (this.#keptIsTorn) return null
+    await this.#chunkWrites
+    if (this.#isChunkMissing) return null
     let snapshot: Snapshot | null
     try {
       snapshot = await this.#storage.snapshots.installFetched(id)
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
-      this.#world.log.warn('a metadata snapshot was not installed', { reason })
+      this.#world.log.warn('Cannot install the metadata snapshot from the leader', { reason })
       return null
     }
     if (snapshot === null) return null

@@ -1,9 +1,8 @@
 /**
- * Commands for the active controller, whichever node it is: sent, served, and asked again where the answer was that
- * another one leads.
+ * Sends opaque commands to the active controller, and serves them on it. Retries after NOT_CONTROLLER.
  *
- * A command whose connection failed while it was under way is not sent again: nobody knows whether it was carried out,
- * and its sender decides. It knows nothing of what commands say.
+ * A command that was in flight when its connection failed is not resent. Its outcome is unknown, so the
+ * caller decides.
  */
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -11,14 +10,13 @@ import { type PeerAddress, PeerCallError } from '../../../runtime/peers.ts'
 import { NotController } from '../errors.ts'
 import type { CommandHandler } from '../metadata-quorum.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
-import type { CommandReply, PeerVoice } from './peer-frames.ts'
+import type { CommandReply, PeerContext } from './peer-frames.ts'
 
-/** What is known of the controller. */
 export interface ControllerView {
-  /** null nobody known. */
+  /** Null if unknown. */
   readonly leaderId: number | null
   readonly epoch: number
-  /** This node is it. */
+  /** This node is the active controller. */
   readonly isActive: boolean
   addressOf(nodeId: number): PeerAddress | null
 }
@@ -27,42 +25,42 @@ type Attempt = { readonly answer: Buffer } | { readonly retry: true }
 
 export class ControllerCalls {
   readonly #world: QuorumWorld
-  readonly #voice: PeerVoice
+  readonly #context: PeerContext
   readonly #view: ControllerView
   #handler: CommandHandler | null = null
-  #underWay = 0
-  #served = 0
-  #woken = new Set<() => void>()
+  #inFlight = 0
+  #serving = 0
+  #wakeUps = new Set<() => void>()
   #isClosed = false
 
-  constructor(world: QuorumWorld, voice: PeerVoice, view: ControllerView) {
+  constructor(world: QuorumWorld, context: PeerContext, view: ControllerView) {
     this.#world = world
-    this.#voice = voice
+    this.#context = context
     this.#view = view
   }
 
   serve(handler: CommandHandler): void {
     this.#handler = handler
-    this.look()
+    this.onControllerChanged()
   }
 
-  /** Another node leads, or this one does: who waits for that tries now. */
-  look(): void {
-    for (const wake of [...this.#woken]) wake()
+  /** Wakes the calls that wait for a controller. */
+  onControllerChanged(): void {
+    for (const wake of [...this.#wakeUps]) wake()
   }
 
   close(): void {
     this.#isClosed = true
-    this.look()
+    this.onControllerChanged()
   }
 
   /** See `ClusterQuorum.callController`. */
   async call(payload: Buffer, deadlineMs: number): Promise<Buffer> {
-    if (this.#underWay >= limits.controllerCallsMax)
-      throw this.#nobody('too many commands wait for the controller')
+    if (this.#inFlight >= limits.controllerCallsMax)
+      throw this.#noController('too many commands are waiting for the controller')
     const { clock } = this.#world
     const untilMs = clock.monotonicMs() + deadlineMs
-    this.#underWay++
+    this.#inFlight++
     try {
       while (!this.#isClosed) {
         const leftMs = untilMs - clock.monotonicMs()
@@ -71,18 +69,18 @@ export class ControllerCalls {
         if ('answer' in attempt) return attempt.answer
       }
     } finally {
-      this.#underWay--
+      this.#inFlight--
     }
-    throw this.#nobody(`no controller answered within ${deadlineMs} ms`)
+    throw this.#noController(`no controller responded within ${deadlineMs} ms`)
   }
 
-  #nobody(why: string): NotController {
-    return new NotController(this.#view.leaderId ?? -1, why)
+  #noController(reason: string): NotController {
+    return new NotController(this.#view.leaderId ?? -1, reason)
   }
 
   async #attempt(payload: Buffer, leftMs: number): Promise<Attempt> {
     const { leaderId, isActive } = this.#view
-    const own = this.#voice.hello.sender.id
+    const own = this.#context.hello.sender.id
     if (isActive && this.#handler !== null) {
       try {
         return { answer: await this.#handler(payload, own) }
@@ -92,9 +90,9 @@ export class ControllerCalls {
       }
     }
     const address = leaderId === null || leaderId === own ? null : this.#view.addressOf(leaderId)
-    // Somebody will lead, or this node will when it has caught up; then `look` wakes.
+    // There is no leader yet, or this node leads but is not active. `onControllerChanged` ends the wait.
     if (address === null) return this.#wait(leftMs, leftMs)
-    const reply = await this.#ask(address, payload, leftMs)
+    const reply = await this.#send(address, payload, leftMs)
     switch (reply?.type) {
       case 'answer':
         return { answer: reply.payload }
@@ -105,90 +103,88 @@ export class ControllerCalls {
     }
   }
 
-  /** null when the node cannot have seen the command. */
-  async #ask(address: PeerAddress, payload: Buffer, leftMs: number): Promise<CommandReply | null> {
-    const request = this.#voice.codec.encodeCommandRequest({ sender: this.#voice.hello, payload })
+  /** Resolves with null if the command cannot have reached the node. */
+  async #send(address: PeerAddress, payload: Buffer, leftMs: number): Promise<CommandReply | null> {
+    const request = this.#context.codec.encodeCommandRequest({ sender: this.#context.hello, payload })
     try {
-      const answer = this.#world.peers.call(address, this.#voice.tls, request, leftMs)
-      const bytes = await this.#whileWorthwhile(answer)
-      return (
-        this.#voice.codec.decodeCommandReply(bytes) ?? { type: 'failed', reason: 'its answer cannot be read' }
-      )
+      const answer = this.#world.peers.call(address, this.#context.tls, request, leftMs)
+      const bytes = await this.#untilDeposed(answer)
+      return this.#context.codec.decodeCommandReply(bytes) ?? { type: 'failed', reason: 'malformed response' }
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error
-      if (error.mayHaveArrived) throw this.#nobody(error.message)
+      if (error.mayHaveArrived) throw this.#noController(error.message)
       return null
     }
   }
 
   /**
-   * The answer, unless another node is known to lead and none has come for a while since: who was asked may be frozen, and
-   * its command is taken for one that was cut off. It counts as under way until it is over.
+   * Gives up on the response shortly after another leader is elected, because the old one may be paused. The
+   * outcome is then unknown. The call still counts as in flight until it ends.
    */
-  #whileWorthwhile(answer: Promise<Buffer>): Promise<Buffer> {
+  #untilDeposed(answer: Promise<Buffer>): Promise<Buffer> {
     const { epoch } = this.#view
-    let patience: Timer | null = null
-    let isGivenUp = false
+    let graceTimer: Timer | null = null
+    let isAbandoned = false
     return new Promise((resolve, reject) => {
-      const look = (): void => {
+      const onControllerChanged = (): void => {
         const { leaderId, epoch: epochNow } = this.#view
-        if (patience !== null || leaderId === null || epochNow === epoch) return
-        patience = this.#world.clock.schedule(limits.deposedControllerMs, () => {
-          isGivenUp = true
-          this.#underWay++
-          reject(new PeerCallError('another node leads now', true))
+        if (graceTimer !== null || leaderId === null || epochNow === epoch) return
+        graceTimer = this.#world.clock.schedule(limits.deposedControllerMs, () => {
+          isAbandoned = true
+          this.#inFlight++
+          reject(new PeerCallError('the controller has changed', true))
         })
       }
       const settle = (): void => {
-        this.#woken.delete(look)
-        patience?.cancel()
-        if (isGivenUp) this.#underWay--
+        this.#wakeUps.delete(onControllerChanged)
+        graceTimer?.cancel()
+        if (isAbandoned) this.#inFlight--
       }
-      this.#woken.add(look)
+      this.#wakeUps.add(onControllerChanged)
       answer.finally(settle).then(resolve, reject)
     })
   }
 
-  /** Until something is known anew, for at most `delayMs`. */
+  /** Waits for a controller change, for at most `delayMs`. */
   #wait(delayMs: number, leftMs: number): Promise<Attempt> {
     if (this.#isClosed) return Promise.resolve({ retry: true })
     return new Promise((resolve) => {
       const wake = (): void => {
-        this.#woken.delete(wake)
+        this.#wakeUps.delete(wake)
         timer.cancel()
         resolve({ retry: true })
       }
       const timer = this.#world.clock.schedule(Math.min(delayMs, leftMs), wake)
-      this.#woken.add(wake)
+      this.#wakeUps.add(wake)
     })
   }
 
-  /** Answers another node's command. */
+  /** Serves a command from another node. */
   async answer(bytes: Buffer): Promise<Buffer> {
-    return this.#voice.codec.encodeCommandReply(await this.#reply(bytes))
+    return this.#context.codec.encodeCommandReply(await this.#execute(bytes))
   }
 
-  async #reply(bytes: Buffer): Promise<CommandReply> {
-    const request = this.#voice.codec.decodeCommandRequest(bytes)
-    if (request === null) return { type: 'failed', reason: 'the command cannot be read' }
+  async #execute(bytes: Buffer): Promise<CommandReply> {
+    const request = this.#context.codec.decodeCommandRequest(bytes)
+    if (request === null) return { type: 'failed', reason: 'malformed command' }
     const { clusterId, sender } = request.sender
-    if (clusterId !== this.#voice.hello.clusterId)
+    if (clusterId !== this.#context.hello.clusterId)
       return { type: 'failed', reason: `the command is for cluster ${clusterId}` }
     if (!this.#view.isActive || this.#handler === null || this.#isClosed) return this.#notController()
-    if (this.#served >= limits.controllerCallsMax)
-      return { type: 'failed', reason: 'too many commands at once' }
-    this.#served++
+    if (this.#serving >= limits.controllerCallsMax)
+      return { type: 'failed', reason: 'too many concurrent commands' }
+    this.#serving++
     try {
       return { type: 'answer', payload: await this.#handler(request.payload, sender.id) }
     } catch (error) {
       if (error instanceof NotController) return this.#notController()
-      this.#world.log.error('a command of another node failed', {
+      this.#world.log.error(`Command from node ${sender.id} failed`, {
         from: sender.id,
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
       })
       return { type: 'failed', reason: error instanceof Error ? error.message : String(error) }
     } finally {
-      this.#served--
+      this.#serving--
     }
   }
 

@@ -1,9 +1,10 @@
 /**
- * Whose turn it is to get many entries at once.
+ * Sends large appends to one follower at a time.
  *
- * Whoever takes long to receive them hears nothing else of the leader meanwhile, and asks for votes. As long as that is one
- * node at a time, the others know better; two would depose the leader, and the next one in the same way. A turn ends with the
- * answer to that message or to a later one, or with the stream. Who is silent anyway takes no turn, and holds nobody up.
+ * A follower that is busy receiving one gets no heartbeats and starts a pre-vote. The others reject it if it
+ * is alone, but two such followers would depose the leader, and then its successor. A turn ends with the
+ * response to that message or a later one, or with the stream. An unresponsive follower takes no turn, so it
+ * blocks no other.
  */
 import type { Clock } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -13,9 +14,9 @@ interface Turn {
   readonly round: number
 }
 
-export class LargeEntries {
+export class LargeAppendScheduler {
   readonly #clock: Clock
-  readonly #heardMs = new Map<number, number>()
+  readonly #lastResponseMs = new Map<number, number>()
   #current: Turn | null = null
   #waiting: Array<{ readonly turn: Turn; readonly begin: () => void }> = []
 
@@ -23,8 +24,8 @@ export class LargeEntries {
     this.#clock = clock
   }
 
-  /** Null when the node may get them now, in the message `round`; else resolves when it is its turn. */
-  take(to: number, round: number): Promise<void> | null {
+  /** Returns null if message `round` may be sent now, otherwise a promise for its turn. */
+  acquire(to: number, round: number): Promise<void> | null {
     if (this.#isSilent(to)) return null
     const turn = { to, round }
     if (this.#current !== null) return new Promise((begin) => this.#waiting.push({ turn, begin }))
@@ -32,34 +33,32 @@ export class LargeEntries {
     return null
   }
 
-  /** The node has answered a message. */
-  answered(from: number, round: number): void {
-    this.#heardMs.set(from, this.#clock.monotonicMs())
+  onResponse(from: number, round: number): void {
+    this.#lastResponseMs.set(from, this.#clock.monotonicMs())
     if (this.#current?.to === from && round >= this.#current.round) this.#next()
   }
 
-  /** The stream to the node is another one, or none: nothing will come of what was sent. */
-  lost(to: number): void {
-    this.#heardMs.delete(to)
+  /** The stream was closed or replaced, so no response will come. */
+  onStreamReset(to: number): void {
+    this.#lastResponseMs.delete(to)
     if (this.#current?.to === to) this.#next()
   }
 
-  /** That message was not sent after all. */
-  notSent(to: number, round: number): void {
+  cancel(to: number, round: number): void {
     if (this.#current?.to === to && this.#current.round === round) this.#next()
   }
 
-  /** This node leads no more: nobody waits for anybody. */
-  forget(): void {
-    this.#heardMs.clear()
+  /** Releases all waiters when this node resigns. */
+  reset(): void {
+    this.#lastResponseMs.clear()
     this.#current = null
     for (const { begin } of this.#waiting.splice(0)) begin()
   }
 
-  /** Of one that was never heard nothing is known yet. */
+  /** A node that has never responded does not count as silent. */
   #isSilent(nodeId: number): boolean {
-    const heardMs = this.#heardMs.get(nodeId)
-    return heardMs !== undefined && this.#clock.monotonicMs() - heardMs > limits.quorumSilentMs
+    const lastResponseMs = this.#lastResponseMs.get(nodeId)
+    return lastResponseMs !== undefined && this.#clock.monotonicMs() - lastResponseMs > limits.quorumSilentMs
   }
 
   #next(): void {

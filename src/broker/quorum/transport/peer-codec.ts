@@ -1,9 +1,8 @@
 /**
- * What nodes say to each other as bytes: the messages of `quorum.proto`.
+ * Encodes and decodes the messages of `quorum.proto`.
  *
- * Bodies (batches, pieces of snapshots, commands) are copied once on their way out and not at all on their way in. What
- * comes in is believed only after it was looked at: a frame that is malformed, or whose batches are harmed or do not
- * follow each other, is no frame. It knows nothing of streams.
+ * Bodies (batches, snapshot chunks, commands) are copied once when sent and never when received. A malformed
+ * frame, or one with corrupt or non-contiguous batches, decodes to null.
  */
 import protobuf from 'protobufjs/light.js'
 import { decodeHistory, encodeHistory, type HistoryClaim } from '../../../coordination/cluster-history.ts'
@@ -14,13 +13,13 @@ import { PeerFields } from './peer-fields.ts'
 import type { CommandReply, CommandRequest, Hello, PeerCodec, PeerFrame } from './peer-frames.ts'
 import { PEER_PACKAGE, peerMessages } from './peer-messages.ts'
 
-const NOBODY = -1
+const NO_LEADER = -1
 const BYTES_WIRE_TYPE = 2
 const PORT_MAX = 65_535
 
-/** Made with the first message: a node that is alone needs none. */
+/** Built on first use. */
 let root: protobuf.Root | null = null
-/** Those that were looked up: to find one by its path costs as much as to decode a small message. */
+/** A lookup by path costs as much as decoding a small message. */
 const types = new Map<string, protobuf.Type>()
 
 function typeOf(name: string): protobuf.Type {
@@ -32,14 +31,13 @@ function typeOf(name: string): protobuf.Type {
   return type
 }
 
-/** The fields of a message of that type, as protobufjs takes them. */
 type Fields = Readonly<Record<string, unknown>>
 
 function encodedAs(type: protobuf.Type, fields: Fields): Uint8Array {
   return type.encode(fields).finish()
 }
 
-/** A field's number and, for what has a length, its length. */
+/** The tag and length of a length-delimited field. */
 function fieldHead(type: protobuf.Type, name: string, sizeBytes: number): Uint8Array {
   const id = type.fields[name]?.id
   if (id === undefined) throw new Error(`${type.name} has no field ${name}`)
@@ -49,7 +47,7 @@ function fieldHead(type: protobuf.Type, name: string, sizeBytes: number): Uint8A
     .finish()
 }
 
-/** `head` and, behind it, the bodies as fields of the message `type`: each body is copied once, into place. */
+/** Appends the bodies to `head` as fields of `type`, without copying them yet. */
 function withBodies(
   type: protobuf.Type,
   head: Uint8Array,
@@ -63,7 +61,7 @@ function sizeOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, part) => sum + part.length, 0)
 }
 
-/** A QuorumMessage around a message that is there in parts. */
+/** Wraps an encoded message in a QuorumMessage. */
 function frame(name: string, parts: readonly Uint8Array[], claim: HistoryClaim | undefined): Buffer {
   const type = typeOf('QuorumMessage')
   const fields = claim && {
@@ -72,12 +70,11 @@ function frame(name: string, parts: readonly Uint8Array[], claim: HistoryClaim |
   return Buffer.concat([fieldHead(type, name, sizeOf(parts)), ...parts, encodedAs(type, fields ?? {})])
 }
 
-/** The first frame of each side of a stream. */
+/** The first frame in each direction of a stream. */
 function encodeHello(hello: Hello, claim?: HistoryClaim): Buffer {
   return frame('hello', [encodedAs(typeOf('Hello'), { ...hello })], claim)
 }
 
-/** One message of Raft. */
 function encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer {
   const framed = (name: string, parts: readonly Uint8Array[]): Buffer => frame(name, parts, claim)
   switch (message.type) {
@@ -114,10 +111,9 @@ function encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer {
 }
 
 function withLeader<M extends { readonly leaderId: number | null }>(message: M): Fields {
-  return { ...message, leaderId: message.leaderId ?? NOBODY }
+  return { ...message, leaderId: message.leaderId ?? NO_LEADER }
 }
 
-/** null when the bytes are no frame, or one that must not be believed. */
 function decodeFrame(bytes: Buffer): PeerFrame | null {
   return attempt(() => {
     const fields = PeerFields.of(typeOf('QuorumMessage'), bytes)
@@ -131,7 +127,7 @@ function decodeFrame(bytes: Buffer): PeerFrame | null {
   })
 }
 
-/** What protobufjs or a missing field raises is a malformed frame. */
+/** Any exception while decoding means a malformed frame. */
 function attempt<T>(decode: () => T): T | null {
   try {
     return decode()
@@ -166,12 +162,12 @@ function leaderOf(fields: PeerFields): number | null {
   return id < 0 ? null : id
 }
 
-/** Left out by nodes that do not know it, or cannot say it. */
+/** Absent if the sender does not know the address, or predates the field. */
 function leaderAtOf(fields: PeerFields): { readonly leaderAt?: PeerAddress } {
   if (!fields.has('leaderAt')) return {}
   const address = fields.message('leaderAt')
   const [host, port] = [address.text('host'), address.count('port')]
-  if (host === '' || port > PORT_MAX) throw new Error('leaderAt is no address')
+  if (host === '' || port > PORT_MAX) throw new Error('leaderAt is not a valid address')
   return { leaderAt: { host, port } }
 }
 
@@ -279,7 +275,6 @@ function encodeCommandRequest({ sender, payload }: CommandRequest): Buffer {
   return Buffer.concat(withBodies(type, encodedAs(type, { sender }), 'payload', [payload]))
 }
 
-/** null when the bytes are no request. */
 function decodeCommandRequest(bytes: Buffer): CommandRequest | null {
   return attempt(() => {
     const fields = PeerFields.of(typeOf('CommandRequest'), bytes)
@@ -301,7 +296,6 @@ function encodeCommandReply(reply: CommandReply): Buffer {
   }
 }
 
-/** null when the bytes are no reply. */
 function decodeCommandReply(bytes: Buffer): CommandReply | null {
   return attempt((): CommandReply | null => {
     const fields = PeerFields.of(typeOf('CommandReply'), bytes)

@@ -1,8 +1,8 @@
 /**
- * The fields of one decoded protobuf message, read by name and held to their kind.
+ * Type-checked access to the fields of a decoded protobuf message.
  *
- * A field that was not sent has its default; a message that was not sent, a negative count or a number that is not
- * exact raises an error, which the codec takes for a malformed frame. Bytes are slices of what was received.
+ * An absent scalar has its default. An absent message, a negative count or an unsafe integer throws, which
+ * the codec treats as a malformed frame. Bytes are slices of the received buffer.
  */
 import type { Type } from 'protobufjs/light.js'
 
@@ -13,36 +13,36 @@ export class PeerFields {
     this.#fields = fields
   }
 
-  /** Raises an error when the bytes are no message of that type. */
+  /** Throws if the bytes are not a message of that type. */
   static of(type: Type, bytes: Buffer): PeerFields {
     return new PeerFields(type.toObject(type.decode(bytes), { longs: Number, defaults: true, oneofs: true }))
   }
 
-  /** The field of a oneof that was sent; null none. */
+  /** The name of the oneof's field that is set, or null. */
   chosen(oneof: string): string | null {
     const name = this.#fields[oneof]
     return typeof name === 'string' ? name : null
   }
 
-  /** Whether a message was sent there. */
+  /** Whether a message field is set. */
   has(name: string): boolean {
     return typeof this.#fields[name] === 'object' && this.#fields[name] !== null
   }
 
   message(name: string): PeerFields {
     const value = this.#fields[name]
-    if (typeof value !== 'object' || value === null) throw new Error(`no ${name}`)
+    if (typeof value !== 'object' || value === null) throw new Error(`${name} is missing`)
     return new PeerFields({ ...value })
   }
 
   int(name: string): number {
     const value = this.#fields[name]
     if (typeof value !== 'number' || !Number.isSafeInteger(value))
-      throw new Error(`${name} is no whole number`)
+      throw new Error(`${name} is not an integer`)
     return value
   }
 
-  /** An id, an epoch, an offset: never negative. */
+  /** A non-negative integer: an id, epoch or offset. */
   count(name: string): number {
     const value = this.int(name)
     if (value < 0) throw new Error(`${name} is negative`)
@@ -51,7 +51,7 @@ export class PeerFields {
 
   text(name: string): string {
     const value = this.#fields[name]
-    if (typeof value !== 'string') throw new Error(`${name} is no text`)
+    if (typeof value !== 'string') throw new Error(`${name} is not a string`)
     return value
   }
 
@@ -65,7 +65,7 @@ export class PeerFields {
 
   bytesList(name: string): Buffer[] {
     const value = this.#fields[name]
-    if (!Array.isArray(value)) throw new Error(`${name} is no list`)
+    if (!Array.isArray(value)) throw new Error(`${name} is not a list`)
     return value.map((item) => bufferOf(item, name))
   }
 }
@@ -73,7 +73,7 @@ export class PeerFields {
 function bufferOf(value: unknown, name: string): Buffer {
   if (Buffer.isBuffer(value)) return value
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
-  // The default of bytes that were not sent.
+  // protobufjs's default for absent bytes.
   if (Array.isArray(value) && value.length === 0) return Buffer.alloc(0)
-  throw new Error(`${name} is no bytes`)
+  throw new Error(`${name} is not a bytes field`)
 }

@@ -1,13 +1,11 @@
 /**
- * What travels between nodes, and the codec that spells it.
- *
- * The codec is loaded by nodes that have peers: one that is alone never carries what it takes to speak to others.
+ * The frames that quorum nodes exchange, and the codec's interface. A standalone node never loads the codec.
  */
 import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
 
-/** Who opens a stream or sends a command. */
+/** Identifies the sender of a stream or a command. */
 export interface Hello {
   readonly clusterId: string
   readonly sender: ReplicaKey
@@ -37,15 +35,15 @@ export type CommandReply =
   | { readonly type: 'not-controller'; readonly leaderId: number; readonly epoch: number }
   | { readonly type: 'failed'; readonly reason: string }
 
-/** What a node brings to every conversation with others. */
-export interface PeerVoice {
+/** What this node needs for every peer session. */
+export interface PeerContext {
   readonly hello: Hello
   readonly codec: PeerCodec
   readonly gate: PeerGate
   readonly tls: PeerTls | null
 }
 
-/** Bytes that cannot be read, or must not be believed, decode to null. */
+/** Malformed or invalid input decodes to null. */
 export interface PeerCodec {
   encodeHello(hello: Hello, claim?: HistoryClaim): Buffer
   encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer
@@ -56,17 +54,17 @@ export interface PeerCodec {
   decodeCommandReply(bytes: Buffer): CommandReply | null
 }
 
-const alone = (): never => {
-  throw new Error('this node has nobody to speak to')
+const throwStandalone = (): never => {
+  throw new Error('A standalone node has no peers')
 }
 
-/** For a node that is alone. */
+/** For a standalone node. */
 export const noCodec: PeerCodec = {
-  encodeHello: alone,
-  encodeMessage: alone,
-  decodeFrame: alone,
-  encodeCommandRequest: alone,
-  decodeCommandRequest: alone,
-  encodeCommandReply: alone,
-  decodeCommandReply: alone,
+  encodeHello: throwStandalone,
+  encodeMessage: throwStandalone,
+  decodeFrame: throwStandalone,
+  encodeCommandRequest: throwStandalone,
+  decodeCommandRequest: throwStandalone,
+  encodeCommandReply: throwStandalone,
+  decodeCommandReply: throwStandalone,
 }

@@ -1,71 +1,71 @@
 /**
- * The streams between this node and the others: dials those that it is told of, takes in those that dial.
+ * The inbound and outbound streams between this node and its peers.
  *
- * Two nodes may have a stream in each direction. All messages to a node go over the oldest that lives, so that they stay
- * in order; when it ends the next one takes over, and Raft is told that what was under way may be lost. A node without
- * a stream is disconnected. It dials again for ever, with short waits.
+ * Two nodes may have one stream in each direction. Messages use the oldest open stream, which keeps them in
+ * order. When it ends, the next takes over and Raft learns that messages in flight may be lost. Outbound
+ * streams reconnect indefinitely with a short back-off.
  */
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { PeerAddress, PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
-import type { PeerVoice } from './peer-frames.ts'
-import { type ConversationOwner, PeerConversation } from './peer-session.ts'
+import type { PeerContext } from './peer-frames.ts'
+import { PeerSession, type SessionOwner } from './peer-session.ts'
 
 const WARN_INTERVAL_MS = 1_000
 
 export interface PeerLinksOwner {
   received(from: ReplicaKey, message: RaftMessage): void
-  /** A stream is there, or another one took over: nothing that was sent before can be relied on. */
+  /** A stream opened or took over. Earlier messages may be lost. */
   connected(peerId: number): void
   disconnected(peerId: number): void
 }
 
 interface Dial {
   readonly address: PeerAddress
-  conversation: PeerConversation | null
+  session: PeerSession | null
   redial: Timer | null
   failures: number
-  /** Why it failed last, so that a node that stays away is logged once. */
-  lastWhy: string | null
+  /** The last failure, so that a repeated one is logged once. */
+  lastReason: string | null
 }
 
-export class PeerLinks implements ConversationOwner {
+export class PeerLinks implements SessionOwner {
   readonly #world: QuorumWorld
-  readonly #voice: PeerVoice
+  readonly #context: PeerContext
   readonly #owner: PeerLinksOwner
   readonly #dials = new Map<number, Dial>()
-  /** Of each node that has said who it is, oldest first. */
-  readonly #streams = new Map<number, PeerConversation[]>()
-  readonly #unnamed = new Set<PeerConversation>()
+  /** The sessions of each identified peer, oldest first. */
+  readonly #streams = new Map<number, PeerSession[]>()
+  readonly #handshaking = new Set<PeerSession>()
   #warnedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
-  constructor(world: QuorumWorld, voice: PeerVoice, owner: PeerLinksOwner) {
+  constructor(world: QuorumWorld, context: PeerContext, owner: PeerLinksOwner) {
     this.#world = world
-    this.#voice = voice
+    this.#context = context
     this.#owner = owner
   }
 
-  /** Keeps a stream to each of these nodes, and to no others of its own accord. */
-  aim(addresses: ReadonlyMap<number, PeerAddress>): void {
+  /** Keeps an outbound stream to exactly these nodes. */
+  setTargets(addresses: ReadonlyMap<number, PeerAddress>): void {
     for (const [id, dial] of this.#dials) {
       const wanted = addresses.get(id)
       if (wanted?.host === dial.address.host && wanted.port === dial.address.port) continue
       this.#dials.delete(id)
       dial.redial?.cancel()
-      dial.conversation?.close(null)
+      dial.session?.close(null)
     }
     for (const [id, address] of addresses) {
-      if (id === this.#voice.hello.sender.id || this.#dials.has(id)) continue
-      const dial: Dial = { address, conversation: null, redial: null, failures: 0, lastWhy: null }
+      if (id === this.#context.hello.sender.id || this.#dials.has(id)) continue
+      const dial: Dial = { address, session: null, redial: null, failures: 0, lastReason: null }
       this.#dials.set(id, dial)
       this.#dial(id, dial)
     }
   }
 
-  /** Where a node is dialled; null when it is not. */
+  /** Null unless the node is an outbound target. */
   addressOf(id: number): PeerAddress | null {
     return this.#dials.get(id)?.address ?? null
   }
@@ -74,98 +74,98 @@ export class PeerLinks implements ConversationOwner {
     return this.#streams.has(id)
   }
 
-  /** A stream that another node has opened. */
+  /** Accepts an inbound stream. */
   accept(stream: PeerStream): PeerReceiver {
-    const conversation = new PeerConversation(this.#voice, this.#world.clock, null, this)
-    this.#unnamed.add(conversation)
-    conversation.start(stream)
-    if (this.#isClosed || this.#unnamed.size > limits.peerPendingHandshakesMax) conversation.close(null)
-    return conversation
+    const session = new PeerSession(this.#context, this.#world.clock, null, this)
+    this.#handshaking.add(session)
+    session.start(stream)
+    if (this.#isClosed || this.#handshaking.size > limits.peerPendingHandshakesMax) session.close(null)
+    return session
   }
 
-  /** Sends a message; to a node without a stream it is lost. */
+  /** Drops the message if the node has no stream. */
   send(to: number, message: RaftMessage): void {
-    this.#streams.get(to)?.[0]?.send(this.#voice.codec.encodeMessage(message, this.#voice.gate.claim))
+    this.#streams.get(to)?.[0]?.send(this.#context.codec.encodeMessage(message, this.#context.gate.claim))
   }
 
   close(): void {
     this.#isClosed = true
     for (const dial of this.#dials.values()) dial.redial?.cancel()
-    for (const conversation of [...this.#unnamed, ...[...this.#streams.values()].flat()])
-      conversation.close(null)
+    for (const session of [...this.#handshaking, ...[...this.#streams.values()].flat()]) session.close(null)
   }
 
-  named(conversation: PeerConversation, peer: ReplicaKey): void {
-    this.#unnamed.delete(conversation)
+  identified(session: PeerSession, peer: ReplicaKey): void {
+    this.#handshaking.delete(session)
     const dial = this.#dials.get(peer.id)
-    if (dial?.conversation === conversation) {
+    if (dial?.session === session) {
       dial.failures = 0
-      dial.lastWhy = null
+      dial.lastReason = null
     }
-    // A node has one stream in each direction, and one life: what it opened before is over.
+    // Close an older stream in the same direction, or one from another directory id. It is stale.
     const others = this.#streams.get(peer.id) ?? []
-    this.#streams.set(peer.id, [...others, conversation])
+    this.#streams.set(peer.id, [...others, session])
     if (others.length === 0) this.#owner.connected(peer.id)
     for (const other of others) {
-      const isSameWay = other.expectedId === conversation.expectedId
-      if (isSameWay || other.peer?.directoryId !== peer.directoryId) other.close(null)
+      const isSameDirection = other.expectedId === session.expectedId
+      if (isSameDirection || other.peer?.directoryId !== peer.directoryId) other.close(null)
     }
   }
 
-  received(_conversation: PeerConversation, peer: ReplicaKey, message: RaftMessage): void {
+  received(_session: PeerSession, peer: ReplicaKey, message: RaftMessage): void {
     if (!this.#isClosed) this.#owner.received(peer, message)
   }
 
-  closed(conversation: PeerConversation, why: string | null): void {
-    this.#unnamed.delete(conversation)
-    this.#forget(conversation)
-    if (conversation.expectedId === null) {
-      if (why !== null && conversation.peer === null) this.#warnOf(why)
+  closed(session: PeerSession, reason: string | null): void {
+    this.#handshaking.delete(session)
+    this.#removeSession(session)
+    if (session.expectedId === null) {
+      if (reason !== null && session.peer === null) this.#warnRateLimited(reason)
       return
     }
-    const dial = this.#dials.get(conversation.expectedId)
-    if (dial?.conversation === conversation) this.#redial(conversation.expectedId, dial, why)
+    const dial = this.#dials.get(session.expectedId)
+    if (dial?.session === session) this.#redial(session.expectedId, dial, reason)
   }
 
-  /** One line a second at most: strangers may dial as often as they like. */
-  #warnOf(reason: string): void {
+  /** At most one warning per second, because any process can connect. */
+  #warnRateLimited(reason: string): void {
     const nowMs = this.#world.clock.monotonicMs()
     if (nowMs - this.#warnedMs < WARN_INTERVAL_MS) return
     this.#warnedMs = nowMs
-    this.#world.log.warn('a peer was hung up on', { reason })
+    this.#world.log.warn('Disconnected a peer during the handshake', { reason })
   }
 
-  #forget(conversation: PeerConversation): void {
-    const id = conversation.peer?.id
+  #removeSession(session: PeerSession): void {
+    const id = session.peer?.id
     const streams = id === undefined ? undefined : this.#streams.get(id)
     if (id === undefined || streams === undefined) return
-    const left = streams.filter((stream) => stream !== conversation)
+    const left = streams.filter((stream) => stream !== session)
     if (left.length === 0) this.#streams.delete(id)
     else this.#streams.set(id, left)
-    if (this.#isClosed || streams[0] !== conversation) return
+    if (this.#isClosed || streams[0] !== session) return
     if (left.length === 0) this.#owner.disconnected(id)
     else this.#owner.connected(id)
   }
 
   #dial(id: number, dial: Dial): void {
     const { peers, clock } = this.#world
-    const conversation = new PeerConversation(this.#voice, clock, id, this)
+    const session = new PeerSession(this.#context, clock, id, this)
     dial.redial = null
-    dial.conversation = conversation
-    this.#unnamed.add(conversation)
-    conversation.start(peers.openStream(dial.address, this.#voice.tls, conversation))
+    dial.session = session
+    this.#handshaking.add(session)
+    session.start(peers.openStream(dial.address, this.#context.tls, session))
   }
 
-  #redial(id: number, dial: Dial, why: string | null): void {
+  #redial(id: number, dial: Dial, reason: string | null): void {
     if (this.#isClosed) return
-    if (why !== null && why !== dial.lastWhy) {
+    if (reason !== null && reason !== dial.lastReason) {
       const { host, port } = dial.address
-      this.#world.log.info('no stream to a node of the quorum', { peer: id, host, port, reason: why })
+      this.#world.log.info('no stream to a node of the quorum', { peer: id, host, port, reason })
     }
-    dial.lastWhy = why ?? dial.lastWhy
-    // Who was there until now is not back at once, and those who are left have more urgent things to do.
-    const wasThere = (dial.conversation?.peer ?? null) !== null
-    const backoffMs = wasThere
+    dial.lastReason = reason ?? dial.lastReason
+    // A peer that has just gone down will not be back at once, and the remaining nodes are busy with the
+    // failover.
+    const wasConnected = (dial.session?.peer ?? null) !== null
+    const backoffMs = wasConnected
       ? limits.peerRedialMsMax
       : Math.min(limits.peerRedialMsMax, limits.peerRedialMsMin * 2 ** Math.min(dial.failures, 10))
     dial.failures++

@@ -1,8 +1,7 @@
 /**
- * `quorum.proto` as data: the same service and messages, for a build that parses nothing at run time.
+ * `quorum.proto` as data, so that nothing is parsed at runtime. A test compares the two.
  *
- * A test holds it against the file. Numbers never change and are never used twice: nodes of two versions speak to each
- * other while a cluster is upgraded.
+ * Field numbers are never changed or reused, because different versions communicate during a rolling upgrade.
  */
 import type { INamespace } from 'protobufjs/light.js'
 
@@ -13,7 +12,6 @@ const bool = (id: number) => ({ type: 'bool', id })
 const string = (id: number) => ({ type: 'string', id })
 const message = (type: string, id: number) => ({ type, id })
 
-/** The package of the service. */
 export const PEER_PACKAGE = 'sluice.quorum.v1'
 
 const service = {

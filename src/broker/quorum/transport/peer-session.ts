@@ -1,68 +1,68 @@
 /**
- * One stream to another node, from the greeting on: who is there, and what it says.
+ * One stream to a peer: the Hello handshake, then Raft messages.
  *
- * Both sides name themselves first. A node of another cluster, one that is not who it should be, one that says what is
- * no message and one that does not read what it is sent are hung up on, and cost nothing but this stream.
+ * The session disconnects a peer that belongs to another cluster, has the wrong node id, sends a malformed
+ * frame or stops reading. No other stream is affected.
  */
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
-import type { Hello, PeerVoice } from './peer-frames.ts'
+import type { Hello, PeerContext } from './peer-frames.ts'
 
-export interface ConversationOwner {
-  /** The other side has said who it is. */
-  named(conversation: PeerConversation, peer: ReplicaKey): void
-  received(conversation: PeerConversation, peer: ReplicaKey, message: RaftMessage): void
-  /** Exactly once; `why` is null when it ended in an orderly way. */
-  closed(conversation: PeerConversation, why: string | null): void
+export interface SessionOwner {
+  /** The peer's Hello was accepted. */
+  identified(session: PeerSession, peer: ReplicaKey): void
+  received(session: PeerSession, peer: ReplicaKey, message: RaftMessage): void
+  /** Called exactly once. `reason` is null for a graceful close. */
+  closed(session: PeerSession, reason: string | null): void
 }
 
-export class PeerConversation implements PeerReceiver {
-  /** Who it has to be; null whoever comes. */
+export class PeerSession implements PeerReceiver {
+  /** The node that was dialled, or null for an inbound stream. */
   readonly expectedId: number | null
-  readonly #voice: PeerVoice
+  readonly #context: PeerContext
   readonly #clock: Clock
-  readonly #owner: ConversationOwner
+  readonly #owner: SessionOwner
   #stream: PeerStream | null = null
   #hello: Hello | null = null
   #helloTimer: Timer | null = null
-  #why: string | null = null
+  #closeReason: string | null = null
   #isClosed = false
 
-  constructor(voice: PeerVoice, clock: Clock, expectedId: number | null, owner: ConversationOwner) {
-    this.#voice = voice
+  constructor(context: PeerContext, clock: Clock, expectedId: number | null, owner: SessionOwner) {
+    this.#context = context
     this.#clock = clock
     this.expectedId = expectedId
     this.#owner = owner
   }
 
-  /** null until it has said so. */
+  /** Null before the peer's Hello. */
   get peer(): ReplicaKey | null {
     return this.#hello?.sender ?? null
   }
 
-  /** Names this node on the stream, which the conversation receives from now on. */
+  /** Sends this node's Hello. */
   start(stream: PeerStream): void {
     this.#stream = stream
     if (this.#isClosed) return
-    stream.send(this.#voice.codec.encodeHello(this.#voice.hello, this.#voice.gate.claim))
-    this.#helloTimer = this.#clock.schedule(limits.peerHelloMs, () => this.close('it did not say who it is'))
+    stream.send(this.#context.codec.encodeHello(this.#context.hello, this.#context.gate.claim))
+    this.#helloTimer = this.#clock.schedule(limits.peerHelloMs, () => this.close('it sent no Hello in time'))
   }
 
   send(frame: Buffer): void {
     const stream = this.#stream
     if (stream === null || this.#isClosed) return
-    if (stream.unsentBytes > limits.peerUnsentBytesMax) this.close('it does not read what it is sent')
+    if (stream.unsentBytes > limits.peerUnsentBytesMax) this.close('it is not reading from the stream')
     else stream.send(frame)
   }
 
   received(bytes: Buffer): void {
-    const { codec, gate } = this.#voice
+    const { codec, gate } = this.#context
     const frame = codec.decodeFrame(bytes)
     const hello = frame?.type === 'hello' ? frame.hello : this.#hello
     if (frame === null || hello === null) {
-      this.close(frame === null ? 'it sent what is no message' : 'it did not say who it is')
+      this.close(frame === null ? 'it sent a malformed frame' : 'it sent a message before its Hello')
       return
     }
     const claim = frame.claim ?? null
@@ -73,21 +73,20 @@ export class PeerConversation implements PeerReceiver {
     else if (frame.type === 'hello') {
       this.#helloTimer?.cancel()
       this.#hello = hello
-      this.#owner.named(this, hello.sender)
+      this.#owner.identified(this, hello.sender)
     } else if (gate.admits(frame.message, claim)) this.#owner.received(this, hello.sender, frame.message)
   }
 
   #helloProblem({ sender }: Hello): string | null {
-    if (sender.id === this.#voice.hello.sender.id) return 'it has the id of this node'
+    if (sender.id === this.#context.hello.sender.id) return 'it has the same node id as this node'
     if (this.expectedId !== null && sender.id !== this.expectedId)
-      return `it is node ${sender.id} and not ${this.expectedId}`
-    return this.#hello === null ? null : 'it said twice who it is'
+      return `it is node ${sender.id}, expected node ${this.expectedId}`
+    return this.#hello === null ? null : 'it sent a second Hello'
   }
 
-  /** Hangs up. */
-  close(why: string | null): void {
+  close(reason: string | null): void {
     if (this.#isClosed) return
-    this.#why = why
+    this.#closeReason = reason
     if (this.#stream === null) this.closed(null)
     else this.#stream.close()
   }
@@ -96,6 +95,6 @@ export class PeerConversation implements PeerReceiver {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#helloTimer?.cancel()
-    this.#owner.closed(this, this.#why ?? error?.message ?? null)
+    this.#owner.closed(this, this.#closeReason ?? error?.message ?? null)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * When a majority of the voters surely followed this node as the leader of the quorum.
+ * Tracks the last time at which a majority of the voters is known to have followed this leader.
  *
- * Frozen or cut off, a leader goes on leading for itself alone. A voter that answers what was sent to it after some moment knew
- * no other leader at that moment. It decides nothing.
+ * A paused or partitioned leader still believes that it leads. A voter that acknowledges a message sent after
+ * time T had no other leader at T.
  */
 
 import { tally } from '../../../coordination/raft/quorum/tally.ts'
@@ -10,7 +10,7 @@ import type { RaftStatus, ReplicaProgress } from '../../../coordination/raft/raf
 import type { Clock } from '../../../runtime/clock.ts'
 import type { ClusterQuorum } from '../metadata-quorum.ts'
 
-/** What had been sent to each voter at a moment. */
+/** The last round sent to each voter as of `atMs`. */
 interface Mark {
   readonly epoch: number
   readonly atMs: number
@@ -25,19 +25,19 @@ export class MajorityContact {
   #mark: Mark | null = null
   #highWatermark = 0
 
-  constructor(nodeId: number, quorum: Pick<ClusterQuorum, 'appliedOffset' | 'onTurned'>, clock: Clock) {
+  constructor(nodeId: number, quorum: Pick<ClusterQuorum, 'appliedOffset' | 'onStatus'>, clock: Clock) {
     this.#nodeId = nodeId
     this.#quorum = quorum
     this.#clock = clock
-    quorum.onTurned((status) => this.#look(status))
+    quorum.onStatus((status) => this.#onStatus(status))
   }
 
-  /** Whether they did within the last `withinMs`, and all that is committed is served here. */
-  followedLately(nowMs: number, withinMs: number): boolean {
+  /** Whether a majority followed within `withinMs`, and this node has applied everything committed. */
+  hasRecentMajority(nowMs: number, withinMs: number): boolean {
     return nowMs - this.#followedMs < withinMs && this.#quorum.appliedOffset >= this.#highWatermark
   }
 
-  #look({ role, epoch, highWatermark, voters, progress }: RaftStatus): void {
+  #onStatus({ role, epoch, highWatermark, voters, progress }: RaftStatus): void {
     this.#highWatermark = highWatermark
     if (role !== 'leader') {
       this.#followedMs = Number.NEGATIVE_INFINITY
@@ -47,14 +47,14 @@ export class MajorityContact {
     const others = new Map(progress.map((other) => [other.replica.id, other]))
     if (this.#mark?.epoch === epoch) {
       const { rounds, atMs } = this.#mark
-      // Whoever was not known then has been sent nothing before.
-      const hasAnswered = ({ replica, isVoter, ackedRound }: ReplicaProgress): boolean =>
+      // A voter that was unknown at the mark had been sent nothing.
+      const hasAcked = ({ replica, isVoter, ackedRound }: ReplicaProgress): boolean =>
         isVoter && ackedRound > (rounds.get(replica.id) ?? 0)
-      const answers = voters.map(({ id }) => {
+      const acks = voters.map(({ id }) => {
         const other = others.get(id)
-        return id === this.#nodeId || (other !== undefined && hasAnswered(other))
+        return id === this.#nodeId || (other !== undefined && hasAcked(other))
       })
-      if (tally(answers) !== 'won') return
+      if (tally(acks) !== 'won') return
       this.#followedMs = atMs
     }
     const rounds = new Map(progress.map(({ replica, round }) => [replica.id, round]))

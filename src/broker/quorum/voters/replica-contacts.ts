@@ -1,16 +1,16 @@
 /**
- * When a leader last heard of each node, and when that node last had all of the log: for DescribeQuorum.
+ * When each replica last responded to the leader and was last caught up, for DescribeQuorum.
  *
- * Also the directory of each node, which is how a leader learns the disks of voters that configuration named by id
- * alone (KIP-853). Nothing that is safe hangs on it. Bounded by the nodes that answer as replicas.
+ * Also records each replica's directory id, which the config does not give (KIP-853). Safety does not depend
+ * on this state.
  */
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 
 export interface ReplicaContact {
   readonly directoryId: string
   /** Wall clock. */
-  readonly heardMs: number
-  /** Wall clock; -1 never. */
+  readonly lastResponseMs: number
+  /** Wall clock, or -1 if never. */
   readonly caughtUpMs: number
 }
 
@@ -21,8 +21,8 @@ export class ReplicaContacts {
     return this.#contacts.get(id)
   }
 
-  /** A message of a node that follows; `logEndOffset` is where this leader's log ends. */
-  note(from: ReplicaKey, message: RaftMessage, logEndOffset: number, nowMs: number): void {
+  /** `logEndOffset` is the leader's. */
+  record(from: ReplicaKey, message: RaftMessage, logEndOffset: number, nowMs: number): void {
     if (message.type !== 'append-response' && message.type !== 'snapshot-response') return
     const isCaughtUp =
       message.type === 'append-response' &&
@@ -32,13 +32,13 @@ export class ReplicaContacts {
     const before = known?.directoryId === from.directoryId ? known.caughtUpMs : -1
     this.#contacts.set(from.id, {
       directoryId: from.directoryId,
-      heardMs: nowMs,
+      lastResponseMs: nowMs,
       caughtUpMs: isCaughtUp ? nowMs : before,
     })
   }
 
-  /** A new term of leadership: what was known is old. */
-  forget(): void {
+  /** Called at the start of a leader epoch. */
+  clear(): void {
     this.#contacts.clear()
   }
 }

@@ -1,26 +1,26 @@
-/**
- * Changes of the voters that operators wait for, by the number under which the Raft node knows each.
- */
+/** Pending voter changes, keyed by the token that the Raft node reports back. */
 import type { VoterChangeRejection } from '../../../coordination/raft/effect.ts'
 import type { RaftEvent } from '../../../coordination/raft/event.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
-import { VotersRefused } from '../errors.ts'
+import { VoterChangeRejected } from '../errors.ts'
 
-interface Waiting {
+interface PendingChange {
   readonly resolve: () => void
   readonly reject: (error: Error) => void
 }
 
 export class VoterChanges {
   readonly #receive: (event: RaftEvent) => void
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Map<number, PendingChange>()
   #lastToken = 0
 
   constructor(receive: (event: RaftEvent) => void) {
     this.#receive = receive
   }
 
-  /** Resolves when the set is committed. The Raft node takes one change at a time, so few ever wait. */
+  /**
+   * Resolves when the set is committed. The Raft node accepts one change at a time, so few are ever pending.
+   */
   propose(voters: readonly Voter[]): Promise<void> {
     const token = ++this.#lastToken
     return new Promise((resolve, reject) => {
@@ -29,15 +29,15 @@ export class VoterChanges {
     })
   }
 
-  /** `refusal` null: the change is committed. */
-  settled(token: number, refusal: VoterChangeRejection | null): void {
+  /** A null `rejection` means that the change is committed. */
+  onSettled(token: number, rejection: VoterChangeRejection | null): void {
     const waiting = this.#waiting.get(token)
     this.#waiting.delete(token)
-    if (refusal === null) waiting?.resolve()
-    else waiting?.reject(new VotersRefused(refusal))
+    if (rejection === null) waiting?.resolve()
+    else waiting?.reject(new VoterChangeRejected(rejection))
   }
 
-  /** Of what waits nobody knows. */
+  /** Rejects the pending changes. Their outcome is unknown. */
   fail(error: Error): void {
     const waiting = [...this.#waiting.values()]
     this.#waiting.clear()

@@ -1,21 +1,21 @@
 /**
- * The sets of voters that configuration, snapshot and log name, and from which offset on each counts.
+ * The voter sets from the config, the snapshot and the log, each with the offset at which it takes effect.
  *
- * The Raft node has its own copy; this one says which voters a snapshot of some offset has to name. Bounded by the
- * changes since the snapshot before the last, which only an operator makes.
+ * The Raft node has its own copy. This one supplies the voter set for a snapshot. It holds only the changes
+ * since the second newest snapshot.
  */
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
 import type { VotersAt } from '../log/metadata-batches.ts'
 
-/** Where the configuration's voters stand: before the log. */
+/** The configured voters precede the log. */
 const CONFIGURED_OFFSET = -1
 
 export class VoterLog {
   readonly #configured: VotersAt
   #sets: VotersAt[]
 
-  /** `later`: of the snapshot and the log, oldest first. */
+  /** `later` has the sets of the snapshot and the log, oldest first. */
   constructor(configured: readonly Voter[], later: readonly VotersAt[]) {
     this.#configured = { offset: CONFIGURED_OFFSET, voters: configured }
     this.#sets = [this.#configured, ...later]
@@ -35,20 +35,20 @@ export class VoterLog {
     return this.#sets.findLast(({ history }) => history)?.history ?? null
   }
 
-  /** Who went for a lost disk and is not back yet, as far as the log tells. */
+  /** Voters that were removed after losing their disk and have not been added again. */
   get returning(): readonly Voter[] {
     let returning: readonly Voter[] = []
     let before: readonly Voter[] = []
     for (const { voters, isRenewal } of this.#sets) {
-      const gone = isRenewal === true ? before : []
-      returning = [...returning, ...gone].filter(({ id }) => !voters.some((voter) => voter.id === id))
+      const removed = isRenewal === true ? before : []
+      returning = [...returning, ...removed].filter(({ id }) => !voters.some((voter) => voter.id === id))
       before = voters
     }
     return returning
   }
 
-  /** The voters that the log names below `offset`; null while only the configuration does. */
-  namedBefore(offset: number): readonly Voter[] | null {
+  /** The last voter set below `offset`, or null if only the config has one. */
+  loggedBefore(offset: number): readonly Voter[] | null {
     const set = this.#before(offset)
     return set === this.#configured ? null : set.voters
   }
@@ -65,13 +65,13 @@ export class VoterLog {
     this.#sets = this.#sets.filter((set) => set.offset < offset)
   }
 
-  /** A snapshot has replaced everything below `endOffset`; null: it names none, so the configuration's count. */
+  /** A snapshot replaced everything below `endOffset`. If it has no voter set, the config applies. */
   reset(endOffset: number, voters: readonly Voter[] | null, history: ClusterHistory | null = null): void {
     this.#sets =
       voters === null ? [this.#configured] : [this.#configured, { offset: endOffset - 1, voters, history }]
   }
 
-  /** Sets that no offset from `offset` on needs are forgotten. */
+  /** Drops the sets that were superseded before `offset`. */
   prune(offset: number): void {
     const needed = this.#sets.findLastIndex((set) => set.offset < offset)
     if (needed > 0) this.#sets = [this.#configured, ...this.#sets.slice(needed)]

@@ -1,27 +1,27 @@
 /**
- * The quorum's voters as Kafka's control records: LeaderChange, KRaftVersion and Voters (KIP-595, KIP-853).
+ * Converts voter sets to and from Kafka's LeaderChange, KRaftVersion and Voters control records (KIP-595,
+ * KIP-853).
  *
- * A voter whose directory is not known yet is written with the zero UUID, which matches every disk; the leader writes the
- * set again when it has learned more.
+ * An unknown directory id is written as the zero UUID, which matches any directory. The leader rewrites the
+ * set once it knows the id.
  */
 import { type ClusterHistory, decodeHistory, encodeHistory } from '../../../coordination/cluster-history.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../../coordination/raft/message.ts'
 import type { ControlRecordInput } from '../../../protocol/records/control.ts'
 import type { VotersRecord } from '../../../protocol/records/control-schemas.ts'
 
-/** The quorum's version from which on a voter is an id on one disk (KIP-853). */
+/** The `kraft.version` in which a voter is identified by node id and directory id (KIP-853). */
 export const KRAFT_VERSION = 1
-/** Our own word in a Voters record, of a tag far from Kafka's: who went lost its disk, and comes back with another. */
+/** Sluice's tagged field for a set whose removed voter lost its disk and will be added again. */
 const RENEWAL_TAG = 10_001
 /** Sluice's tagged field for the encoded cluster history. */
 const HISTORY_TAG = 10_002
 
-/** Whether the disk of every voter is known. */
 export function knowsDirectories(voters: readonly Voter[]): boolean {
   return voters.every(({ directoryId }) => directoryId !== UNKNOWN_DIRECTORY)
 }
 
-/** Who granted their votes is not kept by a Raft node; all voters stand for them, as in Kafka's own static quorums. */
+/** The Raft node does not keep who granted its votes, so all voters are listed as granting. */
 export function leaderChangeRecord(leaderId: number, voters: readonly Voter[]): ControlRecordInput {
   const version = knowsDirectories(voters) ? 1 : 0
   const named = voters.map(({ id, directoryId }) =>
@@ -30,7 +30,7 @@ export function leaderChangeRecord(leaderId: number, voters: readonly Voter[]): 
   return { type: 'leaderChange', value: { version, leaderId, voters: named, grantingVoters: named } }
 }
 
-/** The records that name the voters, in a log or at the head of a snapshot. */
+/** The records of a voter set, for the log or the head of a snapshot. */
 export function votersRecords(
   voters: readonly Voter[],
   isRenewal = false,
@@ -58,7 +58,7 @@ export function votersRecords(
   ]
 }
 
-/** Whether the record leaves a voter out only for its lost disk. */
+/** Whether the record removes a voter only because it lost its disk. */
 export function isRenewal({ _unknownTaggedFields: fields }: VotersRecord): boolean {
   return fields?.some(({ tag }) => tag === RENEWAL_TAG) === true
 }
@@ -68,7 +68,6 @@ export function historyOfRecord({ _unknownTaggedFields: fields }: VotersRecord):
   return field === undefined ? null : decodeHistory(field.data.toString('utf8'))
 }
 
-/** The voters that a record names. */
 export function votersOfRecord(record: VotersRecord): Voter[] {
   return record.voters.map(({ voterId, voterDirectoryId, endpoints }) => ({
     id: voterId,

@@ -48,14 +48,14 @@ function coordinate(): Coordinator<GroupTypes> {
 }
 
 function followerHas(offset: number): void {
-  const result = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, order: 0 }
-  partition.followerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...result })
+  const result = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, sequence: 0 }
+  partition.onFollowerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...result })
 }
 
 function inSync(isr: readonly number[]): void {
   const { assigned } = partition
   const partitionEpoch = assigned.partitionEpoch + 1
-  partition.assignmentChanged({ ...assigned, partitionEpoch, isr }, SETTINGS, storage.clock.nowMs)
+  partition.onAssignmentChanged({ ...assigned, partitionEpoch, isr }, SETTINGS, storage.clock.nowMs)
 }
 
 /**

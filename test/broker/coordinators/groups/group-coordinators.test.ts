@@ -22,7 +22,7 @@ function groupsOn({ clock }: ManagedWorld, partition: Partition, around: Surroun
   const services = {
     quorum: { image, status: { leaderId: around.leaderId } },
     controllerLease: { holds: () => around.isLeaseHeld },
-    partitions: { byName: () => partition, surelyLeads: () => around.isFollowed },
+    partitions: { byName: () => partition, isConfirmedLeader: () => around.isFollowed },
     world: { clock, calendar: clock, log: silentLog },
     settings: { number: () => 600_000 },
   }
@@ -42,13 +42,13 @@ it.each([
 
   const cuts: (() => void)[] = []
   const nowMs = (): number => clock.nowMs
-  partition.cut(
+  partition.truncate(
     (_log, done) => cuts.push(done),
     nowMs,
     () => {},
   )
   const elected = { ...follower, leader: 1, leaderEpoch: 1, partitionEpoch: 1, isr: [1] }
-  partition.assignmentChanged(elected, SETTINGS, clock.nowMs)
+  partition.onAssignmentChanged(elected, SETTINGS, clock.nowMs)
   groups.follow(image, [])
   expect(groups.of('payments')).toBe(16)
 

@@ -56,8 +56,8 @@ function add(amount: number): void {
 }
 
 function replicateUpTo(offset: number): void {
-  const offsets = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, order: 0 }
-  partition.followerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...offsets })
+  const offsets = { persistedOffset: offset, logEndOffset: offset, logStartOffset: 0, sequence: 0 }
+  partition.onFollowerFetched({ replica: 2, brokerEpoch: 2n, nowMs: storage.clock.nowMs, ...offsets })
 }
 
 beforeEach(async () => {
