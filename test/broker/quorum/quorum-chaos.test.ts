@@ -81,7 +81,7 @@ class Chaos {
     const { cluster } = this
     const node = this.#node()
     const other = this.#node()
-    switch (cluster.roll(14)) {
+    switch (cluster.roll(16)) {
       case 0:
         node.kill()
         break
@@ -113,6 +113,8 @@ class Chaos {
         this.#slowDown(node)
         break
       case 10:
+      case 13:
+      case 14:
         this.#failDisk(node)
         break
       case 11:
