@@ -1,7 +1,4 @@
-/**
- * The house rules as a test: who may import whom, how large files and functions may grow, and which calls
- * only `src/runtime/node` may make. Mend the code, not the guard.
- */
+/** Enforces the architecture: allowed imports, size limits, and the calls that only `src/runtime/node` may make. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -10,8 +7,12 @@ import { longFunctions } from './tidy/functions.ts'
 const ROOT = resolve(import.meta.dirname, '..')
 const FILE_LINES_MAX = 500
 const FUNCTION_LINES_MAX = 70
+const FOLDER_FILES_MAX = 25
 
-/** Room → rooms it may import, itself always included. `main` is the door that opens rooms on demand. */
+/** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
+const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers', 'src/simulation/invariants']
+
+/** The other modules that each module may import. `main` stands for the entry points directly under `src`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
   runtime: [],
   protocol: [],
@@ -25,8 +26,44 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   main: ['broker', 'cli', 'runtime'],
 }
 
-/** Packages and built-in modules that a room may use; what touches the machine only `runtime/node` may. */
+/** The other folders of `src/broker` that each folder may import, from the top layer down. */
+const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
+  node: [
+    'handlers',
+    'coordinators',
+    'replication',
+    'fetch',
+    'controller',
+    'requests',
+    'network',
+    'partitions',
+    'quorum',
+    'config',
+  ],
+  handlers: [
+    'coordinators',
+    'replication',
+    'fetch',
+    'controller',
+    'requests',
+    'partitions',
+    'quorum',
+    'config',
+  ],
+  coordinators: ['controller', 'partitions', 'config'],
+  replication: ['fetch', 'requests', 'network', 'partitions', 'config'],
+  fetch: ['requests', 'partitions', 'config'],
+  controller: ['partitions', 'quorum', 'config'],
+  requests: ['network', 'config'],
+  network: ['config'],
+  partitions: ['config'],
+  quorum: ['config'],
+  config: [],
+}
+
 const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
+
+/** The packages and Node built-ins that each module may use. Only `runtime/node` may use those that do I/O. */
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   runtime: [],
@@ -61,7 +98,7 @@ const FORBIDDEN_EVERYWHERE: readonly { readonly what: string; readonly pattern: 
   { what: 'a decorator', pattern: /^\s*@[A-Za-z]+(\(|\s*$)/m },
   { what: 'an ignored type error', pattern: /@ts-(ignore|expect-error|nocheck)/ },
   { what: 'any', pattern: /[:<,]\s*any\b|\bas any\b/ },
-  { what: 'a path of one machine', pattern: /["'`(\s]\/(work|root)\// },
+  { what: 'a machine-specific path', pattern: /["'`(\s]\/(work|root)\// },
 ]
 
 function filesUnder(directory: string): string[] {
@@ -70,14 +107,14 @@ function filesUnder(directory: string): string[] {
     .map((entry) => join(entry.parentPath, entry.name))
 }
 
-/** Comments blanked out, line by line, so that words in them break no rule. */
+/** Blanks out comments, so that their text cannot violate a rule. */
 function codeOf(text: string): string {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/[^\n]/g, ' '))
     .replace(/(^|[^:])\/\/.*$/gm, '$1')
 }
 
-function roomOf(file: string): string {
+function moduleOf(file: string): string {
   const parts = relative(join(ROOT, 'src'), file).split('/')
   return parts.length === 1 ? 'main' : (parts[0] as string)
 }
@@ -86,10 +123,23 @@ function importsOf(text: string): string[] {
   return [...text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1] as string)
 }
 
+/** The absolute paths of a file's relative imports: static, dynamic and type-only. */
+function localImportsOf({ file, text }: { readonly file: string; readonly text: string }): string[] {
+  return importsOf(codeOf(text))
+    .filter((path) => path.startsWith('.'))
+    .map((path) => resolve(dirname(file), path))
+}
+
+/** Null for a file outside `src/broker`. */
+function brokerFolderOf(file: string): string | null {
+  const [module, folder] = relative(join(ROOT, 'src'), file).split('/')
+  return module === 'broker' ? (folder ?? null) : null
+}
+
 const sources = filesUnder(join(ROOT, 'src')).map((file) => ({
   file,
   name: relative(ROOT, file),
-  room: roomOf(file),
+  module: moduleOf(file),
   text: readFileSync(file, 'utf8'),
 }))
 const tests = filesUnder(join(ROOT, 'test')).map((file) => ({
@@ -99,51 +149,61 @@ const tests = filesUnder(join(ROOT, 'test')).map((file) => ({
 }))
 
 describe('tidy', () => {
-  it('lets rooms import only the rooms below them', () => {
-    const wrong = sources.flatMap((source) =>
-      importsOf(codeOf(source.text))
-        .filter((path) => path.startsWith('.'))
-        .map((path) => roomOf(resolve(dirname(source.file), path)))
-        .filter((room) => room !== source.room && !MAY_IMPORT[source.room]?.includes(room))
-        .map((room) => `${source.name} imports ${room}`),
+  it('lets modules import only the modules below them', () => {
+    const violations = sources.flatMap((source) =>
+      localImportsOf(source)
+        .map(moduleOf)
+        .filter((target) => target !== source.module && !MAY_IMPORT[source.module]?.includes(target))
+        .map((target) => `${source.name} imports ${target}`),
     )
-    expect(wrong).toEqual([])
+    expect(violations).toEqual([])
   })
 
-  it('lets rooms use only the packages that are theirs', () => {
-    const wrong = sources.flatMap((source) => {
+  it('lets the folders of src/broker import only the folders below them', () => {
+    const violations = sources.flatMap((source) => {
+      const folder = brokerFolderOf(source.file)
+      if (folder === null) return []
+      const allowed = BROKER_MAY_IMPORT[folder]
+      if (allowed === undefined) return [`${source.name} is in no folder of BROKER_MAY_IMPORT`]
+      return localImportsOf(source)
+        .filter((file) => ![null, folder, ...allowed].includes(brokerFolderOf(file)))
+        .map((file) => `${source.name} imports ${relative(ROOT, file)}`)
+    })
+    expect(violations).toEqual([])
+  })
+
+  it('lets modules use only their allowed packages', () => {
+    const violations = sources.flatMap((source) => {
       const allowed =
-        PACKAGES[source.name.startsWith('src/runtime/node/') ? 'runtime/node' : source.room] ?? []
+        PACKAGES[source.name.startsWith('src/runtime/node/') ? 'runtime/node' : source.module] ?? []
       if (allowed.includes('*')) return []
       return importsOf(codeOf(source.text))
         .filter((path) => !path.startsWith('.') && !allowed.includes(path))
         .map((path) => `${source.name} uses ${path}`)
     })
-    expect(wrong).toEqual([])
+    expect(violations).toEqual([])
   })
 
-  it('has no circles among files', () => {
-    const edges = new Map(
-      sources.map((source) => [
-        source.file,
-        importsOf(codeOf(source.text).replace(/import type[^']*'[^']+'/g, ''))
-          .filter((path) => path.startsWith('.'))
-          .map((path) => resolve(dirname(source.file), path)),
-      ]),
-    )
+  it('has no import cycles, type imports included', () => {
+    const edges = new Map(sources.map((source) => [source.file, localImportsOf(source)]))
     const done = new Set<string>()
-    const circles: string[] = []
-    const walk = (file: string, path: string[]): void => {
+    const cycles: string[] = []
+    const visit = (file: string, path: string[]): void => {
       if (path.includes(file))
-        circles.push(
-          [...path.slice(path.indexOf(file)), file].map((step) => relative(ROOT, step)).join(' → '),
-        )
+        cycles.push([...path.slice(path.indexOf(file)), file].map((step) => relative(ROOT, step)).join(' → '))
       if (done.has(file) || path.includes(file)) return
-      for (const next of edges.get(file) ?? []) walk(next, [...path, file])
+      for (const next of edges.get(file) ?? []) visit(next, [...path, file])
       done.add(file)
     }
-    for (const file of edges.keys()) walk(file, [])
-    expect(circles).toEqual([])
+    for (const file of edges.keys()) visit(file, [])
+    expect(cycles).toEqual([])
+  })
+
+  it(`keeps source folders to ${FOLDER_FILES_MAX} files`, () => {
+    const crowded = [...Map.groupBy(sources, (source) => dirname(source.name))]
+      .filter(([folder, files]) => files.length > FOLDER_FILES_MAX && !LIST_FOLDERS.includes(folder))
+      .map(([folder, files]) => `${folder} has ${files.length} files`)
+    expect(crowded).toEqual([])
   })
 
   it(`keeps files to ${FILE_LINES_MAX} lines`, () => {
@@ -160,36 +220,36 @@ describe('tidy', () => {
     expect(long).toEqual([])
   })
 
-  it('leaves the machine to src/runtime/node', () => {
-    const wrong = sources
+  it('uses the clock, timers, randomness and the process only in src/runtime/node', () => {
+    const violations = sources
       .filter((source) => !source.name.startsWith('src/runtime/node/'))
       .flatMap((source) =>
         FORBIDDEN.filter((rule) => rule.pattern.test(codeOf(source.text))).map(
-          (rule) => `${source.name} touches ${rule.what}`,
+          (rule) => `${source.name} uses ${rule.what}`,
         ),
       )
-    expect(wrong).toEqual([])
+    expect(violations).toEqual([])
   })
 
-  it('keeps out what the house does not speak', () => {
-    const wrong = [...sources, ...tests.filter((test) => test.name !== 'test/tidy.test.ts')].flatMap(
+  it('has no enums, decorators, `any`, ignored type errors or local paths', () => {
+    const violations = [...sources, ...tests.filter((test) => test.name !== 'test/tidy.test.ts')].flatMap(
       (source) =>
         FORBIDDEN_EVERYWHERE.filter((rule) => rule.pattern.test(codeOf(source.text))).map(
           (rule) => `${source.name} has ${rule.what}`,
         ),
     )
-    expect(wrong).toEqual([])
+    expect(violations).toEqual([])
   })
 
-  it('opens every file with a comment that says what it is', () => {
-    const silent = sources
+  it('starts every source file with a doc comment', () => {
+    const undocumented = sources
       .filter((source) => !/^(#!.*\n)?\/\*\*/.test(source.text))
       .map((source) => source.name)
-    expect(silent).toEqual([])
+    expect(undocumented).toEqual([])
   })
 
   it('names files in kebab-case', () => {
-    const odd = sources.map((source) => source.name).filter((name) => !/^[a-z0-9/-]+\.ts$/.test(name))
-    expect(odd).toEqual([])
+    const misnamed = sources.map((source) => source.name).filter((name) => !/^[a-z0-9/-]+\.ts$/.test(name))
+    expect(misnamed).toEqual([])
   })
 })

@@ -1,4 +1,4 @@
-/** Directories that take no new replicas: by name, all of them, and names that are none. */
+/** Matching and validation of `cordoned.log.dirs`. */
 import { describe, expect, it } from 'vitest'
 import { cordonedAmong, cordonProblem } from '../../../src/broker/config/cordoned-directories.ts'
 
@@ -18,7 +18,7 @@ describe('cordoned.log.dirs', () => {
     expect(cordonProblem(named, paths)).toBeNull()
   })
 
-  it('must name directories of the broker', () => {
+  it('must list entries of log.dirs', () => {
     expect(cordonProblem(['/a', '/nope'], paths)).toBe(
       'requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : /nope',
     )

@@ -4,7 +4,7 @@ import { parseProperties } from '../../../src/broker/config/properties.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { accepted, sourcesOf } from './support.ts'
 
-/** What Kafka's own sample for KRaft mode sets. */
+/** Kafka's sample config for KRaft mode. */
 const KRAFT_SAMPLE = `
 process.roles=broker,controller
 node.id=7
@@ -25,7 +25,7 @@ function load(text: string, environment: Record<string, string> = {}, overrides:
 }
 
 describe('loadConfig', () => {
-  it('starts with nothing at all', () => {
+  it('starts without any config', () => {
     const loaded = loadConfig({ file: null, environment: {}, overrides: [] })
     if (!loaded.ok) return expect.unreachable(loaded.problems.join())
     expect(loaded.config.listeners).toEqual([{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }])
@@ -33,7 +33,7 @@ describe('loadConfig', () => {
     expect(loaded.warnings).toEqual([])
   })
 
-  it("takes a server.properties of Kafka's KRaft mode unchanged", () => {
+  it("accepts Kafka's KRaft server.properties unchanged", () => {
     const loaded = load(KRAFT_SAMPLE)
     if (!loaded.ok) return expect.unreachable(loaded.problems.join())
     expect(loaded.config.nodeId).toBe(7)
@@ -66,7 +66,7 @@ describe('loadConfig', () => {
     ])
   })
 
-  it('names settings that it does not know or support', () => {
+  it('warns about unknown and unsupported configs', () => {
     const loaded = load('no.such.thing=1\nzstd.level=2\noffsets.topic.compression.codec=1')
     expect(loaded.ok && loaded.warnings).toEqual([
       'no.such.thing is unknown and has no effect',
@@ -124,7 +124,7 @@ describe('loadConfig', () => {
     },
   )
 
-  it('makes one cluster of nodes that were given the same list of voters', () => {
+  it('derives the same cluster id from the same voter list', () => {
     const voters = 'controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093'
     const quorumOf = (text: string) => {
       const loaded = load(text)
@@ -149,7 +149,7 @@ describe('loadConfig', () => {
     expect(quorumOf('')).toMatchObject({ voters: [{ id: 1 }], listener: null, clusterId: null })
   })
 
-  it("keeps the quorum's listener from clients, also on a node that may vote later", () => {
+  it('does not serve clients on the controller listener, even on a non-voter', () => {
     const loaded = load(
       'node.id=4\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.quorum.voters=1@a:9093,2@b:9093',
     )
@@ -158,7 +158,7 @@ describe('loadConfig', () => {
     expect(loaded.config.listeners.map(({ name }) => name)).toEqual(['PLAINTEXT'])
   })
 
-  it('promises durability on disk until flush settings say otherwise', () => {
+  it('syncs by default, unless flush configs are set', () => {
     expect(new Settings(1, new Map()).logConfig('t').durability).toEqual({ kind: 'group-commit' })
     const statics = new Map([['log.flush.interval.messages', '9223372036854775807']])
     expect(new Settings(1, statics).logConfig('t').durability).toEqual({
@@ -170,7 +170,7 @@ describe('loadConfig', () => {
 })
 
 describe('parseProperties', () => {
-  it('reads what Java would', () => {
+  it('parses as Java does', () => {
     const text =
       '# comment\n! too\nplain=1\ncolon : 2\nspace 3\nlong=a,\\\n   b\nesc\\:aped=x\\ty\\u0041\nempty=\n'
     expect(parseProperties(text).map(({ key, value, line }) => [key, value, line])).toEqual([

@@ -1,4 +1,4 @@
-/** Settings as they hold now: what the newest image says, however often they were asked for before. */
+/** Effective configs follow the latest metadata image. */
 import { describe, expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { configResourceType } from '../../../src/coordination/configs/definition.ts'
@@ -13,7 +13,7 @@ function imageWith(name: string, value: string) {
 }
 
 describe('settings', () => {
-  it('follow the image, also those that were asked for before', () => {
+  it('apply a new image, even to cached values', () => {
     const settings = new Settings(7, new Map([['max.connections', '12']]))
     expect([settings.number('max.connections'), settings.number('max.connections')]).toEqual([12, 12])
     settings.follow(imageWith('max.connections', '30'))
@@ -22,7 +22,7 @@ describe('settings', () => {
     expect(settings.number('max.connections')).toBe(12)
   })
 
-  it('name what nobody has defined', () => {
+  it('throw for an unknown config', () => {
     expect(() => new Settings(7, new Map()).number('no.such')).toThrow('Unknown broker config no.such')
   })
 })

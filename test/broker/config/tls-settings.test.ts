@@ -21,7 +21,7 @@ function messageOf(settings: Readonly<Record<string, string>>): string {
 }
 
 describe('tls settings', () => {
-  it('name the files of PEM stores', () => {
+  it('accept PEM files', () => {
     expect(parsed(FILES)).toEqual({
       ok: true,
       value: {
@@ -35,7 +35,7 @@ describe('tls settings', () => {
     })
   })
 
-  it('may hold the PEM themselves, and those of the listener win', () => {
+  it("accept inline PEM, and prefer the listener's configs", () => {
     const outcome = parsed({
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.key': 'KEY',
@@ -113,7 +113,7 @@ describe('the quorum over SSL', () => {
     return loadConfig({ file: null, environment: {}, overrides })
   }
 
-  it('is what its listener says', () => {
+  it("follows the listener's protocol", () => {
     const secure = load({ ...quorum, ...FILES, 'ssl.client.auth': 'required' })
     if (!secure.ok) return expect.unreachable(secure.problems.join())
     expect(secure.config.quorum.tls).toMatchObject({ key: { file: '/etc/node.pem' }, clientAuth: 'required' })
@@ -172,7 +172,7 @@ describe('tls material', () => {
     return disk
   }
 
-  it('is taken from one store, comments and order aside', () => {
+  it('is read from one store, regardless of comments and order', () => {
     const disk = diskWith({
       '/etc/node.pem': `leaf\n${pem('CERTIFICATE', 'AAAA')}issuer\n${pem('CERTIFICATE', 'BBBB')}${pem('PRIVATE KEY', 'CCCC')}`,
       '/etc/authority.pem': pem('CERTIFICATE', 'DDDD'),
@@ -184,7 +184,7 @@ describe('tls material', () => {
     expect(tls.passphrase).toBe('secret')
   })
 
-  it('may be a key whose headers tell how it is encrypted', () => {
+  it('keeps the headers of an encrypted key', () => {
     const key = pem('RSA PRIVATE KEY', 'Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,0A1B\n\nCCCC')
     const disk = diskWith({
       '/etc/node.pem': key + pem('CERTIFICATE', 'AAAA'),
@@ -193,7 +193,7 @@ describe('tls material', () => {
     expect(readPeerTls(disk, settings).privateKey.toString()).toBe(key)
   })
 
-  it('may stand on one line', () => {
+  it('accepts PEM on one line', () => {
     const body = 'A'.repeat(100)
     const text = `-----BEGIN CERTIFICATE----- ${body} -----END CERTIFICATE-----`
     const tls = readPeerTls(

@@ -1,4 +1,4 @@
-/** Topics that the cluster makes for itself. */
+/** Automatic creation of internal topics. */
 import { expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { offsetsTopic } from '../../../src/broker/handlers/common/auto-topic-creation.ts'
@@ -13,7 +13,7 @@ function withCordon(image: MetadataImage, id: number): MetadataImage {
   return { ...image, brokers: image.brokers.with(id, cordoned) }
 }
 
-it('offsets are kept also while a broker that takes nothing new is one of three', () => {
+it('creates the offsets topic while one of three brokers is cordoned', () => {
   const image = withCordon(cluster(null, null, null), 3)
   const settings = new Settings(1, new Map())
   const wanted = offsetsTopic({ settings, quorum: { image } } as unknown as BrokerServices)
@@ -23,7 +23,7 @@ it('offsets are kept also while a broker that takes nothing new is one of three'
   expect(factor).toBe(2)
 })
 
-it('offsets are kept also where their segments are to be smaller than those of a topic may be', () => {
+it('creates the offsets topic with segments below the minimum for user topics', () => {
   const image = cluster(null)
   const settings = new Settings(1, new Map([['offsets.topic.segment.bytes', '100000']]))
   const wanted = offsetsTopic({ settings, quorum: { image } } as unknown as BrokerServices)

@@ -1,4 +1,4 @@
-/** What clients are told of the cluster as a whole. */
+/** The brokers, addresses and controller that clients see. */
 import { expect, it } from 'vitest'
 import { clientView } from '../../../src/broker/handlers/common/client-view.ts'
 import type { Call } from '../../../src/broker/handlers/common/handler.ts'
@@ -9,7 +9,7 @@ import { applied, cluster, heartbeat, node } from '../../coordination/metadata/s
 it.each([
   ['the active one stops', 2],
   ['nobody is known to be it', -1],
-])('names a controller that is among the brokers, also while %s', (_case, leaderId) => {
+])('reports a live broker as the controller while %s', (_case, leaderId) => {
   const before = cluster(null, null, null)
   const leaving = decideBrokerHeartbeat(before, heartbeat(2, 2n, { shutDown: true }), node)
   const image = applied(before, leaving.records)

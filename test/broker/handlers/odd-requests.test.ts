@@ -1,6 +1,6 @@
 /**
- * Requests of nearly every API with odd values, thousands of them: none may end a broker, fail in a way that nobody thought
- * of, or stay without an answer; and afterwards the broker serves as before.
+ * Thousands of requests with unusual values, for nearly every API. None may crash a broker, cause an internal
+ * error or go without a response, and the broker must still serve afterwards.
  */
 import { expect, it } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
@@ -37,7 +37,7 @@ const SETTINGS = {
   'log.retention.check.interval.ms': '1000',
   'log.cleaner.backoff.ms': '500',
 }
-/** They take the cluster apart when they are carried out, as they shall. */
+/** These correctly dismantle the cluster when they succeed. */
 const DESTRUCTIVE: readonly Api[] = [
   addRaftVoter,
   removeRaftVoter,
@@ -45,9 +45,9 @@ const DESTRUCTIVE: readonly Api[] = [
   updateFeatures,
   deleteTopics,
 ]
-/** They may wait for other members, for as long as these have asked for. */
-const PATIENT: readonly Api[] = [joinGroup, syncGroup]
-/** What comes more often than others, for most depends on it. */
+/** These may wait for other members, up to the members' timeouts. */
+const LONG_WAITING: readonly Api[] = [joinGroup, syncGroup]
+/** Sent more often, because most other requests depend on them. */
 const FREQUENT: readonly Api[] = [produce, produce, produce, joinGroup, joinGroup, syncGroup, syncGroup]
 const ANSWER_MS_MAX = 1_500
 const QUIET_MS = 45_000
@@ -66,8 +66,8 @@ class OddClient {
     this.#values = new OddValues(this.#random, known)
   }
 
-  /** One request; what was wrong with its answer, or null. */
-  async ask(): Promise<string | null> {
+  /** Sends one request. Returns the problem with its response, or null. */
+  async send(): Promise<string | null> {
     const random = this.#random
     const served = handlers.filter(({ api }) => !DESTRUCTIVE.some(({ key }) => key === api.key))
     const frequent = FREQUENT.flatMap(({ key }) => served.filter(({ api }) => api.key === key))
@@ -80,8 +80,8 @@ class OddClient {
       this.#learn(await connection.request(api, body, options))
       return null
     } catch (error) {
-      const mayWait = PATIENT.some(({ key }) => key === api.key)
-      // What does not fit its field never leaves.
+      const mayWait = LONG_WAITING.some(({ key }) => key === api.key)
+      // A value that does not fit its field is never sent.
       if (!(error instanceof ClientError)) return null
       return mayWait && error.code === 'TIMED_OUT' ? null : `${api.name} ${version}: ${error.message}`
     }
@@ -96,7 +96,7 @@ class OddClient {
     return this.#connection
   }
 
-  /** Members of groups are known by what the coordinator called them. */
+  /** Remembers the member ids that the coordinator assigned. */
   #learn(answer: Readonly<Record<string, unknown>>): void {
     const { memberId, generationId } = answer
     if (typeof generationId === 'number' && generationId >= 0) this.#known.generation = generationId
@@ -120,7 +120,7 @@ async function start(seed: number, nodes: number): Promise<{ simulation: Simulat
   return { simulation, known: { topics: Object.keys(TOPICS), topicIds, memberIds: [''], generation: -1 } }
 }
 
-/** Whether a group can still be joined, and keeps what is committed. */
+/** Whether a group can still be joined and keeps its commits. */
 async function servesGroups(simulation: Simulation): Promise<boolean> {
   const admin = simulation.client('late')
   await simulation.settled(
@@ -145,10 +145,10 @@ it.each([
     const client = new OddClient(simulation, known)
     const wrong: string[] = []
     for (let count = 0; count < requests; count++) {
-      const told = await simulation.settled(client.ask())
+      const told = await simulation.settled(client.send())
       if (told !== null) wrong.push(told)
     }
-    // Retention, compaction and expiry meet what was written.
+    // Let retention, compaction and expiry process what was written.
     await simulation.pass(QUIET_MS)
     expect(wrong).toEqual([])
     expect(simulation.transcript.lines.filter((line) => line.includes(' error '))).toEqual([])

@@ -10,15 +10,15 @@ import type { Network } from '../../../src/runtime/network.ts'
 import { nodeRandom } from '../../../src/runtime/node/random.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-/** A controller on this very node, which answers without anything else having its turn. */
+/** A local controller that responds without yielding to the event loop. */
 class OwnController {
-  /** What heartbeats are answered with. */
+  /** The error code for heartbeats. */
   heartbeatCode = 0
   calls = 0
   hosts: readonly string[] = []
 
   readonly call: Controller['call'] = (command, _apiVersion, request) => {
-    // Nobody else would ever have a turn again.
+    // Stop a busy loop, which would starve the event loop.
     if (++this.calls > 1_000) return new Promise(() => {})
     if ('listeners' in request && Array.isArray(request.listeners))
       this.hosts = request.listeners.map(({ host }) => host)
@@ -30,7 +30,7 @@ class OwnController {
   }
 }
 
-/** Only host-b answers; it is reached from 10.0.0.4. */
+/** Only host-b accepts connections, from the local address 10.0.0.4. */
 const network = {
   connect: (host: string) =>
     host === 'host-b'
@@ -58,7 +58,7 @@ function lifecycleOf(controller: OwnController, overrides: readonly (readonly [s
   })
 }
 
-it('leaves at once when the cluster has forgotten it', async () => {
+it('shuts down at once if the controller no longer knows its epoch', async () => {
   const controller = new OwnController()
   const lifecycle = lifecycleOf(controller)
   await lifecycle.join()
@@ -73,22 +73,19 @@ it.each([
   ['2@host-a:9093,3@host-b:9093', ['10.0.0.4', '10.0.0.4', '10.0.0.4', 'host-c']],
   ['2@host-a:9093', ['localhost', 'localhost', 'localhost', 'host-c']],
   ['', ['localhost', 'localhost', 'localhost', 'host-c']],
-])(
-  'tells others an address that leads here where a listener names none, with the voters "%s"',
-  async (voters, hosts) => {
-    const controller = new OwnController()
-    const lifecycle = lifecycleOf(controller, [
-      ['controller.quorum.voters', voters],
-      ['listeners', 'A://:9092,B://0.0.0.0:9094,C://[::]:9095,D://host-c:9096'],
-      ['listener.security.protocol.map', 'A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT,D:PLAINTEXT'],
-    ])
-    await lifecycle.join()
-    expect(controller.hosts).toEqual(hosts)
-    lifecycle.end()
-  },
-)
+])('registers a reachable host for a wildcard listener, with the voters "%s"', async (voters, hosts) => {
+  const controller = new OwnController()
+  const lifecycle = lifecycleOf(controller, [
+    ['controller.quorum.voters', voters],
+    ['listeners', 'A://:9092,B://0.0.0.0:9094,C://[::]:9095,D://host-c:9096'],
+    ['listener.security.protocol.map', 'A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT,D:PLAINTEXT'],
+  ])
+  await lifecycle.join()
+  expect(controller.hosts).toEqual(hosts)
+  lifecycle.end()
+})
 
-it('is sure of its place for a session from the last heartbeat that a controller has answered', async () => {
+it('holds its lease for one session from the last acknowledged heartbeat', async () => {
   const sessionMs = 2_500
   const controller = new OwnController()
   const lifecycle = lifecycleOf(controller)

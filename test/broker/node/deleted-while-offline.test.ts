@@ -1,4 +1,4 @@
-/** What a broker still has on its disks of partitions that the cluster took from it while it was down. */
+/** Cleanup of partitions that were deleted or reassigned while the broker was down. */
 import { expect, it } from 'vitest'
 import { reassign } from '../../../src/client/admin-cluster.ts'
 import { createTopic, deleteTopic } from '../../../src/client/admin-topics.ts'
@@ -8,8 +8,8 @@ import { Simulation } from '../../../src/simulation/simulation.ts'
 
 const FILE_DELETE_DELAY_MS = 60_000
 
-/** Its folders of partitions of clients, whatever they are called by now. */
-function foldersOf(node: SimulatedNode): string[] {
+/** The directories of user partitions, including renamed ones. */
+function directoriesOf(node: SimulatedNode): string[] {
   return node.disk
     .list('/data')
     .map(({ name }) => name)
@@ -17,7 +17,7 @@ function foldersOf(node: SimulatedNode): string[] {
     .sort()
 }
 
-it('goes as if it had been there; only what nobody knows is kept', async () => {
+it('deletes removed partitions and keeps only those of unknown topics', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 4, hostTurn: promiseTurn })
   await simulation.start()
   const client = simulation.client('admin')
@@ -25,7 +25,7 @@ it('goes as if it had been there; only what nobody knows is kept', async () => {
     simulation.settled(createTopic(client, { name, partitions: 1, replicationFactor: 4, configs: {} }))
   for (const name of ['deleted', 'made-again', 'moved', 'stays']) await create(name)
   const away = simulation.node(3)
-  expect(foldersOf(away)).toEqual(['deleted-0', 'made-again-0', 'moved-0', 'stays-0'])
+  expect(directoriesOf(away)).toEqual(['deleted-0', 'made-again-0', 'moved-0', 'stays-0'])
   away.kill()
   for (const name of ['deleted', 'made-again']) await simulation.settled(deleteTopic(client, name))
   await create('made-again')
@@ -33,5 +33,9 @@ it('goes as if it had been there; only what nobody knows is kept', async () => {
   away.disk.makeDirectory('/data/unknown-0')
   await simulation.settled(away.start())
   await simulation.pass(FILE_DELETE_DELAY_MS + 1_000)
-  expect(foldersOf(away)).toEqual(['made-again-0', 'stays-0', expect.stringMatching(/^unknown-0\..*-stray$/)])
+  expect(directoriesOf(away)).toEqual([
+    'made-again-0',
+    'stays-0',
+    expect.stringMatching(/^unknown-0\..*-stray$/),
+  ])
 })

@@ -10,19 +10,19 @@ import {
   withTopic,
 } from '../../coordination/metadata/support.ts'
 
-/** What making a topic with so many partitions changes. */
+/** The delta that creates a topic. */
 function deltaOf(partitions: number): MetadataDelta {
   const image = cluster(null)
   return fitting(image, creation(image, [requestedTopic('t', { partitions })]).records).delta
 }
 
 describe('delta slices', () => {
-  it('are one where little is new', () => {
+  it('keep a small delta whole', () => {
     const delta = deltaOf(3)
     expect([...deltaSlices(delta, 3)]).toEqual([delta])
   })
 
-  it('have all partitions once, in order, settings in the last, and everything else in the first', () => {
+  it('list each partition once and in order, with configs last and everything else first', () => {
     const delta = { ...deltaOf(7), configsChanged: [{ type: 2, name: 't' }] }
     const slices = [...deltaSlices(delta, 3)]
     expect(slices.map((slice) => slice.partitionsChanged.map(({ partition }) => partition))).toEqual([
@@ -34,7 +34,7 @@ describe('delta slices', () => {
     expect(slices.map((slice) => slice.configsChanged.length)).toEqual([0, 0, 1])
   })
 
-  it('keep changes of known partitions together', () => {
+  it('keep changes to existing partitions together', () => {
     const image = withTopic(cluster(null), 't', { partitions: 9 })
     const removal = [...image.topics.keys()].map((topicId) => ({
       type: 'RemoveTopicRecord' as const,

@@ -28,8 +28,8 @@ afterEach(() => {
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true })
 })
 
-/** A directory that a broker has used and left in order, and what it left there to say so. */
-async function leftInOrder() {
+/** A log directory after a clean shutdown, and its marker. */
+async function cleanlyStopped() {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-start-'))
   directories.push(directory)
   const marker = (): string => readFileSync(join(directory, '.kafka_cleanshutdown'), 'utf8')
@@ -39,16 +39,16 @@ async function leftInOrder() {
   return { directory, marker, left: marker() }
 }
 
-it('a start that fails leaves the logs as cleanly stopped as it found them', async () => {
-  const { directory, marker, left } = await leftInOrder()
+it('a failed startup keeps the clean-shutdown marker', async () => {
+  const { directory, marker, left } = await cleanlyStopped()
   const other = await nodeNetwork.listen('127.0.0.1', 0, (connection) => connection.destroy())
   await expect(brokerAt(other.port, directory).start()).rejects.toThrow('in use by another program')
   expect(marker()).toBe(left)
   await other.close()
 })
 
-it('so does one that is called off while the logs are being opened', async () => {
-  const { directory, marker, left } = await leftInOrder()
+it('a stop while the logs are loading keeps the clean-shutdown marker', async () => {
+  const { directory, marker, left } = await cleanlyStopped()
   const broker = brokerAt(0, directory)
   const started = expect(broker.start()).rejects.toThrow('stopped')
   await broker.stop()
@@ -57,8 +57,8 @@ it('so does one that is called off while the logs are being opened', async () =>
   expect(broker.endpoints).toEqual([])
 })
 
-it('one that is called off while its ports are being opened leaves none of them open', async () => {
-  const { directory, marker, left } = await leftInOrder()
+it('a stop while the listeners are opening leaves no port open', async () => {
+  const { directory, marker, left } = await cleanlyStopped()
   let open = 0
   const network: Network = {
     ...nodeNetwork,
@@ -80,8 +80,8 @@ it('one that is called off while its ports are being opened leaves none of them 
   expect([open, marker()]).toEqual([0, left])
 })
 
-it('one that is called off when it hears of the cluster opens no port any more', async () => {
-  const { directory } = await leftInOrder()
+it('a stop while the node catches up opens no further port', async () => {
+  const { directory } = await cleanlyStopped()
   let opened = 0
   const network: Network = {
     ...nodeNetwork,
@@ -95,7 +95,7 @@ it('one that is called off when it hears of the cluster opens no port any more',
   expect(opened).toBe(0)
 })
 
-it('one that is called off while the broker waits to be let in comes to its end', async () => {
+it('a stop while the broker waits to be unfenced ends the startup', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-start-'))
   directories.push(directory)
   const broker = brokerAt(0, directory, nodeNetwork, {

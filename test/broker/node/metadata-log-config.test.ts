@@ -10,7 +10,7 @@ import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
 
 describe('the metadata log', () => {
-  it('is neither subject to retention nor to relaxed flushing, whatever the settings say', async () => {
+  it('ignores retention and flush configs', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'sluice-metadata-'))
     const loaded = loadConfig({
       file: null,

@@ -1,4 +1,4 @@
-/** Whose a log is that lies where a topic of its name shall have one. */
+/** Deciding whether an existing log belongs to the current topic of that name. */
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
@@ -13,7 +13,7 @@ import { ManagedWorld } from '../../storage/support/managed-world.ts'
 
 const FILE = '/data/t-0/partition.metadata'
 
-/** A broker's storage over several lives. */
+/** A broker's storage across restarts. */
 class Bench {
   readonly world = new ManagedWorld()
   storage: BrokerStorage | null = null
@@ -65,10 +65,10 @@ class Bench {
   }
 }
 
-describe('a log that does not tell its topic', () => {
+describe('a log without a topic id', () => {
   it.each([
-    ['is not taken for that of a newer topic after a power cut', 'cut', 0],
-    ['is that of its name after a stop in order', 'stop', 1],
+    ['is not adopted by a newer topic after a power failure', 'cut', 0],
+    ['is adopted by the topic of its name after a clean shutdown', 'stop', 1],
   ])('%s', async (_, end, endOffset) => {
     const bench = new Bench()
     await bench.start()
@@ -76,7 +76,7 @@ describe('a log that does not tell its topic', () => {
     bench.world.clock.turn()
     if (end === 'stop') await bench.stop()
     else bench.kill()
-    // What is written last need not be what is lost.
+    // The lost write need not be the last one.
     bench.world.disk.remove(FILE)
     await bench.start()
     const log = bench.open(uuid(2))
@@ -84,7 +84,7 @@ describe('a log that does not tell its topic', () => {
   })
 })
 
-it('a log that was told its topic late keeps its records when the power goes right after that', async () => {
+it('a log that got its topic id late keeps its records through an immediate power failure', async () => {
   const bench = new Bench()
   await bench.start()
   bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
@@ -99,7 +99,7 @@ it('a log that was told its topic late keeps its records when the power goes rig
   expect(bench.open(uuid(1)).logEndOffset).toBe(1)
 })
 
-it('a log that tells no topic keeps its records when the broker is killed before it learns of the partition', async () => {
+it('a log without a topic id keeps its records if the broker is killed before it learns of the partition', async () => {
   const bench = new Bench()
   await bench.start()
   bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
@@ -113,7 +113,7 @@ it('a log that tells no topic keeps its records when the broker is killed before
   expect(bench.open(uuid(1)).logEndOffset).toBe(1)
 })
 
-it('a log that cannot be told its topic for want of room has to wait, and the broker lives', async () => {
+it('a log waits if a full disk blocks its topic id, and the broker keeps running', async () => {
   const bench = new Bench()
   await bench.start()
   bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
@@ -126,7 +126,7 @@ it('a log that cannot be told its topic for want of room has to wait, and the br
   expect(bench.open(uuid(1)).logEndOffset).toBe(1)
 })
 
-it('the metadata log is told its topic again where a power cut took that', async () => {
+it('the metadata log regains a topic id that a power failure dropped', async () => {
   const bench = new Bench()
   await bench.start()
   bench.kill()
@@ -135,7 +135,7 @@ it('the metadata log is told its topic again where a power cut took that', async
   expect(bench.storage?.metadata.log.topicId).toBe('AAAAAAAAAAAAAAAAAAAAAQ')
 })
 
-it('a disk that fails as a log is told its topic has failed: another replica may lead', async () => {
+it('a disk error while writing the topic id fails the directory, so another replica can lead', async () => {
   const bench = new Bench()
   await bench.start()
   bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
@@ -147,7 +147,7 @@ it('a disk that fails as a log is told its topic has failed: another replica may
   expect(bench.storage?.logs.hasOfflineDirectory).toBe(true)
 })
 
-describe('a directory that had failed is back with a log of an earlier topic', () => {
+describe('when a failed directory returns with the log of an earlier topic', () => {
   async function withBoth(): Promise<Bench> {
     const bench = new Bench('/data,/failing,/more')
     await bench.start()
@@ -165,7 +165,7 @@ describe('a directory that had failed is back with a log of an earlier topic', (
     return bench
   }
 
-  it('and the right one is found in another, now and later', async () => {
+  it('the current log is found in another directory, now and after a restart', async () => {
     const bench = await withBoth()
     for (const end of ['stop', 'kill'] as const) {
       await bench.start()
@@ -175,21 +175,21 @@ describe('a directory that had failed is back with a log of an earlier topic', (
     expect(bench.world.disk.status('/failing/t-0')).toBeNull()
   })
 
-  it('which tells no topic, as a power cut leaves it: the one that does is asked first', async () => {
+  it('a log with a topic id takes precedence over one without', async () => {
     const bench = await withBoth()
     bench.world.disk.remove('/failing/t-0/partition.metadata')
     await bench.start()
     expect(bench.open(uuid(2)).logEndOffset).toBe(1)
   })
 
-  it('and neither stays where no topic has that name any more', async () => {
+  it('both logs are removed if the topic no longer exists', async () => {
     const bench = await withBoth()
     await bench.start()
     bench.storage?.logs.removeUnassigned({ isAssigned: () => false, isAssignedElsewhere: () => false })
     expect(bench.storage?.manager.log('t', 0)).toBeNull()
   })
 
-  it('and no empty one is made while the right one is in a directory that fails now', async () => {
+  it('no empty log is created while the current one is in a failed directory', async () => {
     const bench = await withBoth()
     bench.world.disk.fault = (_, path) => (path.startsWith('/more') ? 'EIO' : null)
     await bench.start()

@@ -1,10 +1,10 @@
-/** Whether a leader may take it that its followers still ask it. */
+/** Recent follower fetches as evidence of leadership. */
 import { expect, it } from 'vitest'
 import { FollowerContact } from '../../../src/broker/partitions/follower-contact.ts'
 
 const SESSION_MS = 2_500
 
-it('is steady after two requests, for a while', () => {
+it('holds for a limited time after two fetches', () => {
   const contact = new FollowerContact()
   expect(contact.hasFetchedRecently(2, 0, SESSION_MS)).toBe(false)
   contact.onFetch(2, 1_000)
@@ -15,7 +15,7 @@ it('is steady after two requests, for a while', () => {
   expect(contact.hasFetchedRecently(3, 1_500, SESSION_MS)).toBe(false)
 })
 
-it('is not restored by one request that lay in a buffer while the leader stood still', () => {
+it('is not restored by one fetch that was buffered while the leader was paused', () => {
   const contact = new FollowerContact()
   for (const atMs of [0, 500, 1_000]) contact.onFetch(2, atMs)
   contact.onFetch(2, 11_000)

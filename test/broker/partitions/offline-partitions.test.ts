@@ -1,11 +1,11 @@
-/** A log that its partition cannot have yet, when the broker starts, is nobody else's. */
+/** A log that cannot be opened at startup is not treated as a stray. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../../src/client/admin-topics.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
-it('a log that cannot be told its topic when the broker starts keeps its records', async () => {
+it('a log whose topic id cannot be written at startup keeps its records', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn: promiseTurn })
   await simulation.start()
   const node = simulation.node(1)

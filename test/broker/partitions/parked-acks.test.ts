@@ -9,7 +9,7 @@ function parked(ends: readonly number[]): { acks: PendingAcks; settled: [number,
 }
 
 describe('PendingAcks', () => {
-  it('settles in the order of offsets, as far as the mark has come', () => {
+  it('completes acks in offset order, up to the given offset', () => {
     const { acks, settled } = parked([1, 3, 5, 9])
     acks.completeUpTo(5)
     expect(settled).toEqual([
@@ -21,13 +21,13 @@ describe('PendingAcks', () => {
     expect(acks.size).toBe(1)
   })
 
-  it('trap 15: a retried batch waits for its own old offset, not for what came after it', () => {
+  it('completes a retried batch at its original offset', () => {
     const { acks, settled } = parked([10, 20, 4])
     acks.completeUpTo(4)
     expect(settled).toEqual([[4, 0]])
   })
 
-  it('fails what was taken back and keeps what stands', () => {
+  it('fails only the acks that were rolled back', () => {
     const { acks, settled } = parked([5, 8, 12])
     acks.failFrom(8, 56)
     expect(settled).toEqual([[12, 56]])
@@ -39,7 +39,7 @@ describe('PendingAcks', () => {
     ])
   })
 
-  it('trap 11: fails everything when the epoch is over', () => {
+  it('fails every ack when the epoch ends', () => {
     const { acks, settled } = parked([1, 2])
     acks.failFrom(-1, 6)
     expect(settled).toEqual([
@@ -49,7 +49,7 @@ describe('PendingAcks', () => {
     expect(acks.size).toBe(0)
   })
 
-  it('stays small while thousands pass through', () => {
+  it('stays small while thousands of acks pass through', () => {
     const acks = new PendingAcks()
     let settled = 0
     for (let offset = 1; offset <= 10_000; offset++) {

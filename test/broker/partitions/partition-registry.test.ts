@@ -1,4 +1,4 @@
-/** A replica for which a full disk had no place when it was assigned. */
+/** Replicas whose log could not be created because the disk was full. */
 
 import { afterEach, expect, it } from 'vitest'
 import { type LogStore, PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
@@ -20,7 +20,7 @@ afterEach(async () => {
   cluster = null
 })
 
-/** Node 2 is to have a copy too. */
+/** Adds node 2 as a replica. */
 function addedReplica(made: Pick<ReplicaCluster, 'topicId' | 'image'>, partitionId: number): MetadataRecord {
   return {
     type: 'PartitionChangeRecord',
@@ -43,13 +43,13 @@ async function withHomelessReplica(): Promise<ReplicaCluster> {
   return made
 }
 
-it('is made and copied when there is room, though no client ever asks a follower for it', async () => {
+it('is created and replicated once there is space, without any client request', async () => {
   const made = await withHomelessReplica()
   made.node(2).storage.disk.fault = () => null
   await made.until(() => made.assigned().isr.includes(2), 10_000)
 })
 
-it('is led by another broker where this one was to lead it, and holds nobody up where another leads', async () => {
+it('leaves the ISR, whether it is the leader or a follower', async () => {
   const made = await withHomelessReplica()
   const lead = (partitionId: number, replicas: number[], leader = 2): MetadataRecord => ({
     type: 'PartitionRecord',
@@ -69,7 +69,7 @@ it('is led by another broker where this one was to lead it, and holds nobody up 
       lastKnownElr: null,
     },
   })
-  // Where nobody else has it there is nobody to ask for.
+  // A sole replica has no successor to request.
   made.commit([lead(1, [2])])
   expect(made.givenUp).toEqual([])
   made.commit([lead(2, [2, 3])])
@@ -78,13 +78,13 @@ it('is led by another broker where this one was to lead it, and holds nobody up 
   expect(made.givenUp).toEqual([2, 2])
 })
 
-it('is forgotten with its topic, though this broker has no other partition of it', async () => {
+it('is dropped with its topic, even if the broker has no other partition of it', async () => {
   const made = await withHomelessReplica()
   made.commit([{ type: 'RemoveTopicRecord', value: { topicId: made.topicId } }])
   expect(made.node(2).registry.unplacedCount).toBe(0)
 })
 
-it('is not tried with all others again and again while the disk is full', async () => {
+it('does not retry every replica while the disk is full', async () => {
   const made = await ReplicaCluster.start({ assignments: Array.from({ length: 20 }, () => [1, 3]) })
   cluster = made
   const { disk } = made.node(2).storage
@@ -105,7 +105,7 @@ it('is not tried with all others again and again while the disk is full', async 
   await made.until(() => made.node(2).registry.unplacedCount === 0, 10_000)
 })
 
-it('is nowhere yet where it was assigned to other brokers before, so no directory that failed can hold it', () => {
+it('is created despite a failed directory if it is newly assigned', () => {
   const before = withTopic(clusterOf(null, null, null), 't', {
     assignments: [
       [1, 3],
@@ -137,23 +137,26 @@ it('is nowhere yet where it was assigned to other brokers before, so no director
 it.each([
   ['nobody else may be elected', [], true],
   ['somebody eligible may have been', [2, 3], false],
-])('is sure to lead what it alone is in sync with, or not: %s', async (_case, eligible, isSure) => {
-  const made = await ReplicaCluster.start()
-  cluster = made
-  for (const other of ['host-2', 'host-3']) made.network.part('host-1', other)
-  // Nor do they come in again by what they had before.
-  made.controllerAnswers = false
-  made.commit([
-    {
-      type: 'PartitionChangeRecord',
-      value: {
-        ...unchangedPartition(made.topicId, 0),
-        isr: [1],
-        eligibleLeaderReplicas: eligible,
+])(
+  'confirms the leadership of a sole ISR member only if no other replica is electable: %s',
+  async (_case, eligible, isSure) => {
+    const made = await ReplicaCluster.start()
+    cluster = made
+    for (const other of ['host-2', 'host-3']) made.network.partition('host-1', other)
+    // Keep the followers from rejoining the ISR on their earlier progress.
+    made.controllerResponds = false
+    made.commit([
+      {
+        type: 'PartitionChangeRecord',
+        value: {
+          ...unchangedPartition(made.topicId, 0),
+          isr: [1],
+          eligibleLeaderReplicas: eligible,
+        },
       },
-    },
-  ])
-  await made.run(2_000)
-  const { registry } = made.node(1)
-  expect(registry.isConfirmedLeader(made.node(1).partition())).toBe(isSure)
-})
+    ])
+    await made.run(2_000)
+    const { registry } = made.node(1)
+    expect(registry.isConfirmedLeader(made.node(1).partition())).toBe(isSure)
+  },
+)

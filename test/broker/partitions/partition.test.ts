@@ -1,4 +1,4 @@
-/** A partition whose log is replaced by a copy in another directory, or takes an append back. */
+/** A partition across log directory moves, rolled-back appends and leader changes. */
 import { expect, it } from 'vitest'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
@@ -14,7 +14,7 @@ function led(storage: ManagedWorld, leaderEpoch: number, replicas = [1]): Partit
   return partitionOn(storage, { leaderEpoch, partitionEpoch: leaderEpoch, replicas })
 }
 
-it('keeps by the newest settings what was copied under older ones', async () => {
+it('applies the latest config to a log that was copied under an older one', async () => {
   const storage = new ManagedWorld({ retentionMs: 1_000 }, ['/data', '/other'])
   await storage.start()
   const { manager } = storage
@@ -29,7 +29,7 @@ it('keeps by the newest settings what was copied under older ones', async () => 
   expect([partition.log.directoryPath, partition.log.config.retentionMs]).toEqual([path, -1])
 })
 
-it('appends nothing more under the epoch of its successor', async () => {
+it("appends nothing under its successor's epoch", async () => {
   const storage = new ManagedWorld({}, ['/data', '/other'])
   await storage.start()
   const partition = led(storage, 4, [1, 2])
@@ -41,7 +41,7 @@ it('appends nothing more under the epoch of its successor', async () => {
     endOffset: 1,
     settle: (code) => {
       codes.push(code)
-      // A refusal lets its client's next request begin at once.
+      // An error response lets the client's next request start at once.
       const next = produce()
       codes.push(next.ok ? 0 : next.errorCode)
     },
@@ -51,7 +51,7 @@ it('appends nothing more under the epoch of its successor', async () => {
   expect([codes, partition.log.logEndOffset]).toEqual([[NOT_LEADER_OR_FOLLOWER, NOT_LEADER_OR_FOLLOWER], 1])
 })
 
-/** What a follower that comes back with records of epoch 6 is told to cut, though epoch 7 has none yet. */
+/** The truncation point for a follower with records of epoch 6, while epoch 7 is still empty. */
 const UP_TO_EPOCH_4 = { leaderEpoch: 4, endOffset: 1 }
 
 async function ledAnew(): Promise<{ storage: ManagedWorld; partition: Partition }> {
@@ -66,7 +66,7 @@ async function ledAnew(): Promise<{ storage: ManagedWorld; partition: Partition 
   return { storage, partition }
 }
 
-it('knows the epoch in which it leads when its first append finds no room', async () => {
+it('keeps its leader epoch when the first append fails on a full disk', async () => {
   const { storage, partition } = await ledAnew()
   storage.disk.capacityBytes = storage.disk.usedBytes()
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
@@ -75,7 +75,7 @@ it('knows the epoch in which it leads when its first append finds no room', asyn
   expect(partition.log.endOffsetForLeaderEpoch(6)).toEqual(UP_TO_EPOCH_4)
 })
 
-it('knows the epoch in which it leads when its log moves to another directory', async () => {
+it('keeps its leader epoch when the log moves to another directory', async () => {
   const { storage, partition } = await ledAnew()
   const path = partition.log.directoryPath === '/data' ? '/other' : '/data'
   storage.manager.createFuture('t', 0, path)
@@ -87,7 +87,7 @@ it('knows the epoch in which it leads when its log moves to another directory', 
   expect(partition.log.endOffsetForLeaderEpoch(6)).toEqual(UP_TO_EPOCH_4)
 })
 
-it('acknowledges nothing early where the records went that it had followed up to the high watermark', async () => {
+it('acknowledges nothing early after a rollback below the high watermark that it had followed', async () => {
   const storage = new ManagedWorld()
   await storage.start()
   const partition = led(storage, 4)
@@ -102,7 +102,7 @@ it('acknowledges nothing early where the records went that it had followed up to
   storage.settle()
   expect(partition.log.logEndOffset).toBe(1)
   storage.disk.capacityBytes = Number.POSITIVE_INFINITY
-  // Its leader is gone for good, and nobody else is there.
+  // The leader is gone permanently, and there is no other replica.
   partition.onAssignmentChanged(
     { ...follows, leader: 1, leaderEpoch: 6, partitionEpoch: 6, isr: [1] },
     settings,
@@ -116,7 +116,7 @@ it('acknowledges nothing early where the records went that it had followed up to
   expect([partition.log.durableOffset, codes]).toEqual([2, [0]])
 })
 
-it('lets followers come in up to where its log ends where what it had copied found no room once it led', async () => {
+it('lets followers join the ISR at the log end when replicated records roll back after its election', async () => {
   const storage = new ManagedWorld()
   await storage.start()
   const proposed: number[][] = []
@@ -132,7 +132,7 @@ it('lets followers come in up to where its log ends where what it had copied fou
   partition.onAssignmentChanged(follows, SETTINGS, 0)
   storage.disk.capacityBytes = storage.disk.usedBytes()
   partition.appendFromLeader(testBatch({ baseOffset: 1, leaderEpoch: 5 }), 5, 0)
-  // Its leader dies while that is on the way to the file.
+  // The leader dies while that write is in flight.
   partition.onAssignmentChanged({ ...assigned, leaderEpoch: 6, partitionEpoch: 6 }, SETTINGS, 0)
   storage.settle()
   expect([partition.isLeader, partition.log.logEndOffset]).toEqual([true, 1])
@@ -142,7 +142,7 @@ it('lets followers come in up to where its log ends where what it had copied fou
   expect(partition.isHighWatermarkBehind).toBe(false)
 })
 
-it('syncs what was written while flushing was relaxed as soon as it is not any more', async () => {
+it('syncs pending records as soon as flushing is no longer relaxed', async () => {
   const relaxed = {
     kind: 'operating-system',
     flushMessages: Number.POSITIVE_INFINITY,
@@ -160,7 +160,7 @@ it('syncs what was written while flushing was relaxed as soon as it is not any m
   expect(partition.log.persistedOffset).toBe(1)
 })
 
-it('begins no later than it ends where the records went up to which its leader had deleted', async () => {
+it('keeps the log start offset at or below the log end after a rollback', async () => {
   const storage = new ManagedWorld()
   await storage.start()
   const partition = led(storage, 4)
@@ -177,7 +177,7 @@ it('begins no later than it ends where the records went up to which its leader h
   expect([partition.log.logStartOffset, partition.log.logEndOffset]).toEqual([1, 1])
 })
 
-it('refuses nothing that was appended after what found no room', async () => {
+it('does not fail an append that follows a rollback', async () => {
   const storage = new ManagedWorld()
   await storage.start()
   const partition = led(storage, 0)
@@ -189,7 +189,7 @@ it('refuses nothing that was appended after what found no room', async () => {
     endOffset: 1,
     settle: (code) => {
       codes.push(code)
-      // A refusal lets its client's next request begin at once, which may want other acknowledgements.
+      // An error response lets the client's next request start at once, possibly with different acks.
       storage.disk.capacityBytes = Number.POSITIVE_INFINITY
       produce()
       partition.whenCommitted({ endOffset: 1, settle: (next) => codes.push(next) })

@@ -1,4 +1,4 @@
-/** Moves between the directories of one broker, as administrators ask for them. */
+/** Log directory moves, as AlterReplicaLogDirs requests them. */
 import { beforeEach, expect, it } from 'vitest'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import { LogDirectoryMoves } from '../../../src/broker/partitions/replica-moves.ts'
@@ -25,7 +25,7 @@ beforeEach(async () => {
   moves = createMoves()
 })
 
-it('go on when they are asked for once more, rather than begin anew', () => {
+it('continues instead of restarting when the request is repeated', () => {
   expect(moves.start('t', 0, '/b')).toBe(0)
   const copy = storage.manager.futureLog('t', 0)
   expect(moves.start('t', 0, '/b')).toBe(0)
@@ -34,7 +34,7 @@ it('go on when they are asked for once more, rather than begin anew', () => {
   expect(partition.log).toBe(copy)
 })
 
-it('go on when there was no file descriptor for a moment', async () => {
+it('continues after running out of file descriptors', async () => {
   await storage.stop()
   await storage.start()
   partition.replaceLog(storage.log())
@@ -47,7 +47,7 @@ it('go on when there was no file descriptor for a moment', async () => {
   expect(partition.log.directoryPath).toBe('/b')
 })
 
-it('rest when their broker has stopped, for another one may have the directories', async () => {
+it('stops with the broker, because another process may take the directories', async () => {
   await storage.stop()
   await storage.start()
   partition.replaceLog(storage.log())

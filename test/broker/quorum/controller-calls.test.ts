@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { NotController } from '../../../src/broker/quorum/errors.ts'
 import { QuorumCluster, type QuorumNode } from './support/quorum-cluster.ts'
 
-/** Answers with who served, who asked, and what. */
+/** Responds with the server, the sender and the payload. */
 function serve(node: QuorumNode): void {
   node.quorum.serveCommands(async (payload, from) => {
     if (payload.toString() === 'break') throw new Error('the handler broke')
@@ -25,14 +25,14 @@ const call = (
   cluster.settled(node.quorum.callController(Buffer.from(payload), deadlineMs)).then(String)
 
 describe('commands for the active controller', () => {
-  it('are answered by it, from every node', async () => {
+  it('are served from any node', async () => {
     const cluster = await serving()
     const leader = cluster.theLeader
     for (const node of cluster.up)
       expect(await call(cluster, node, 'a')).toBe(`${leader.id} to ${node.id}: a`)
   })
 
-  it('wait until somebody leads', async () => {
+  it('wait for a leader', async () => {
     const cluster = await serving()
     const leader = cluster.theLeader
     const [caller] = cluster.others
@@ -43,7 +43,7 @@ describe('commands for the active controller', () => {
     expect(answer).toBe(`${cluster.theLeader.id} to ${caller.id}: a`)
   })
 
-  it('go to the next leader when the one that was asked is none any more', async () => {
+  it('are retried on the next leader after NOT_CONTROLLER', async () => {
     const cluster = await serving()
     const old = cluster.theLeader
     const [caller] = cluster.others
@@ -55,7 +55,7 @@ describe('commands for the active controller', () => {
     expect(await answer).toBe(`${cluster.theLeader.id} to ${caller.id}: a`)
   })
 
-  it('fail at the deadline when nobody leads', async () => {
+  it('fail at the deadline without a leader', async () => {
     const cluster = await serving()
     const [alone, ...others] = cluster.up
     if (alone === undefined) return expect.unreachable()
@@ -67,7 +67,7 @@ describe('commands for the active controller', () => {
     expect(cluster.clock.nowMs - before).toBeLessThan(1_000)
   })
 
-  it('are not sent twice when the controller died with one under way', async () => {
+  it('are not resent if the controller dies with one in flight', async () => {
     const cluster = await serving()
     const leader = cluster.theLeader
     const [caller] = cluster.others
@@ -86,7 +86,7 @@ describe('commands for the active controller', () => {
     expect(served).toBe(1)
   })
 
-  it('wait no longer for a controller that fell silent when another one leads', async () => {
+  it('give up on an unresponsive controller once another node leads', async () => {
     const cluster = await serving()
     const silent = cluster.theLeader
     const others = cluster.others
@@ -101,13 +101,13 @@ describe('commands for the active controller', () => {
     expect(await call(cluster, caller, 'a')).toBe(`${caller.quorum.status.leaderId} to ${caller.id}: a`)
   })
 
-  it('tell what the controller failed with', async () => {
+  it("report the controller's error", async () => {
     const cluster = await serving()
     for (const node of cluster.up)
       await expect(call(cluster, node, 'break')).rejects.toThrow('the handler broke')
   })
 
-  it('end when the node stops', async () => {
+  it('fail when the node stops', async () => {
     const cluster = await serving()
     const [alone, ...others] = cluster.up
     if (alone === undefined) return expect.unreachable()

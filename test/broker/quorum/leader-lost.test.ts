@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { QuorumCluster } from './support/quorum-cluster.ts'
 
-/** Milliseconds from the loss of the leader to the next active one, one for each seed. */
+/** The time from losing the leader to the next active controller, for each seed. */
 async function gaps(seeds: number, lose: (cluster: QuorumCluster) => void): Promise<number[]> {
   const found: number[] = []
   for (let seed = 1; seed <= seeds; seed++) {
@@ -21,7 +21,7 @@ async function gaps(seeds: number, lose: (cluster: QuorumCluster) => void): Prom
 }
 
 describe('a new quorum', () => {
-  it('has a leader as soon as all voters are there', async () => {
+  it('elects a leader as soon as all voters are up', async () => {
     for (let seed = 1; seed <= 30; seed++) {
       const cluster = new QuorumCluster({ seed })
       for (const id of [1, 2, 3]) await cluster.node(id).start()
@@ -32,13 +32,13 @@ describe('a new quorum', () => {
   })
 })
 
-describe('a leader that is lost', () => {
-  it('is replaced within milliseconds when its process is gone: nobody waits, and no votes are split', async () => {
+describe('a lost leader', () => {
+  it('is replaced within milliseconds and without a split vote if its process has died', async () => {
     const found = await gaps(300, (cluster) => cluster.theLeader.kill())
     expect(found.at(-1)).toBeLessThan(15)
   })
 
-  it('is not replaced because of a hint: one that lives, or is frozen, still listens', async () => {
+  it('is not replaced on a disconnect alone, because a live or paused process still listens', async () => {
     const cluster = await QuorumCluster.started()
     const leader = cluster.theLeader
     const { activeEpoch } = leader.quorum
@@ -46,7 +46,7 @@ describe('a leader that is lost', () => {
     await cluster.run(1_000)
     expect(leader.quorum.activeEpoch).toBe(activeEpoch)
     for (const node of cluster.others) cluster.network.breakStreams(`node-${leader.id}`, `node-${node.id}`)
-    cluster.deafen(leader)
+    cluster.stopReading(leader)
     const gapMs = await cluster.until(() => cluster.leader() !== leader, 'another leader')
     expect(gapMs).toBeGreaterThan(800)
   })

@@ -5,7 +5,7 @@ import { TestClock } from '../../storage/support/world.ts'
 
 const WITHIN_MS = 1_000
 
-/** Node 1, with the others as they are now: the newest message to each, and the newest that it has answered. */
+/** Node 1 as the leader, with the last round sent to and acknowledged by each other voter. */
 class Bench {
   readonly clock = new TestClock()
   #turned: (status: RaftStatus) => void = () => {}
@@ -41,7 +41,7 @@ class Bench {
   }
 }
 
-it('counts only answers to what was sent since, and from then on', () => {
+it('counts only responses to messages sent after the mark', () => {
   const bench = new Bench()
   const sent = [
     [2, 7, 6],
@@ -49,7 +49,7 @@ it('counts only answers to what was sent since, and from then on', () => {
   ] as const
   bench.turn(sent)
   bench.clock.nowMs += 600
-  // What was sent before may have been answered long ago.
+  // An earlier message may have been acknowledged long ago.
   bench.turn([
     [2, 8, 7],
     [3, 8, 7],
@@ -64,7 +64,7 @@ it('counts only answers to what was sent since, and from then on', () => {
   expect(bench.isFollowed).toBe(false)
 })
 
-it('hears also voters that were not known before, and says nothing while more is committed than is served', () => {
+it('counts new voters, and reports no majority while committed entries are unapplied', () => {
   const bench = new Bench()
   bench.turn([])
   const grown = [

@@ -1,13 +1,13 @@
-/** Links so narrow that what goes over them takes longer than a leader may be silent. */
+/** Links so slow that a single message takes longer than the leader timeout. */
 import { expect, it } from 'vitest'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { configNames, largeSetting, QuorumCluster } from './support/quorum-cluster.ts'
+import { configNames, QuorumCluster, setLargeConfig } from './support/quorum-cluster.ts'
 
 const SETTINGS = 20
-/** Nearly two seconds for each piece. */
+/** Nearly two seconds per chunk. */
 const BYTES_PER_MS = 300
 
-/** Settings of 600 KB in one decision. */
+/** One command with 600 KB of configs. */
 const largeDecision: MetadataCommand<null> = () => ({
   records: Array.from({ length: 20 }, (_, index) => ({
     type: 'ConfigRecord',
@@ -16,13 +16,13 @@ const largeDecision: MetadataCommand<null> = () => ({
   reply: null,
 })
 
-it('let a late node get the whole snapshot, and not the same pieces for ever', async () => {
+it('deliver the whole snapshot to a late node without resending chunks forever', async () => {
   const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 300_000 })
   const [late] = cluster.others
   if (late === undefined) throw new Error('no other node')
   late.kill()
   for (let count = 0; count < SETTINGS; count++)
-    await cluster.settled(cluster.theLeader.quorum.submit(largeSetting(`setting-${count}`)))
+    await cluster.settled(cluster.theLeader.quorum.submit(setLargeConfig(`setting-${count}`)))
   expect(cluster.theLeader.log.logStartOffset).toBeGreaterThan(0)
   for (const { id } of cluster.up) cluster.network.bytesPerMs.set(`node-${id}>node-${late.id}`, BYTES_PER_MS)
   await late.start()
@@ -30,7 +30,7 @@ it('let a late node get the whole snapshot, and not the same pieces for ever', a
   await cluster.stopAll()
 })
 
-it('cost no leader its office for a large decision', async () => {
+it('do not depose the leader during a large command', async () => {
   const cluster = await QuorumCluster.started()
   const { quorum } = cluster.theLeader
   const { activeEpoch } = quorum
@@ -42,12 +42,12 @@ it('cost no leader its office for a large decision', async () => {
   await cluster.stopAll()
 })
 
-it('do not make a large decision wait for a node that is frozen', async () => {
+it('do not delay a large command for a paused node', async () => {
   const cluster = await QuorumCluster.started()
   const [frozen] = cluster.others
   if (frozen === undefined) throw new Error('no other node')
   await cluster.run(1_000)
-  cluster.deafen(frozen)
+  cluster.stopReading(frozen)
   await cluster.run(600)
   let isDone = false
   cluster.theLeader.quorum.submit(largeDecision).then(

@@ -109,19 +109,19 @@ const messages: readonly RaftMessage[] = [
 ]
 
 describe('peer codec', () => {
-  it('speaks what quorum.proto says', () => {
+  it('matches quorum.proto', () => {
     const parsed = protobuf.parse(readFileSync(PROTO, 'utf8')).root
-    // Only a parser knows how names were spelled in the file.
+    // Only the parser knows the original spelling of the names.
     const described = (root: protobuf.Root): unknown =>
       JSON.parse(JSON.stringify(root.resolveAll()), (key, value) => (key === 'protoName' ? undefined : value))
     expect(described(protobuf.Root.fromJSON(peerMessages))).toEqual(described(parsed))
   })
 
-  it.each(messages.map((message) => [message.type, message] as const))('carries %s', (_type, message) => {
+  it.each(messages.map((message) => [message.type, message] as const))('round-trips %s', (_type, message) => {
     expect(decodeFrame(encodeMessage(message))).toEqual({ type: 'raft', message })
   })
 
-  it('carries what any other implementation of the protocol writes', () => {
+  it('decodes the output of another protobuf implementation', () => {
     const { root } = protobuf.parse(readFileSync(PROTO, 'utf8'))
     const type = root.lookupType('sluice.quorum.v1.QuorumMessage')
     const batches = [batch(10, 4, ['a'])]
@@ -144,7 +144,7 @@ describe('peer codec', () => {
     expect(type.toObject(type.decode(ours))).toEqual(type.toObject(type.decode(theirs)))
   })
 
-  it('carries a greeting, commands and their replies', () => {
+  it('round-trips Hello, commands and responses', () => {
     const sender = { clusterId: 'cluster', sender: key }
     expect(decodeFrame(encodeHello(sender))).toEqual({ type: 'hello', hello: sender })
     const request = { sender, payload: Buffer.from('command') }
@@ -158,14 +158,14 @@ describe('peer codec', () => {
       expect(decodeCommandReply(encodeCommandReply(reply))).toEqual(reply)
   })
 
-  it('hands out batches as slices of what was received', () => {
+  it('returns batches as slices of the received buffer', () => {
     const frame = encodeMessage(appendRequest([batch(10, 3, ['a'])]))
     const decoded = decodeFrame(frame)
     if (decoded?.type !== 'raft' || decoded.message.type !== 'append-request') return expect.unreachable()
     expect(decoded.message.batches[0]?.buffer).toBe(frame.buffer)
   })
 
-  it('believes no frame that is cut, and none that is noise', () => {
+  it('rejects truncated and random frames', () => {
     for (const message of messages) {
       const frame = encodeMessage(message)
       for (let size = 1; size < frame.length; size++) {
@@ -179,7 +179,7 @@ describe('peer codec', () => {
     expect(decodeCommandReply(Buffer.alloc(0))).toBeNull()
   })
 
-  it('believes no batches that are harmed, do not follow each other, or are of a later epoch', () => {
+  it('rejects batches that are corrupt, non-contiguous or from a later epoch', () => {
     const whole = batch(10, 3, ['a', 'b'])
     const decode = (batches: readonly Buffer[], previous?: { endOffset: number; epoch: number }) =>
       decodeFrame(encodeMessage(appendRequest(batches, previous)))
@@ -195,7 +195,7 @@ describe('peer codec', () => {
     expect(decode([whole], { endOffset: 10, epoch: 4 })).toBeNull()
   })
 
-  it('finds the epochs of entries', () => {
+  it('computes the epoch spans of entries', () => {
     const change = leaderChangeBatch(1, [], [], 1_700_000_000_000)
     setBaseOffset(change, 0, 12)
     setLeaderEpoch(change, 0, 4)

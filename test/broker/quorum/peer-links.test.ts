@@ -55,7 +55,7 @@ class Nodes {
     this.world.clock.advance(ms)
   }
 
-  /** A stream that says what it is told to say; answers whether it was hung up on. */
+  /** A raw stream that reports whether the peer has closed it. */
   rawStream(host: string): { readonly stream: PeerStream; readonly isClosed: () => boolean } {
     let closed = false
     const stream = this.network.peersOf('raw').openStream({ host, port: 1 }, null, {
@@ -69,7 +69,7 @@ class Nodes {
 }
 
 describe('streams between nodes', () => {
-  it('connect once, however many streams there are, and carry messages in order', async () => {
+  it('report one connection for several streams, and keep messages in order', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(1, 2)
@@ -81,7 +81,7 @@ describe('streams between nodes', () => {
     expect(b.told.slice(1)).toEqual([0, 1, 2, 3, 4].map((epoch) => `1: leader-hint ${epoch}`))
   })
 
-  it('let a node answer that is not dialled', async () => {
+  it('let a node respond over an inbound stream', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(2)
@@ -91,7 +91,7 @@ describe('streams between nodes', () => {
     expect(a.told).toEqual(['connected 2', '2: leader-hint 7'])
   })
 
-  it('tell that a node is gone, and dial until it is back', async () => {
+  it('report a disconnect and reconnect when the peer returns', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(2)
@@ -107,7 +107,7 @@ describe('streams between nodes', () => {
     expect(again.told).toEqual(['connected 1'])
   })
 
-  it('give a node that has just gone some time before it is dialled', async () => {
+  it('back off before reconnecting to a peer that has just gone down', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(2)
@@ -121,7 +121,7 @@ describe('streams between nodes', () => {
     expect(a.told.at(-1)).toBe('connected 2')
   })
 
-  it('start anew when the stream in use breaks and the other one takes over', async () => {
+  it('report a new connection when the second stream takes over', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(2)
@@ -137,7 +137,7 @@ describe('streams between nodes', () => {
     expect(b.told.at(-1)).toBe('1: leader-hint 1')
   })
 
-  it('refuse a node of another cluster', async () => {
+  it('reject a node of another cluster', async () => {
     const nodes = new Nodes()
     const [a, stranger] = [await nodes.node(1), await nodes.node(2, 'another')]
     a.aim(2)
@@ -146,7 +146,7 @@ describe('streams between nodes', () => {
     expect([a.told, stranger.told]).toEqual([[], []])
   })
 
-  it('refuse a node that is not the one that was dialled, or has this node’s id', async () => {
+  it("reject a node with an unexpected id or this node's id", async () => {
     const nodes = new Nodes()
     const a = await nodes.node(1)
     await nodes.node(2)
@@ -159,7 +159,7 @@ describe('streams between nodes', () => {
     expect(isClosed()).toBe(true)
   })
 
-  it('take the newest life of a node for the node', async () => {
+  it("replace the streams of a peer's earlier incarnation", async () => {
     const nodes = new Nodes()
     const a = await nodes.node(1)
     const old = await nodes.node(2, 'cluster', 'old')
@@ -175,7 +175,7 @@ describe('streams between nodes', () => {
     expect(a.told).toEqual(['connected 2', 'connected 2'])
   })
 
-  it('hang up on noise, on silence, on a second greeting, and on more strangers than there may be', async () => {
+  it('disconnect on garbage, silence, a second Hello or too many pending handshakes', async () => {
     const nodes = new Nodes()
     const a = await nodes.node(1)
     const greeting = peerCodec.encodeHello({ clusterId: 'cluster', sender: { id: 9, directoryId: 'd' } })
@@ -197,7 +197,7 @@ describe('streams between nodes', () => {
     expect(a.told).toEqual(['connected 9', 'disconnected 9'])
   })
 
-  it('give a stream up whose other end does not read', async () => {
+  it('close a stream whose peer does not read', async () => {
     const nodes = new Nodes()
     const [a, b] = [await nodes.node(1), await nodes.node(2)]
     a.aim(2)

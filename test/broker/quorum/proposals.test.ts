@@ -1,11 +1,11 @@
-/** Commands between their decision and their reply, while the log takes back what it has no room for. */
+/** Pending commands while the log rolls back on a full disk. */
 import { describe, expect, it } from 'vitest'
 import { MetadataUnavailable } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { Proposals } from '../../../src/broker/quorum/proposals.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image.ts'
 
-/** Sets a config; where it is set already there is nothing to record. */
+/** Sets a config, and writes no record if it is already set. */
 const set: MetadataCommand<string> = (image) =>
   image.configs.size > 0
     ? { records: [], reply: 'it is set already' }
@@ -17,7 +17,7 @@ const set: MetadataCommand<string> = (image) =>
       }
 
 describe('a command that changes nothing', () => {
-  it('is not confirmed by a change that the log has just taken back', async () => {
+  it('is not confirmed by a change that was just rolled back', async () => {
     let endOffset = 5
     const proposals = new Proposals({
       endOffset: () => endOffset,
@@ -28,7 +28,7 @@ describe('a command that changes nothing', () => {
     })
     proposals.activate(emptyImage)
     const first = proposals.submit(set)
-    // The disk is full. The log ends where it did; what became of the decision is told when this turn is over.
+    // The disk is full. The log has rolled back, but reports it only at the end of the turn.
     endOffset = 5
     const second = proposals.submit(set)
     proposals.onRolledBack(5, emptyImage)

@@ -1,6 +1,6 @@
 /**
- * The whole host of a quorum's nodes under faults that follow from a seed: deaths, power cuts, cuts in the network, full, slow
- * and failing disks, want of file descriptors, and a disk at a time that is lost for good.
+ * A quorum under seeded faults: crashes, power failures, network partitions, full, slow and failing disks,
+ * file descriptor exhaustion, and the loss of one disk at a time.
  */
 import { describe, expect, it } from 'vitest'
 import { VoterRepairer } from '../../../src/broker/controller/voter-repairer.ts'
@@ -8,25 +8,25 @@ import { UNKNOWN_DIRECTORY } from '../../../src/coordination/raft/message.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import {
   configNames,
-  largeSetting,
   QuorumCluster,
   type QuorumNode,
-  setting,
+  setConfig,
+  setLargeConfig,
 } from './support/quorum-cluster.ts'
 
 const SEEDS = 12
 const ROUNDS = 14
 const IDS = [1, 2, 3, 4]
-/** A disk on which one of these fails ends the process. */
+/** A failure of one of these operations is fatal. */
 const FAILING = ['sync', 'write', 'syncDirectory', 'rename', 'read'] as const
 
-/** One life of a cluster under faults that follow from the seed alone; throws when a promise is broken. */
+/** One seeded run of a cluster. Throws if an invariant is violated. */
 class Chaos {
   readonly cluster: QuorumCluster
   readonly acknowledged: string[] = []
   readonly counts = { failures: 0, lostDisks: 0 }
   readonly #leaders = new Map<number, number>()
-  /** Nodes whose disks were told to fail. */
+  /** Nodes with an injected disk failure. */
   readonly #mayFail = new Set<number>()
   /** The last disk that was lost. */
   #lostDisk: string | null = null
@@ -44,19 +44,19 @@ class Chaos {
     return this.cluster.node(1 + this.cluster.roll(IDS.length))
   }
 
-  /** Time passes under load. */
+  /** Advances time while submitting commands. */
   async load(ms: number): Promise<void> {
     const { cluster } = this
     for (let passed = 0; passed < ms; passed++) {
       await cluster.tick()
-      for (const node of cluster.up) this.#look(node)
+      for (const node of cluster.up) this.#check(node)
     }
   }
 
-  #look(node: QuorumNode): void {
+  #check(node: QuorumNode): void {
     const { id, quorum } = node
     if (quorum.failure !== null && this.#mayFail.delete(id)) {
-      // The broker ends its process then.
+      // A real broker would exit here.
       this.counts.failures++
       node.kill(this.cluster.roll(2) === 0 ? this.cluster.roll : undefined)
       return
@@ -72,7 +72,7 @@ class Chaos {
   #submit(quorum: QuorumNode['quorum']): void {
     const name = `c${String(this.#count++).padStart(5, '0')}`
     quorum
-      .submit(this.cluster.roll(40) === 0 ? largeSetting(name) : setting(name))
+      .submit(this.cluster.roll(40) === 0 ? setLargeConfig(name) : setConfig(name))
       .then(() => this.acknowledged.push(name))
       .catch(() => {})
   }
@@ -135,21 +135,21 @@ class Chaos {
     node.diskMs = () => 1 + roll(slowestMs)
   }
 
-  /** Some calls fail: for good, or for want of a file descriptor. */
+  /** Fails some disk calls, with EIO or EMFILE. */
   #failDisk(node: QuorumNode): void {
     if (!node.isUp) return
     const { roll } = this.cluster
-    const isPassing = roll(2) === 0
-    const failing = isPassing ? 'open' : FAILING[roll(FAILING.length)]
-    let left = 1 + roll(isPassing ? 30 : 3)
-    if (!isPassing) this.#mayFail.add(node.id)
+    const isTransient = roll(2) === 0
+    const failing = isTransient ? 'open' : FAILING[roll(FAILING.length)]
+    let left = 1 + roll(isTransient ? 30 : 3)
+    if (!isTransient) this.#mayFail.add(node.id)
     node.disk.fault = (operation) => {
       if (operation !== failing || left-- <= 0) return null
-      return isPassing ? 'EMFILE' : 'EIO'
+      return isTransient ? 'EMFILE' : 'EIO'
     }
   }
 
-  /** The next one only when no set of voters names the last one any more, and each names disks. */
+  /** Loses a disk only if every voter set has directory ids and none lists the previous lost disk. */
   async #loseDisk(node: QuorumNode): Promise<void> {
     const { up } = this.cluster
     const isSafe = up.every(({ quorum }) => {
@@ -175,7 +175,7 @@ class Chaos {
     new VoterRepairer(node.quorum, { clock: this.cluster.clock, log: silentLog }, new Map()).start()
   }
 
-  /** All is well again: everybody serves the same, and everything that was acknowledged. */
+  /** Heals all faults, and checks that every node has the same image with every acknowledged change. */
   async end(): Promise<void> {
     const { cluster } = this
     cluster.network.heal()
@@ -184,7 +184,7 @@ class Chaos {
       node.disk.fault = () => null
       node.diskMs = () => 1
     }
-    // What has failed shows now; a vote from before may still depose the leader. After that, one leads on.
+    // Let pending failures surface and an earlier vote depose the leader. Leadership is stable after that.
     for (const passedMs of [300, 3_000]) {
       for (const node of this.#nodes) await this.start(node)
       await this.load(passedMs)
@@ -204,7 +204,7 @@ class Chaos {
 }
 
 describe('the quorum under faults', () => {
-  it('loses nothing that it acknowledged, and has one controller in each epoch', async () => {
+  it('loses no acknowledged change and has one controller per epoch', async () => {
     const total = { acknowledged: 0, failures: 0, lostDisks: 0 }
     for (let seed = 1; seed <= SEEDS; seed++) {
       const chaos = new Chaos(seed)
@@ -223,7 +223,7 @@ describe('the quorum under faults', () => {
       total.lostDisks += chaos.counts.lostDisks
     }
     expect(total.acknowledged).toBeGreaterThan(SEEDS * 20)
-    // Faults that never happen prove nothing.
+    // Check that the faults actually occurred.
     expect(total.failures).toBeGreaterThan(0)
     expect(total.lostDisks).toBeGreaterThan(0)
   }, 180_000)

@@ -39,7 +39,7 @@ function open() {
 }
 
 describe('quorum-state', () => {
-  it('is the JSON that Kafka writes, and reads Kafka’s own of both versions', () => {
+  it("writes Kafka's JSON and reads both of its versions", () => {
     expect(encodeQuorumState(voted).toString()).toBe(
       '{"leaderId":-1,"leaderEpoch":7,"votedId":2,"votedDirectoryId":"Xv3_1d6tT8Ox8oVqv5cDpA","data_version":1}',
     )
@@ -50,7 +50,7 @@ describe('quorum-state', () => {
     expect(decodeQuorumState(Buffer.from(older))).toEqual({ epoch: 4, votedFor: null, leaderId: 1 })
   })
 
-  it('is nothing when it is torn or nonsense', () => {
+  it('decodes torn or malformed content to null', () => {
     const whole = encodeQuorumState(voted)
     for (let size = 0; size < whole.length; size++)
       expect(decodeQuorumState(whole.subarray(0, size))).toBeNull()
@@ -64,7 +64,7 @@ describe('quorum-state', () => {
       expect(decodeQuorumState(Buffer.from(text))).toBeNull()
   })
 
-  it('trap 14: is on the disk, name and content, before anybody is told', () => {
+  it('syncs the file and its directory before confirming', () => {
     const { world, told, write, read } = open()
     write(voted)
     expect(told).toEqual([])
@@ -74,7 +74,7 @@ describe('quorum-state', () => {
     expect(read()).toEqual(voted)
   })
 
-  it('never goes back to an older state, and tells of each in order', () => {
+  it('never reverts to an older state, and confirms in order', () => {
     const { world, told, write, read } = open()
     write(voted)
     write(led)
@@ -84,7 +84,7 @@ describe('quorum-state', () => {
     expect(read().epoch).toBe(9)
   })
 
-  it('trap 1: waits for room, and then writes the newest', () => {
+  it('retries on a full disk and writes the newest state', () => {
     const { world, told, write, read } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     write(voted)
@@ -98,7 +98,7 @@ describe('quorum-state', () => {
     expect(read()).toEqual(led)
   })
 
-  it('tells of states in order, though the first ones had to wait for room', () => {
+  it('confirms in order after a full disk', () => {
     const { world, told, write, read } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     write(voted)
@@ -112,7 +112,7 @@ describe('quorum-state', () => {
     expect(read()).toEqual(led)
   })
 
-  it('trap 7: gives up when the disk has failed', () => {
+  it('reports a failed disk', () => {
     const { world, failures, told, write } = open()
     world.disk.fault = (operation) => (operation === 'sync' ? 'EIO' : null)
     write(voted)
@@ -120,7 +120,7 @@ describe('quorum-state', () => {
     expect([failures, told]).toEqual([['EIO'], []])
   })
 
-  it('is missed where the log has entries and others vote', () => {
+  it('is required if the log has entries and there are other voters', () => {
     const { world } = open()
     const read = (logEpoch: number, isOnlyVoter: boolean): DurableState =>
       readQuorumState(world.disk, DIRECTORY, logEpoch, isOnlyVoter)
@@ -129,7 +129,7 @@ describe('quorum-state', () => {
     expect(() => read(5, false)).toThrow('is missing')
   })
 
-  it('counts no vote of an epoch before the log’s', () => {
+  it("ignores a vote from before the log's last epoch", () => {
     const { world, write } = open()
     write(voted)
     world.settle()

@@ -17,7 +17,7 @@ function batch(name: string): Buffer {
   )
 }
 
-/** Entries as another node's log has them. */
+/** Entries as a leader would send them. */
 function replica(baseOffset: number, epoch: number, names: readonly string[]): Buffer {
   return Buffer.concat(
     names.map((name, index) => {
@@ -59,7 +59,7 @@ function open() {
 }
 
 describe('the metadata log of a Raft node', () => {
-  it('announces an entry when it is in the file, and then that it is on the disk', () => {
+  it('announces an entry when it is written, and then when it is durable', () => {
     const { world, raftLog, told, announce } = open()
     raftLog.appendControl(() => leaderChangeBatch(1, [], [], NOW), 3, announce)
     raftLog.appendDecision(batch('a'), 3, announce)
@@ -68,7 +68,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told).toEqual(['appended 0-1 of 3', 'appended 1-2 of 3', 'persisted 2'])
   })
 
-  it('syncs an entry together with what follows from it in the same turn', () => {
+  it('syncs follow-up entries from the same turn together', () => {
     const { world, raftLog, told, announce } = open()
     const follow = (span: { baseOffset: number; endOffset: number; epoch: number }): void => {
       announce(span)
@@ -79,7 +79,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told).toEqual(['appended 0-1 of 3', 'appended 1-2 of 3', 'persisted 2'])
   })
 
-  it('trap 1: never announces what a full disk took back, and brings control batches in when there is room', () => {
+  it('never announces a rolled-back entry, and retries control batches when there is space', () => {
     const { world, log, raftLog, told, announce } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     raftLog.appendControl(() => leaderChangeBatch(1, [], [], NOW), 3, announce)
@@ -92,7 +92,7 @@ describe('the metadata log of a Raft node', () => {
     expect(log.logEndOffset).toBe(1)
   })
 
-  it('brings the leader’s entries in when there is room, in order', () => {
+  it("appends the leader's entries in order when there is space", () => {
     const { world, log, raftLog, told } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     raftLog.appendReplica(replica(0, 2, ['a', 'b']), 2, 2)
@@ -106,7 +106,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told.at(-1)).toBe('persisted 3')
   })
 
-  it('brings own control batches in behind entries that wait for room', () => {
+  it('appends its control batches after entries that wait for space', () => {
     const { world, raftLog, told, announce, content } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     raftLog.appendReplica(replica(0, 2, ['a', 'b']), 2, 2)
@@ -118,7 +118,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told.slice(-2)).toEqual(['appended 2-3 of 3', 'persisted 3'])
   })
 
-  it('cuts entries that wait for room, within a message too', () => {
+  it('truncates entries that wait for space, even within a message', () => {
     const { world, raftLog, told, content } = open()
     world.disk.capacityBytes = world.disk.usedBytes() + 10
     raftLog.appendReplica(replica(0, 2, ['a', 'b', 'c']), 3, 2)
@@ -131,7 +131,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told.at(-1)).toBe('persisted 2')
   })
 
-  it('appends behind a cut only when that is done, and believes no sync of what is being cut', () => {
+  it('appends only after a truncation, and ignores syncs of the truncated range', () => {
     const { world, log, raftLog, told, content } = open()
     raftLog.appendReplica(replica(0, 2, ['a', 'b', 'c', 'd']), 4, 2)
     world.clock.turn()
@@ -146,7 +146,7 @@ describe('the metadata log of a Raft node', () => {
     expect(log.durableOffset).toBe(5)
   })
 
-  it('forgets own entries that were not announced, before another leader’s take their place', () => {
+  it("discards its unannounced entries before appending another leader's", () => {
     const { world, raftLog, told, announce, content } = open()
     raftLog.appendControl(() => leaderChangeBatch(1, [], [], NOW), 3, announce)
     world.settle()
@@ -161,7 +161,7 @@ describe('the metadata log of a Raft node', () => {
     for (const line of told.slice(0, -1)) expect(line).toBe('persisted 1')
   })
 
-  it('goes on, empty, behind a snapshot', () => {
+  it('restarts empty after a snapshot', () => {
     const { world, log, raftLog, told, content } = open()
     raftLog.appendReplica(replica(0, 2, ['a', 'b']), 2, 2)
     world.settle()
@@ -172,7 +172,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told).toEqual(['persisted 2', 'restarted', 'persisted 11'])
   })
 
-  it('tells its epochs', () => {
+  it('reports its epoch spans', () => {
     const { world, log, raftLog } = open()
     expect(epochSpans(log)).toEqual([])
     raftLog.appendReplica(replica(0, 2, ['a', 'b']), 2, 2)
@@ -184,7 +184,7 @@ describe('the metadata log of a Raft node', () => {
     ])
   })
 
-  it('says that it failed where a cut finds that what should stay is bad', () => {
+  it('fails if a truncation finds the retained part corrupt', () => {
     const { world, log, raftLog, told } = open()
     raftLog.appendReplica(replica(0, 2, ['a', 'b', 'c', 'd']), 4, 2)
     world.settle()
@@ -198,7 +198,7 @@ describe('the metadata log of a Raft node', () => {
     expect(told[0]).toMatch(/^failed /)
   })
 
-  it('trap 7: says that it failed, and nothing of taking back', () => {
+  it('reports a failed disk instead of a rollback', () => {
     const { world, raftLog, told, announce } = open()
     world.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
     raftLog.appendDecision(batch('a'), 3, announce)

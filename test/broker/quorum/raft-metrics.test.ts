@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { RaftMetrics, stateName } from '../../../src/broker/quorum/raft-metrics.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
-import { QuorumCluster, type QuorumNode, setting } from './support/quorum-cluster.ts'
+import { QuorumCluster, type QuorumNode, setConfig } from './support/quorum-cluster.ts'
 
 function observed(cluster: QuorumCluster, node: QuorumNode): (name: string) => number {
   const registry = new MetricsRegistry()
@@ -56,10 +56,10 @@ describe('raft metrics', () => {
     const ofFollower = observed(cluster, follower)
     expect(ofLeader(`${RAFT}commit_latency_avg`)).toBeNaN()
     for (const name of ['a', 'b', 'c', 'd', 'e', 'f'])
-      await cluster.settled(leader.quorum.submit(setting(name)))
+      await cluster.settled(leader.quorum.submit(setConfig(name)))
     const end = leader.quorum.status.logEndOffset
     await cluster.until(() => follower.quorum.appliedOffset === end, 'the follower serves all')
-    // A write and a sync take their virtual milliseconds here and on another node.
+    // A write and a sync take virtual time on the leader and on a follower.
     expect(ofLeader(`${RAFT}commit_latency_avg`)).toBeGreaterThan(0)
     expect(ofLeader(`${RAFT}commit_latency_max`)).toBeGreaterThanOrEqual(
       ofLeader(`${RAFT}commit_latency_avg`),
@@ -72,7 +72,7 @@ describe('raft metrics', () => {
     expect(ofFollower('kafka_server_brokermetadatametrics_last_applied_record_lag_ms')).toBe(0)
   })
 
-  it('measures an election, and tells who was voted for', async () => {
+  it('measures an election and reports the vote', async () => {
     const cluster = await QuorumCluster.started({ voters: [1, 2, 3] })
     const observers = cluster.others.map((node) => ({ node, read: observed(cluster, node) }))
     cluster.theLeader.kill()

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { MetadataUnavailable } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image.ts'
-import { configNames, QuorumCluster, setting } from './support/quorum-cluster.ts'
+import { configNames, QuorumCluster, setConfig } from './support/quorum-cluster.ts'
 
-/** Sees the image that the commands before it make. */
+/** Sees the image that includes the earlier commands. */
 const count: MetadataCommand<string> = (image) => ({ records: [], reply: String(image.configs.size) })
 
 async function started() {
@@ -27,11 +27,11 @@ describe('a quorum of one', () => {
     expect(cluster.node(1).quorum.status).toMatchObject({ leaderId: 1, leaderEpoch: 1, observers: [] })
   })
 
-  it('replies when the change is durable and served', async () => {
+  it('responds when the change is durable and applied', async () => {
     const { node, applied, settled } = await started()
     const results = await settled([
-      node.quorum.submit(setting('a')),
-      node.quorum.submit(setting('b')),
+      node.quorum.submit(setConfig('a')),
+      node.quorum.submit(setConfig('b')),
       node.quorum.submit(count),
     ])
     expect(results).toEqual([
@@ -43,7 +43,7 @@ describe('a quorum of one', () => {
     expect(node.log.durableOffset).toBe(node.log.logEndOffset)
   })
 
-  it('replies only when every listener is done with the change', async () => {
+  it('responds only after every listener has finished', async () => {
     const { cluster, node } = await started()
     const order: string[] = []
     node.quorum.listen(
@@ -55,7 +55,7 @@ describe('a quorum of one', () => {
           })
         }),
     )
-    const replied = node.quorum.submit(setting('a')).then(() => order.push('reply'))
+    const replied = node.quorum.submit(setConfig('a')).then(() => order.push('reply'))
     await cluster.settled(replied)
     expect(order).toEqual(['listener', 'reply'])
   })
@@ -63,17 +63,17 @@ describe('a quorum of one', () => {
   it('shares syncs among commands', async () => {
     const { node, settled } = await started()
     const before = node.disk.counts.get('sync') ?? 0
-    await settled(Array.from({ length: 100 }, (_, i) => node.quorum.submit(setting(`c${i}`))))
+    await settled(Array.from({ length: 100 }, (_, i) => node.quorum.submit(setConfig(`c${i}`))))
     expect((node.disk.counts.get('sync') ?? 0) - before).toBeLessThan(10)
   })
 
-  it('trap 1: refuses what a full disk cannot take, and takes the next when there is room', async () => {
+  it('rejects a command on a full disk, and accepts the next when there is space', async () => {
     const { cluster, node, applied, settled } = await started()
     const endOffset = node.log.logEndOffset
     node.disk.capacityBytes = node.disk.usedBytes() + 10
     const refused = await settled([
-      node.quorum.submit(setting('a')),
-      node.quorum.submit(setting('b')),
+      node.quorum.submit(setConfig('a')),
+      node.quorum.submit(setConfig('b')),
       node.quorum.submit(count),
     ])
     for (const result of refused) {
@@ -89,12 +89,12 @@ describe('a quorum of one', () => {
     expect(configNames(node)).toEqual(['c'])
   })
 
-  it('trap 7: takes nothing any more when the disk has failed', async () => {
+  it('rejects all commands after a disk failure', async () => {
     const { node, settled } = await started()
     node.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
-    const [failed] = await settled([node.quorum.submit(setting('a'))])
+    const [failed] = await settled([node.quorum.submit(setConfig('a'))])
     node.disk.fault = () => null
-    const [later] = await settled([node.quorum.submit(setting('b'))])
+    const [later] = await settled([node.quorum.submit(setConfig('b'))])
     for (const result of [failed, later]) {
       if (result?.status !== 'rejected') expect.unreachable('it was accepted')
       else expect(result.reason).not.toBeInstanceOf(MetadataUnavailable)
@@ -102,7 +102,7 @@ describe('a quorum of one', () => {
     expect(node.quorum.failure).not.toBeNull()
   })
 
-  it('rejects a command that cannot be, and goes on', async () => {
+  it('rejects an invalid command and continues', async () => {
     const { cluster, node, settled } = await started()
     const wrong: MetadataCommand<string> = () => ({
       records: [{ type: 'FenceBrokerRecord', value: { id: 7, epoch: 1n } }],
@@ -114,19 +114,19 @@ describe('a quorum of one', () => {
     expect(configNames(node)).toEqual(['a'])
   })
 
-  it('tells a follower of the image everything first, then each change', async () => {
+  it('gives a new listener the whole image, then each change', async () => {
     const { cluster, node } = await started()
     await cluster.set('a')
     const told: string[][] = []
     const following = node.quorum.follow(async (_image, delta) => {
       told.push(delta.configsChanged.map(({ name }) => name))
     })
-    const more = node.quorum.submit(setting('b'))
+    const more = node.quorum.submit(setConfig('b'))
     await cluster.settled(Promise.all([following, more]))
     expect(told).toEqual([['a'], ['b']])
   })
 
-  it('begins another epoch at each start, and serves what it served', async () => {
+  it('starts a new epoch on each restart and keeps its image', async () => {
     const { cluster, node } = await started()
     await cluster.set('a')
     for (const epoch of [2, 3]) {
@@ -138,7 +138,7 @@ describe('a quorum of one', () => {
     }
   })
 
-  it('goes on without its quorum-state, since nobody else votes', async () => {
+  it('starts without its quorum-state file, because it is the only voter', async () => {
     const { cluster, node } = await started()
     await cluster.set('a')
     node.kill()
@@ -149,7 +149,7 @@ describe('a quorum of one', () => {
     expect(configNames(node)).toEqual(['a'])
   })
 
-  it('names its disk in the log from the start', async () => {
+  it('writes its directory id to the log from the start', async () => {
     const { cluster, node } = await started()
     await cluster.run(50)
     const [voter] = node.quorum.status.voters
@@ -157,7 +157,7 @@ describe('a quorum of one', () => {
     expect(voter?.directoryId).not.toBe('AAAAAAAAAAAAAAAAAAAAAA')
   })
 
-  it('keeps its metadata in snapshots, and starts from the newest', async () => {
+  it('writes snapshots and starts from the newest', async () => {
     const cluster = await QuorumCluster.started({ voters: [1], bytesBetweenSnapshots: 2_000 })
     const node = cluster.node(1)
     const names = Array.from({ length: 100 }, (_, i) => `c${String(i).padStart(3, '0')}`)

@@ -2,25 +2,25 @@ import { describe, expect, it } from 'vitest'
 import { MetadataUnavailable, NotController } from '../../../src/broker/quorum/errors.ts'
 import {
   configNames,
-  largeSetting,
   QuorumCluster,
   type QuorumNode,
-  setting,
+  setConfig,
+  setLargeConfig,
 } from './support/quorum-cluster.ts'
 
 const STATE = '/data/__cluster_metadata-0/quorum-state'
 
-/** What a promise came to, as one value. */
+/** A promise's value or error. */
 const outcome = <T>(promise: Promise<T>): Promise<T | unknown> => promise.catch((error: unknown) => error)
 
 async function setMany(cluster: QuorumCluster, from: number, count: number): Promise<string[]> {
   const names = Array.from({ length: count }, (_, i) => `c${String(from + i).padStart(4, '0')}`)
-  await cluster.settled(Promise.all(names.map((name) => cluster.theLeader.quorum.submit(setting(name)))))
+  await cluster.settled(Promise.all(names.map((name) => cluster.theLeader.quorum.submit(setConfig(name)))))
   return names
 }
 
-describe('a quorum of three whose power fails', () => {
-  it('trap 14: keeps what it acknowledged when all lose power at once', async () => {
+describe('a quorum of three under power failures', () => {
+  it('keeps acknowledged changes when all nodes lose power at once', async () => {
     for (let seed = 1; seed <= 12; seed++) {
       const cluster = await QuorumCluster.started({
         seed,
@@ -31,7 +31,7 @@ describe('a quorum of three whose power fails', () => {
         for (let i = 0; i < 15; i++) {
           const name = `r${round}-${String(i).padStart(2, '0')}`
           cluster.theLeader.quorum
-            .submit(setting(name))
+            .submit(setConfig(name))
             .then(() => acknowledged.push(name))
             .catch(() => {})
           await cluster.run(cluster.roll(3))
@@ -54,7 +54,7 @@ describe('a quorum of three whose power fails', () => {
     }
   })
 
-  it('never votes twice in an epoch: the vote is on the disk before it is told', async () => {
+  it('never votes twice in an epoch, because it syncs the vote before sending it', async () => {
     const cluster = new QuorumCluster({ seed: 4 })
     for (const id of [1, 2, 3]) await cluster.node(id).start()
     const leaders = new Map<number, number>()
@@ -77,8 +77,8 @@ describe('a quorum of three whose power fails', () => {
   })
 })
 
-describe('a quorum whose disks are full or broken', () => {
-  it('trap 14: gives no vote that it cannot write down', async () => {
+describe('a quorum with full or failed disks', () => {
+  it('grants no vote that it cannot persist', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const leader = cluster.theLeader
@@ -99,12 +99,12 @@ describe('a quorum whose disks are full or broken', () => {
     await cluster.until(() => cluster.leader() !== null, 'a leader')
   })
 
-  it('trap 1: moves leadership away from a full disk, and refuses what was not written', async () => {
+  it('transfers leadership away from a full disk, and rejects unwritten commands', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const full = cluster.theLeader
     full.disk.capacityBytes = full.disk.usedBytes() + 10
-    const refused = await cluster.settled(outcome(full.quorum.submit(setting('b'))))
+    const refused = await cluster.settled(outcome(full.quorum.submit(setConfig('b'))))
     expect(refused).toBeInstanceOf(MetadataUnavailable)
     await cluster.until(() => cluster.leader() !== full && cluster.leader() !== null, 'one with room leads')
     await cluster.set('c')
@@ -112,10 +112,10 @@ describe('a quorum whose disks are full or broken', () => {
     expect(cluster.leader()).not.toBe(full)
     expect(configNames(full)).toEqual(['a'])
     full.disk.capacityBytes = Number.POSITIVE_INFINITY
-    await cluster.untilAllServe(['a', 'c'])
+    await cluster.untilAllApply(['a', 'c'])
   })
 
-  it('moves leadership away from a full disk at once, also under load', async () => {
+  it('transfers leadership away from a full disk at once under load', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = await QuorumCluster.started({ seed })
       await cluster.run(300)
@@ -124,7 +124,7 @@ describe('a quorum whose disks are full or broken', () => {
       const isLed = () => cluster.up.some((node) => node !== full && node.quorum.isActive)
       let tookMs = 0
       for (; !isLed() && tookMs < 1_000; tookMs++) {
-        const command = tookMs % 5 === 0 ? largeSetting(`b${tookMs}`) : setting(`s${tookMs}`)
+        const command = tookMs % 5 === 0 ? setLargeConfig(`b${tookMs}`) : setConfig(`s${tookMs}`)
         cluster
           .leader()
           ?.quorum.submit(command)
@@ -135,24 +135,24 @@ describe('a quorum whose disks are full or broken', () => {
     }
   })
 
-  it('answers who waited in vain for another leader, also where there was nothing to write', async () => {
+  it('completes commands held for a failed transfer, including those without records', async () => {
     const cluster = await QuorumCluster.started()
     const full = cluster.theLeader
     for (const { disk } of cluster.others)
       disk.fault = (operation, path) => (operation === 'write' && path.startsWith(STATE) ? 'ENOSPC' : null)
     full.disk.capacityBytes = full.disk.usedBytes() + 10
-    await cluster.settled(outcome(full.quorum.submit(setting('a'))))
+    await cluster.settled(outcome(full.quorum.submit(setConfig('a'))))
     const reply = full.quorum.submit(() => ({ records: [], reply: 'nothing to do' }))
     expect(await cluster.settled(reply)).toBe('nothing to do')
   })
 
-  it('is not led for long by a node that has no room to begin its epoch', async () => {
+  it('soon replaces a leader that cannot write its LeaderChange record', async () => {
     for (let seed = 1; seed <= 8; seed++) {
       const cluster = await QuorumCluster.started({ seed })
       const leader = cluster.theLeader
       const [full] = cluster.others
       if (full === undefined) return expect.unreachable()
-      // Room for a small file comes and goes; there was some for the vote, and none for the log.
+      // The vote fits on the disk, but the log does not.
       full.disk.fault = (operation, path) =>
         operation === 'write' && path.endsWith('.log') ? 'ENOSPC' : null
       leader.kill()
@@ -163,23 +163,23 @@ describe('a quorum whose disks are full or broken', () => {
     }
   })
 
-  it('does not pass leadership round and round where no log has room', async () => {
+  it('does not rotate leadership endlessly when every disk is full', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.run(300)
     const { leaderEpoch } = cluster.theLeader.quorum.status
     for (const { disk } of cluster.up)
       disk.fault = (operation, path) => (operation === 'write' && path.endsWith('.log') ? 'ENOSPC' : null)
-    cluster.theLeader.quorum.submit(setting('a')).catch(() => {})
+    cluster.theLeader.quorum.submit(setConfig('a')).catch(() => {})
     await cluster.run(5_000)
     const epochs = cluster.up.map(({ quorum }) => quorum.status.leaderEpoch)
     expect(Math.max(...epochs) - leaderEpoch).toBeLessThan(30)
     for (const { disk } of cluster.up) disk.fault = () => null
     await cluster.until(() => cluster.leader() !== null, 'a leader once there is room', 2_000)
     await cluster.set('b')
-    await cluster.untilAllServe(['b'])
+    await cluster.untilAllApply(['b'])
   })
 
-  it('goes on with a follower whose disk is full, which catches up when there is room', async () => {
+  it('continues with a follower whose disk is full, which catches up later', async () => {
     const cluster = await QuorumCluster.started()
     const [full] = cluster.others
     if (full === undefined) return expect.unreachable()
@@ -189,46 +189,46 @@ describe('a quorum whose disks are full or broken', () => {
     expect(configNames(full).length).toBeLessThan(100)
     expect(full.quorum.failure).toBeNull()
     full.disk.capacityBytes = Number.POSITIVE_INFINITY
-    await cluster.untilAllServe(names)
+    await cluster.untilAllApply(names)
   })
 
-  it('goes on with a follower that has no file descriptor left to read its log for a moment', async () => {
+  it('continues with a follower that temporarily has no file descriptor to read its log', async () => {
     const cluster = await QuorumCluster.started()
     const [follower] = cluster.others
     if (follower === undefined) return expect.unreachable()
-    // As where the file was closed to make room for others.
+    // As if the file had been evicted from the open file cache.
     follower.disk.fault = (operation, path) =>
       operation === 'read' && path.endsWith('.log') ? 'EMFILE' : null
     await cluster.set('a')
     await cluster.run(1_000)
     expect(follower.quorum.failure).toBeNull()
     follower.disk.fault = () => null
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
   })
 
-  it('trap 7: goes on without a node whose disk has failed, the leader above all', async () => {
+  it('continues without a node whose disk has failed, even the leader', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const broken = cluster.theLeader
     const failures: Error[] = []
     broken.quorum.onFailed((error) => failures.push(error))
     broken.disk.fault = (operation) => (operation === 'sync' ? 'EIO' : null)
-    const lost = await cluster.settled(outcome(broken.quorum.submit(setting('b'))))
+    const lost = await cluster.settled(outcome(broken.quorum.submit(setConfig('b'))))
     expect(lost).toBeInstanceOf(Error)
     expect(lost).not.toBeInstanceOf(MetadataUnavailable)
     expect(failures).toEqual([broken.quorum.failure])
     const tookMs = await cluster.until(() => (cluster.leader() ?? broken) !== broken, 'another leader')
     expect(tookMs).toBeLessThan(500)
     await cluster.set('c')
-    expect(await cluster.settled(outcome(broken.quorum.submit(setting('d'))))).toBe(broken.quorum.failure)
+    expect(await cluster.settled(outcome(broken.quorum.submit(setConfig('d'))))).toBe(broken.quorum.failure)
   })
 
-  it('is handed over by a leader that stops though its disk does not answer', async () => {
+  it("transfers leadership on shutdown even if the leader's disk hangs", async () => {
     const cluster = await QuorumCluster.started()
     await cluster.run(300)
     const leader = cluster.theLeader
     leader.slowNextWriteMs = 5_000
-    leader.quorum.submit(largeSetting('a')).catch(() => {})
+    leader.quorum.submit(setLargeConfig('a')).catch(() => {})
     await cluster.run(3)
     const stopping = leader.quorum.stop()
     const other = () => cluster.up.some((node) => node !== leader && node.quorum.isActive)
@@ -236,7 +236,7 @@ describe('a quorum whose disks are full or broken', () => {
     await cluster.settled(stopping)
   })
 
-  it('does not start on votes that are not known', async () => {
+  it('refuses to start if its votes are unknown', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const [node] = cluster.others
@@ -253,7 +253,7 @@ describe('a quorum whose disks are full or broken', () => {
     file.writeSync([Buffer.from(JSON.stringify(whole))], 0)
     node.release()
     await node.start()
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
   })
 })
 
@@ -266,19 +266,19 @@ describe('a node that lost its disk', () => {
     if (node === undefined) return expect.unreachable()
     node.wipe()
     await node.start()
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     return { cluster, node }
   }
 
-  it('observes: it neither votes nor counts as the voter that it was', async () => {
+  it('is an observer and does not count as its former voter', async () => {
     const { cluster, node } = await wiped()
     await cluster.run(1_000)
     const leader = cluster.theLeader
     expect(leader.quorum.status.observers.map(({ id }) => id)).toEqual([node.id])
     const other = cluster.otherThan(leader, node)
     other.kill()
-    // Leader and wiped node are two of three ids, but only one of three disks.
-    expect(await cluster.settled(outcome(leader.quorum.submit(setting('b'))))).toBeInstanceOf(NotController)
+    // The leader and the wiped node are two of three ids, but only one of three directories.
+    expect(await cluster.settled(outcome(leader.quorum.submit(setConfig('b'))))).toBeInstanceOf(NotController)
     await cluster.run(5_000)
     expect(cluster.leader()).toBeNull()
     await other.start()
@@ -286,7 +286,7 @@ describe('a node that lost its disk', () => {
     expect(cluster.leader()).not.toBe(node)
   })
 
-  it('votes again once it was voted in with its new disk', async () => {
+  it('votes again once it is added with its new directory id', async () => {
     const { cluster, node } = await wiped()
     const leader = cluster.theLeader
     const without = leader.quorum.status.voters.filter(({ id }) => id !== node.id)
@@ -302,7 +302,7 @@ describe('a node that lost its disk', () => {
 })
 
 describe('snapshots', () => {
-  it('bring a node that was away for long, which then follows entry by entry', async () => {
+  it('catch up a node after a long downtime, which then follows the log', async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 2_000 })
     const [away] = cluster.others
     if (away === undefined) return expect.unreachable()
@@ -317,21 +317,21 @@ describe('snapshots', () => {
     away.quorum.listen(async (_image, delta) => {
       deltas.push(delta.configsChanged.length)
     })
-    await cluster.untilAllServe(names)
-    // The snapshot came as one change of all that differs.
+    await cluster.untilAllApply(names)
+    // The snapshot arrived as a single delta.
     expect(Math.max(...deltas)).toBeGreaterThan(50)
     expect(away.log.logStartOffset).toBeGreaterThan(20)
     await cluster.set('z')
-    await cluster.untilAllServe([...names, 'z'])
+    await cluster.untilAllApply([...names, 'z'])
     expect(away.quorum.status.voters.map(({ directoryId }) => directoryId)).toEqual(
       leader.quorum.status.voters.map(({ directoryId }) => directoryId),
     )
     away.kill(cluster.roll)
     await away.start()
-    await cluster.untilAllServe([...names, 'z'])
+    await cluster.untilAllApply([...names, 'z'])
   })
 
-  it('count more than what a leader of before had decided and not served yet', async () => {
+  it("supersede a former leader's unapplied commands", async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 2_000 })
     const old = cluster.theLeader
     let serve = (): void => {}
@@ -339,26 +339,26 @@ describe('snapshots', () => {
       serve = resolve
     })
     old.quorum.listen(() => isSlow)
-    for (const name of ['a', 'b', 'c']) old.quorum.submit(setting(name)).catch(() => {})
+    for (const name of ['a', 'b', 'c']) old.quorum.submit(setConfig(name)).catch(() => {})
     await cluster.run(100)
     for (const other of cluster.others) cluster.cut(old, other)
     await cluster.until(() => !old.quorum.isActive && cluster.leader() !== null, 'another leader')
     const names = ['a', 'b', 'c']
-    // More than a leader sends to one that does not answer.
+    // More than a leader sends to an unresponsive follower.
     for (let i = 0; i < 40; i++) names.push(...(await setMany(cluster, i * 20, 20)))
     cluster.network.heal()
     await cluster.until(() => old.log.logStartOffset > 20, 'a snapshot has come')
     await cluster.run(100)
     serve()
     await cluster.set('z')
-    await cluster.untilAllServe([...names, 'z'])
+    await cluster.untilAllApply([...names, 'z'])
   })
 
-  it('bring a node whose disk was lost, in many pieces, over restarts of both sides', async () => {
+  it('restore a wiped node in many chunks, across restarts of both sides', async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 300_000, seed: 9 })
     const value = 'x'.repeat(20_000)
     const names = Array.from({ length: 60 }, (_, i) => `big${String(i).padStart(2, '0')}`)
-    for (const name of names) await cluster.settled(cluster.theLeader.quorum.submit(setting(name, value)))
+    for (const name of names) await cluster.settled(cluster.theLeader.quorum.submit(setConfig(name, value)))
     await cluster.run(500)
     const [node] = cluster.others
     if (node === undefined) return expect.unreachable()
@@ -375,32 +375,32 @@ describe('snapshots', () => {
     leader.kill()
     await leader.start()
     await cluster.until(() => cluster.leader() !== null, 'a leader')
-    await cluster.untilAllServe(names)
+    await cluster.untilAllApply(names)
     expect(node.log.logStartOffset).toBeGreaterThan(0)
   })
 
-  it('count where the log does not reach them, or is another one', async () => {
+  it('replace a log that is behind them or has diverged', async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 2_000 })
     const [short] = cluster.others
     if (short === undefined) return expect.unreachable()
     const names = await setMany(cluster, 0, 5)
-    await cluster.untilAllServe(names)
+    await cluster.untilAllApply(names)
     short.kill()
     for (let i = 1; i < 6; i++) names.push(...(await setMany(cluster, i * 20, 20)))
     const leader = cluster.theLeader
     const [id] = leader.snapshots().list()
     const bytes = id === undefined ? null : leader.snapshots().read(id)
     if (id === undefined || bytes === null) return expect.unreachable('there is no snapshot')
-    // A stop came after the snapshot had its name and before the log was cut.
+    // The node stopped after the snapshot's rename and before the log's truncation.
     await cluster.settled(short.snapshots().writeFetchedChunk(id, 0, bytes))
     await cluster.settled(short.snapshots().installFetched(id))
     await short.start()
     expect([short.log.logStartOffset, short.log.logEndOffset]).toEqual([id.endOffset, id.endOffset])
     expect(short.quorum.appliedOffset).toBe(id.endOffset)
-    await cluster.untilAllServe(names)
+    await cluster.untilAllApply(names)
   })
 
-  it('count where the log says something else of their last entry', async () => {
+  it('replace a log that contradicts their last entry', async () => {
     const cluster = await QuorumCluster.started()
     await setMany(cluster, 0, 20)
     await cluster.run(500)
@@ -412,20 +412,20 @@ describe('snapshots', () => {
     expect([node.log.logStartOffset, node.log.logEndOffset]).toEqual([10, 10])
   })
 
-  it('end an installation that a power cut came into', async () => {
+  it('finish installing after a power failure', async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 2_000, seed: 4 })
     const [away] = cluster.others
     if (away === undefined) return expect.unreachable()
     const names = await setMany(cluster, 0, 10)
     away.kill()
     for (let i = 1; i < 10; i++) names.push(...(await setMany(cluster, i * 20, 20)))
-    // Cut short at every moment of the installation, the last time not at all.
+    // Interrupt the installation at every point, and let the last attempt finish.
     for (let ms = 1; ms < 40; ms += 3) {
       await away.start()
       await cluster.run(ms)
       away.kill(cluster.roll)
     }
     await away.start()
-    await cluster.untilAllServe(names)
+    await cluster.untilAllApply(names)
   })
 })

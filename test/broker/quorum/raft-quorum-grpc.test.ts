@@ -15,19 +15,19 @@ import { nodeRandom } from '../../../src/runtime/node/random.ts'
 import type { PeerAddress, PeerNetwork } from '../../../src/runtime/peers.ts'
 import { LogManager } from '../../../src/storage/directories/log-manager.ts'
 import { MetadataSnapshots } from '../../../src/storage/log/metadata-snapshots.ts'
-import { setting } from './support/quorum-cluster.ts'
+import { setConfig } from './support/quorum-cluster.ts'
 
 const IDS = [1, 2, 3]
 const TOPIC = '__cluster_metadata'
 const FOLDER = `/data/${TOPIC}-0`
 
-/** gRPC over loopback, where nodes are known by their names and listen on whatever port is free. */
+/** gRPC over loopback. Nodes are addressed by name and listen on any free port. */
 class Loopback {
   readonly #ports = new Map<string, number>()
 
   peersOf(name: string): PeerNetwork {
     const peers = createGrpcPeers()
-    // A node that does not listen yet is where nobody is.
+    // A node that is not listening yet maps to a closed port.
     const found = (address: PeerAddress): PeerAddress => ({
       host: '127.0.0.1',
       port: this.#ports.get(address.host) ?? 1,
@@ -103,7 +103,7 @@ async function started(id: number, loopback: Loopback): Promise<RaftQuorum> {
   return quorum
 }
 
-/** A decision of about that size, which it replies. */
+/** A command of about that size, which returns the size. */
 function settings(sizeBytes: number): MetadataCommand<number> {
   const value = 'x'.repeat(32_000)
   const names = Array.from({ length: Math.ceil(sizeBytes / value.length) }, (_, index) => `topic-${index}`)
@@ -123,7 +123,7 @@ function nextLeader(quorums: readonly RaftQuorum[]): Promise<RaftQuorum> {
   })
 }
 
-/** Has whoever leads decide it: on a busy machine another one may by the time that it is asked. */
+/** Submits to the current leader, and retries because it may change on a busy machine. */
 async function decided<T>(quorums: readonly RaftQuorum[], command: MetadataCommand<T>): Promise<T> {
   for (;;) {
     const leader = quorums.find(({ isActive }) => isActive) ?? (await nextLeader(quorums))
@@ -140,7 +140,7 @@ describe('a quorum of three over gRPC', () => {
     const loopback = new Loopback()
     const quorums = await Promise.all(IDS.map((id) => started(id, loopback)))
     const leader = await nextLeader(quorums)
-    expect(await leader.submit(setting('a'))).toBe('a')
+    expect(await leader.submit(setConfig('a'))).toBe('a')
     await Promise.all(quorums.map((quorum) => quorum.whenCaughtUp()))
     await leader.whenApplied(leader.status.highWatermark, () => IDS, 5_000)
     for (const quorum of quorums) expect(quorum.image.configs.size).toBe(1)
@@ -150,21 +150,22 @@ describe('a quorum of three over gRPC', () => {
       expect(String(await quorum.callController(Buffer.from('x'), 5_000))).toBe(
         `${leaderId} to ${index + 1}: x`,
       )
-    for (const other of others) await expect(other.submit(setting('b'))).rejects.toBeInstanceOf(NotController)
+    for (const other of others)
+      await expect(other.submit(setConfig('b'))).rejects.toBeInstanceOf(NotController)
 
     const next = nextLeader(others)
     await leader.stop()
     const successor = await next
-    expect(await successor.submit(setting('b'))).toBe('b')
+    expect(await successor.submit(setConfig('b'))).toBe('b')
     expect(successor.image.configs.size).toBe(2)
     expect(successor.activeEpoch).toBeGreaterThan(leaderEpoch)
   })
 
-  it('refuses a decision that no message can carry, and goes on', async () => {
+  it('rejects a command that exceeds the message size, and continues', async () => {
     const loopback = new Loopback()
     const quorums = await Promise.all(IDS.map((id) => started(id, loopback)))
     const tooLarge = decided(quorums, settings(limits.peerMessageBytesMax))
     await expect(tooLarge).rejects.toThrow('exceed the maximum batch size')
-    expect(await decided(quorums, setting('b'))).toBe('b')
+    expect(await decided(quorums, setConfig('b'))).toBe('b')
   })
 })

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { NotController } from '../../../src/broker/quorum/errors.ts'
-import { configNames, largeSetting, QuorumCluster, setting } from './support/quorum-cluster.ts'
+import { configNames, QuorumCluster, setConfig, setLargeConfig } from './support/quorum-cluster.ts'
 
 describe('a quorum of three', () => {
-  it('elects one leader, and everybody knows it', async () => {
+  it('elects one leader that every node knows', async () => {
     const cluster = await QuorumCluster.started()
     const { id } = cluster.theLeader
     await cluster.until(
@@ -15,28 +15,30 @@ describe('a quorum of three', () => {
     expect(epochs.size).toBe(1)
   })
 
-  it('makes a command the truth on every node, with the same log on every disk', async () => {
+  it('applies a command on every node, with identical logs', async () => {
     const cluster = await QuorumCluster.started()
     expect(await cluster.set('a')).toBe('a')
     await Promise.all([cluster.set('b'), cluster.set('c')])
-    await cluster.untilAllServe(['a', 'b', 'c'])
+    await cluster.untilAllApply(['a', 'b', 'c'])
     await cluster.run(1_000)
     const ends = cluster.up.map(({ log }) => [log.logEndOffset, log.durableOffset, log.highWatermark])
     expect(new Set(ends.flat()).size).toBe(1)
   })
 
-  it('refuses commands elsewhere, with the id of the leader', async () => {
+  it("rejects commands on followers, with the leader's id", async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     for (const node of cluster.others) {
-      const refused = await cluster.settled(node.quorum.submit(setting('b')).catch((error: unknown) => error))
+      const refused = await cluster.settled(
+        node.quorum.submit(setConfig('b')).catch((error: unknown) => error),
+      )
       expect(refused).toBeInstanceOf(NotController)
       if (refused instanceof NotController) expect(refused.leaderId).toBe(cluster.theLeader.id)
     }
   })
 
-  it('tells of leadership and its end, in turn', async () => {
+  it('reports leadership and resignation in turn', async () => {
     const cluster = new QuorumCluster()
     const told: string[] = []
     for (const id of [1, 2, 3]) {
@@ -64,7 +66,7 @@ describe('a quorum of three', () => {
     ])
   })
 
-  it('replaces a leader that was killed within half a second, and one that is silent within two', async () => {
+  it('replaces a killed leader within half a second, and a silent one within two', async () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
       const cluster = await QuorumCluster.started({ seed })
       await cluster.set('a')
@@ -74,36 +76,36 @@ describe('a quorum of three', () => {
       expect(afterKill).toBeLessThan(500)
       await cluster.set('b')
       await killed.start()
-      await cluster.untilAllServe(['a', 'b'])
+      await cluster.untilAllApply(['a', 'b'])
       const silent = cluster.theLeader
       for (const node of cluster.others) cluster.cut(silent, node)
       const afterSilence = await cluster.until(() => cluster.leader() !== silent, 'another leader still')
       expect(afterSilence).toBeLessThan(2_000)
       cluster.network.heal()
       await cluster.set('c')
-      await cluster.untilAllServe(['a', 'b', 'c'])
+      await cluster.untilAllApply(['a', 'b', 'c'])
     }
   })
 
-  it('is led at once by a node that serves all that came before, and answers when that is committed', async () => {
+  it('activates a caught-up leader at once, and responds after the commit', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     cluster.theLeader.kill()
     await cluster.until(() => cluster.leader() !== null, 'another leader')
     const { quorum } = cluster.theLeader
     const beginOffset = quorum.appliedOffset
-    await cluster.settled(quorum.submit(setting('b')))
-    // The beginning of its epoch, and the change.
+    await cluster.settled(quorum.submit(setConfig('b')))
+    // The LeaderChange record and the change.
     expect([quorum.appliedOffset, quorum.status.highWatermark]).toEqual([beginOffset + 2, beginOffset + 2])
   })
 
-  it('does not lose what it acknowledged when its leader dies, again and again', async () => {
+  it('keeps acknowledged changes across repeated leader crashes', async () => {
     const cluster = await QuorumCluster.started({ seed: 1 })
     const acknowledged: string[] = []
     for (let round = 0; round < 10; round++) {
       const leader = cluster.theLeader
-      const waiting = Array.from({ length: 20 }, (_, i) => leader.quorum.submit(setting(`r${round}-${i}`)))
+      const waiting = Array.from({ length: 20 }, (_, i) => leader.quorum.submit(setConfig(`r${round}-${i}`)))
       for (const promise of waiting) promise.then((name) => acknowledged.push(name)).catch(() => {})
       await cluster.run(cluster.roll(8))
       leader.kill(round % 2 === 0 ? cluster.roll : undefined)
@@ -120,14 +122,14 @@ describe('a quorum of three', () => {
     expect(acknowledged.length).toBeGreaterThan(20)
   })
 
-  it('confirms what the next leader has committed of a lost leadership', async () => {
+  it('confirms a command that the next leader commits', async () => {
     for (let seed = 1; seed <= 10; seed++) {
       const cluster = await QuorumCluster.started({ seed })
       const deposed = cluster.theLeader
-      await cluster.untilAllServe([])
-      // The others take the change in, and the leader does not hear of it.
+      await cluster.untilAllApply([])
+      // The followers receive the change, but their responses are lost.
       for (const { id } of cluster.others) cluster.network.cutOneWay(`node-${id}`, `node-${deposed.id}`)
-      const reply = deposed.quorum.submit(setting('kept')).catch((error: unknown) => error)
+      const reply = deposed.quorum.submit(setConfig('kept')).catch((error: unknown) => error)
       await cluster.run(10)
       for (const node of cluster.others) cluster.cut(deposed, node)
       await cluster.until(() => (cluster.leader() ?? deposed) !== deposed, 'another leader')
@@ -138,21 +140,21 @@ describe('a quorum of three', () => {
     }
   })
 
-  it('rejects what was not committed when leadership is lost', async () => {
+  it('rejects uncommitted commands when leadership is lost', async () => {
     const cluster = await QuorumCluster.started()
     const leader = cluster.theLeader
     await cluster.set('a')
     for (const node of cluster.others) cluster.cut(leader, node)
-    const lost = leader.quorum.submit(setting('lost')).catch((error: unknown) => error)
+    const lost = leader.quorum.submit(setConfig('lost')).catch((error: unknown) => error)
     const error = await cluster.settled(lost)
     expect(error).toBeInstanceOf(NotController)
     await cluster.until(() => cluster.leader() !== null, 'another leader')
     await cluster.set('b')
     cluster.network.heal()
-    await cluster.untilAllServe(['a', 'b'])
+    await cluster.untilAllApply(['a', 'b'])
   })
 
-  it('gives way in the middle of a write, and takes the new leader’s entries instead', async () => {
+  it("resigns during a write and accepts the new leader's entries instead", async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const old = cluster.theLeader
@@ -161,24 +163,24 @@ describe('a quorum of three', () => {
     expect(old.quorum.isActive).toBe(true)
     await cluster.set('b')
     cluster.network.heal()
-    // Too large to be written within the turn, and slow: the new leader's entries come while it is on its way.
+    // Too large to write within the turn, and slow, so the new leader's entries arrive during the write.
     old.slowNextWriteMs = 300
-    const lost = old.quorum.submit(largeSetting('lost')).catch((error: unknown) => error)
+    const lost = old.quorum.submit(setLargeConfig('lost')).catch((error: unknown) => error)
     expect(await cluster.settled(lost)).toBeInstanceOf(NotController)
     await cluster.set('c')
-    await cluster.untilAllServe(['a', 'b', 'c'])
+    await cluster.untilAllApply(['a', 'b', 'c'])
     await cluster.run(500)
     expect(new Set(cluster.up.map(({ log }) => log.logEndOffset)).size).toBe(1)
     expect(old.quorum.failure).toBeNull()
   })
 
-  it('commits nothing without a majority, and goes on when it is back', async () => {
+  it('commits nothing without a majority, and resumes when it returns', async () => {
     const cluster = await QuorumCluster.started()
     const leader = cluster.theLeader
     const [a, b] = cluster.others
     a?.kill()
     b?.kill()
-    const stuck = leader.quorum.submit(setting('stuck')).catch(() => 'rejected')
+    const stuck = leader.quorum.submit(setConfig('stuck')).catch(() => 'rejected')
     expect(await cluster.settled(stuck)).toBe('rejected')
     expect(cluster.leader()).toBeNull()
     await a?.start()
@@ -186,7 +188,7 @@ describe('a quorum of three', () => {
     await cluster.set('a')
   })
 
-  it('tells when the last stream to a node has ended', async () => {
+  it('reports when the last stream to a node has ended', async () => {
     const cluster = await QuorumCluster.started()
     const [dead, witness] = cluster.others
     if (dead === undefined || witness === undefined) return expect.unreachable()
@@ -199,7 +201,7 @@ describe('a quorum of three', () => {
     expect(lost.sort()).toEqual([witness, cluster.theLeader].map(({ id }) => `${id} lost ${dead.id}`).sort())
   })
 
-  it('survives a false hint: a stream that closes while the leader lives', async () => {
+  it('keeps a live leader when one of its streams closes', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const leader = cluster.theLeader
@@ -210,10 +212,10 @@ describe('a quorum of three', () => {
     await cluster.run(2_000)
     expect(leader.quorum.activeEpoch).toBe(activeEpoch)
     await cluster.set('b')
-    await cluster.untilAllServe(['a', 'b'])
+    await cluster.untilAllApply(['a', 'b'])
   })
 
-  it('hands over when it stops, faster than any time-out', async () => {
+  it('transfers leadership on shutdown, faster than any timeout', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const leader = cluster.theLeader
@@ -228,17 +230,17 @@ describe('a quorum of three', () => {
     await cluster.settled(stopping)
     await cluster.set('b')
     await leader.start()
-    await cluster.untilAllServe(['a', 'b'])
+    await cluster.untilAllApply(['a', 'b'])
     await cluster.stopAll()
     expect(cluster.up).toEqual([])
   })
 
-  it('hands over as fast in the middle of its work, which is done', async () => {
+  it('transfers leadership as fast under load, and commits the pending commands', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.run(300)
     const leader = cluster.theLeader
     const names = Array.from({ length: 20 }, (_, i) => `c${i}`)
-    const replies = Promise.all(names.map((name) => leader.quorum.submit(largeSetting(name))))
+    const replies = Promise.all(names.map((name) => leader.quorum.submit(setLargeConfig(name))))
     const stopping = leader.quorum.stop()
     const other = () => cluster.up.some((node) => node !== leader && node.quorum.isActive)
     expect(await cluster.until(other, 'another leader')).toBeLessThan(100)
@@ -246,7 +248,7 @@ describe('a quorum of three', () => {
     await cluster.settled(stopping)
   })
 
-  it('stops at once when nobody can take over', async () => {
+  it('stops at once if no voter can take over', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const leader = cluster.theLeader
@@ -257,11 +259,11 @@ describe('a quorum of three', () => {
     expect(cluster.clock.nowMs - before).toBeLessThan(10)
   })
 
-  it('costs a node that reads nothing its own stream only', async () => {
+  it('closes only the stream of a node that does not read', async () => {
     const cluster = await QuorumCluster.started()
     const [slow] = cluster.others
     if (slow === undefined) return expect.unreachable()
-    cluster.deafen(slow)
+    cluster.stopReading(slow)
     for (let i = 0; i < 20; i++) await cluster.set(`c${i}`)
     expect(
       cluster.theLeader.quorum.status.voters.find(({ id }) => id === slow.id)?.appliedOffset,
@@ -271,7 +273,7 @@ describe('a quorum of three', () => {
   it('describes the quorum', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     await cluster.run(500)
     const leader = cluster.theLeader
     const { status } = leader.quorum
@@ -292,8 +294,8 @@ describe('a quorum of three', () => {
   })
 })
 
-describe('waiting until all serve a change', () => {
-  it('ends when they do, soon after the reply', async () => {
+describe('waiting until all nodes have applied a change', () => {
+  it('resolves soon after the response', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const { quorum } = cluster.theLeader
@@ -310,7 +312,7 @@ describe('waiting until all serve a change', () => {
     for (const node of cluster.up) expect(configNames(node)).toEqual(['a'])
   })
 
-  it('ends at the deadline when one does not, and at once when nobody waits for it any more', async () => {
+  it('resolves at the deadline if a node lags, and at once when that node is dropped', async () => {
     const cluster = await QuorumCluster.started()
     const [away] = cluster.others
     if (away === undefined) return expect.unreachable()
@@ -335,7 +337,7 @@ describe('waiting until all serve a change', () => {
     await served
   })
 
-  it('ends with the leadership: a node that leads no more does not hear who serves what', async () => {
+  it('resolves on resignation, because only the leader knows the applied offsets', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const former = cluster.theLeader

@@ -26,7 +26,7 @@ function open() {
   return { world, timers, rang }
 }
 
-/** When a fresh timer rings, again and again. */
+/** Samples the delay of a new timer many times. */
 function delays(timer: RaftTimer, wait: TimerWait): number[] {
   const { world, timers, rang } = open()
   const found: number[] = []
@@ -50,11 +50,11 @@ describe('the timers of a Raft node', () => {
     const found = delays(timer, wait)
     expect(Math.min(...found)).toBeGreaterThanOrEqual(min)
     expect(Math.max(...found)).toBeLessThanOrEqual(max)
-    // Where they are drawn, they differ widely.
+    // Random delays must be spread widely.
     if (max > min) expect(Math.max(...found) - Math.min(...found)).toBeGreaterThan((max - min) * 0.8)
   })
 
-  it('ring once, from the last start on, and not when they were cancelled or stopped', () => {
+  it('fire once after the last restart, and not after a cancel or stop', () => {
     const { world, timers, rang } = open()
     timers.set('heartbeat', 'whole')
     world.clock.advance(150)

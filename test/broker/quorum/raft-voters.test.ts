@@ -3,7 +3,7 @@ import { VoterChangeRejected } from '../../../src/broker/quorum/errors.ts'
 import type { QuorumReplica } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { QuorumCluster, type QuorumNode } from './support/quorum-cluster.ts'
 
-/** So often another node takes over until the one that is waited for does. */
+/** The maximum number of elections until the wanted node wins. */
 const LEADERS_MAX = 30
 
 const endpoints = (id: number) => [{ name: 'CONTROLLER', host: `node-${id}`, port: 9093 }]
@@ -13,7 +13,7 @@ async function withObserver(): Promise<{ cluster: QuorumCluster; observer: Quoru
   await cluster.set('a')
   const observer = cluster.node(4)
   await observer.start()
-  await cluster.untilAllServe(['a'])
+  await cluster.untilAllApply(['a'])
   await cluster.run(500)
   return { cluster, observer }
 }
@@ -36,7 +36,7 @@ async function remove(cluster: QuorumCluster, id: number): Promise<void> {
 }
 
 describe('observers', () => {
-  it('follow the log without a vote, and never lead', async () => {
+  it('follow the log, but never vote or lead', async () => {
     const { cluster, observer } = await withObserver()
     expect(observerOf(cluster, 4)).toMatchObject({ id: 4, logEndOffset: cluster.theLeader.log.logEndOffset })
     const [a, b] = cluster.up.filter((node) => node !== observer)
@@ -47,10 +47,10 @@ describe('observers', () => {
     await a?.start()
     await cluster.until(() => cluster.leader() !== null, 'a leader')
     await cluster.set('b')
-    await cluster.untilAllServe(['a', 'b'])
+    await cluster.untilAllApply(['a', 'b'])
   })
 
-  it('are not told of where a dead voter was taken out, until it is back', async () => {
+  it('do not include a removed dead voter until it returns', async () => {
     const cluster = await QuorumCluster.started()
     const [dead] = cluster.others
     if (dead === undefined) return expect.unreachable()
@@ -62,7 +62,7 @@ describe('observers', () => {
     await dead.start()
     await cluster.until(() => cluster.theLeader.quorum.status.observers.length === 1, 'it observes')
     await cluster.set('a')
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
   })
 
   it('can call the controller, and are waited for', async () => {
@@ -78,8 +78,8 @@ describe('observers', () => {
   })
 })
 
-describe('a node that knows only the first voters', () => {
-  it('finds a leader that is none of them', async () => {
+describe('a node that knows only the initial voters', () => {
+  it('finds a leader outside that set', async () => {
     const { cluster } = await withObserver()
     await add(cluster, 4)
     for (let tries = 0; cluster.theLeader.id !== 4 && tries < LEADERS_MAX; tries++) {
@@ -90,13 +90,13 @@ describe('a node that knows only the first voters', () => {
     }
     expect(cluster.theLeader.id).toBe(4)
     await cluster.node(5).start()
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     expect(observerOf(cluster, 5).id).toBe(5)
   })
 })
 
 describe('voters', () => {
-  it('come and go one at a time, the leader too', async () => {
+  it('are added and removed one at a time, including the leader', async () => {
     const { cluster } = await withObserver()
     await add(cluster, 4)
     expect(cluster.theLeader.quorum.status.voters.map(({ id }) => id).sort()).toEqual([1, 2, 3, 4])
@@ -112,10 +112,10 @@ describe('voters', () => {
     await cluster.until(() => cluster.leader() !== null, 'the last two lead')
     await cluster.set('c')
     await second.start()
-    await cluster.untilAllServe(['a', 'b', 'c'])
+    await cluster.untilAllApply(['a', 'b', 'c'])
   })
 
-  it('are known from the log after a restart of all, not from the configuration', async () => {
+  it('come from the log, not the config, after a full restart', async () => {
     const { cluster } = await withObserver()
     await add(cluster, 4)
     await remove(cluster, 1 + (cluster.theLeader.id % 3))
@@ -130,7 +130,7 @@ describe('voters', () => {
     await cluster.set('b')
   })
 
-  it('are not changed twice at once, nor by a set that nobody leads, nor with one that has not caught up', async () => {
+  it('cannot change concurrently, without a leader, or to include a lagging node', async () => {
     const { cluster } = await withObserver()
     const { quorum } = cluster.theLeader
     const { voters } = quorum.status
@@ -156,7 +156,7 @@ describe('voters', () => {
     await cluster.settled(adding)
   })
 
-  it('do not go while too few of the others are there to commit it; who is dead may', async () => {
+  it('cannot be removed unless the rest can commit the change; a dead voter can', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     const [alive, dead] = cluster.others
@@ -169,12 +169,12 @@ describe('voters', () => {
     await cluster.set('c')
   })
 
-  it('are found through the configuration by a node that knows none of today’s', async () => {
+  it('are found through the config by a node whose log lists none of them', async () => {
     const cluster = await QuorumCluster.started({ voters: [1] })
     const away = cluster.node(3)
     for (const node of [cluster.node(2), away]) await node.start()
     await cluster.set('a')
-    await cluster.untilAllServe(['a'])
+    await cluster.untilAllApply(['a'])
     away.kill()
     await add(cluster, 2)
     await remove(cluster, 1)
@@ -183,10 +183,10 @@ describe('voters', () => {
     await cluster.set('b')
     cluster.configured = [2]
     await away.start()
-    await cluster.untilAllServe(['a', 'b'])
+    await cluster.untilAllApply(['a', 'b'])
   })
 
-  it('can be told of another address', async () => {
+  it('can change their address', async () => {
     const cluster = await QuorumCluster.started()
     await cluster.set('a')
     await cluster.run(500)

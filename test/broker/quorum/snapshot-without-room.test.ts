@@ -1,13 +1,16 @@
-/** A node that has no room for the leader's snapshot: it gets it once there is, and costs the leader little until then. */
+/**
+ * A node with a full disk receives the leader's snapshot once it has space, and costs the leader little until
+ * then.
+ */
 import { describe, expect, it } from 'vitest'
-import { configNames, QuorumCluster, setting } from './support/quorum-cluster.ts'
+import { configNames, QuorumCluster, setConfig } from './support/quorum-cluster.ts'
 
-describe('a node that has no room for the snapshot that it needs', () => {
-  it('is sent it again with pauses, and has it soon after there is room', async () => {
+describe('a node without space for the snapshot that it needs', () => {
+  it('is retried with a back-off, and installs it soon after there is space', async () => {
     const cluster = await QuorumCluster.started({ bytesBetweenSnapshots: 300_000, seed: 9 })
     const value = 'x'.repeat(20_000)
     const names = Array.from({ length: 60 }, (_, i) => `big${String(i).padStart(2, '0')}`)
-    for (const name of names) await cluster.settled(cluster.theLeader.quorum.submit(setting(name, value)))
+    for (const name of names) await cluster.settled(cluster.theLeader.quorum.submit(setConfig(name, value)))
     await cluster.run(500)
     const [node] = cluster.others
     if (node === undefined) return expect.unreachable()

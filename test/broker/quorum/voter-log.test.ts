@@ -12,8 +12,8 @@ const configured = [voter(1, UNKNOWN_DIRECTORY)]
 const first = { offset: 5, voters: [voter(1)] }
 const second = { offset: 9, voters: [voter(1), voter(2)] }
 
-describe('the voters by the log', () => {
-  it('are the configuration’s until the log names others', () => {
+describe('the voter sets', () => {
+  it('come from the config until the log has one', () => {
     const log = new VoterLog(configured, [])
     expect([log.current, log.loggedBefore(100)]).toEqual([configured, null])
     log.add(first)
@@ -24,7 +24,7 @@ describe('the voters by the log', () => {
     ])
   })
 
-  it('go back when the log is cut', () => {
+  it('revert when the log is truncated', () => {
     const log = new VoterLog(configured, [first, second])
     expect(log.current).toBe(second.voters)
     log.truncate(9)
@@ -33,7 +33,7 @@ describe('the voters by the log', () => {
     expect(log.current).toBe(configured)
   })
 
-  it('are a snapshot’s once it is the beginning, or the configuration’s when it names none', () => {
+  it('come from an installed snapshot, or from the config if it has none', () => {
     const log = new VoterLog(configured, [first])
     log.reset(20, second.voters)
     expect([log.current, log.loggedBefore(20)]).toEqual([second.voters, second.voters])
@@ -43,7 +43,7 @@ describe('the voters by the log', () => {
     expect([log.current, log.loggedBefore(30)]).toEqual([configured, null])
   })
 
-  it('are kept as far as some offset of the log needs them', () => {
+  it('are kept while some offset of the log needs them', () => {
     const log = new VoterLog(configured, [first, second, { offset: 12, voters: [voter(2)] }])
     log.prune(10)
     expect(log.loggedBefore(10)).toBe(second.voters)
@@ -52,7 +52,7 @@ describe('the voters by the log', () => {
     expect(log.sets.length).toBe(3)
   })
 
-  it('tell who went for a lost disk, until it is back', () => {
+  it('list a voter that lost its disk until it is added again', () => {
     const log = new VoterLog(configured, [second, { offset: 12, voters: [voter(1)], isRenewal: true }])
     expect(log.returning).toEqual([voter(2)])
     log.add({ offset: 13, voters: [voter(1), voter(3)] })
@@ -62,7 +62,7 @@ describe('the voters by the log', () => {
     expect(log.returning).toEqual([])
   })
 
-  it('stand in control batches, with a LeaderChange or alone', () => {
+  it('are read from control batches, with or without a LeaderChange', () => {
     const bytes = Buffer.concat([
       leaderChangeBatch(1, configured, [], 0),
       leaderChangeBatch(1, configured, configured, 0),

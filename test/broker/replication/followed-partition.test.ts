@@ -1,4 +1,4 @@
-/** A partition whose log is still being cut for one leader when the next one is to be followed. */
+/** A leader change while the log is still being truncated for the previous leader. */
 import { expect, it } from 'vitest'
 import { FollowedPartition } from '../../../src/broker/replication/followed-partition.ts'
 import { ReplicationMetrics } from '../../../src/broker/replication/replication-metrics.ts'
@@ -8,7 +8,7 @@ import { testBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { partitionOn, SETTINGS } from '../support/partition.ts'
 
-it('tells the next leader nothing of a log that is still being cut, and takes nothing into it', async () => {
+it('neither fetches nor appends while an earlier truncation is in flight', async () => {
   const storage = new ManagedWorld()
   await storage.start()
   const { clock } = storage
@@ -17,7 +17,7 @@ it('tells the next leader nothing of a log that is still being cut, and takes no
     const assigned = { ...partition.assigned, leader, leaderEpoch: epoch, partitionEpoch: epoch }
     partition.onAssignmentChanged(assigned, SETTINGS, clock.nowMs)
   }
-  // The cut has to wait until that is written.
+  // The truncation must wait for this write.
   partition.appendFromLeader(testBatch({ leaderEpoch: 0 }), 0, 0)
   partition.truncate(
     (log, done) => log.truncateTo(0, done),

@@ -1,4 +1,4 @@
-/** Partitions that a follower's throttle holds back, and what becomes of them when it lets some of them go. */
+/** Throttled partitions resume when the throttle changes. */
 import { afterEach, expect, it } from 'vitest'
 import { ReplicaCluster } from './replica-cluster.ts'
 import { produceTo } from './replication-requests.ts'
@@ -17,8 +17,8 @@ function set(made: ReplicaCluster, resourceType: number, resourceName: string, n
   made.commit([{ type: 'ConfigRecord', value: { resourceType, resourceName, name, value } }])
 }
 
-/** Partitions 0 and 1 are behind on node 2 and wait for the rate, 2 is not; `rate` in bytes a second. */
-async function held(rate: string): Promise<{
+/** Partitions 0 and 1 lag on node 2 and are throttled, and 2 is not. `rate` is in bytes per second. */
+async function throttledCluster(rate: string): Promise<{
   made: ReplicaCluster
   copied: (index: number) => number
   produce: (index: number) => Promise<unknown>
@@ -37,28 +37,28 @@ async function held(rate: string): Promise<{
     made.settle(produceTo(client, made.topicId, { index, value: 'x'.repeat(100) }))
   set(made, BROKER, '', 'follower.replication.throttled.rate', rate)
   set(made, TOPIC, 't', 'follower.replication.throttled.replicas', '0:2,1:2')
-  made.network.part('host-1', 'host-2')
+  made.network.partition('host-1', 'host-2')
   for (const index of [0, 1, 2]) made.elect(1, index, [1])
   for (let i = 0; i < 40; i++) for (const index of [0, 1]) await produce(index)
   made.network.join('host-1', 'host-2')
   const copied = (index: number): number => made.node(2).partition(index).log.logEndOffset
   await made.until(() => copied(0) > 0 && copied(1) > 0)
-  // Others go on meanwhile, in whose fetches the two have no place.
+  // Meanwhile, fetches continue without the throttled partitions.
   for (let i = 0; i < 10; i++) await produce(2)
   expect(Math.max(copied(0), copied(1))).toBeLessThan(40)
   return { made, copied, produce }
 }
 
-it('copies on what is throttled no more while another partition still waits', async () => {
-  const { made, copied, produce } = await held('1000')
+it('resumes an unthrottled partition while another still waits', async () => {
+  const { made, copied, produce } = await throttledCluster('1000')
   set(made, TOPIC, 't', 'follower.replication.throttled.replicas', '0:2')
   for (let i = 0; i < 10; i++) await produce(2)
   await made.until(() => copied(1) === 40, 2_000)
   expect(copied(0)).toBeLessThan(40)
 })
 
-it('copies on at once when the rate is raised, however long the old one would have made it wait', async () => {
-  const { made, copied } = await held('10')
+it('resumes at once when the rate is raised', async () => {
+  const { made, copied } = await throttledCluster('10')
   set(made, BROKER, '', 'follower.replication.throttled.rate', '1000000')
   await made.until(() => copied(0) === 40 && copied(1) === 40, 2_000)
 })

@@ -1,4 +1,4 @@
-/** How long a follower waits for a leader that owes it an answer. */
+/** Response timeouts of a follower's connection. */
 import { describe, expect, it } from 'vitest'
 import { SlabPool } from '../../../src/broker/network/slab-pool.ts'
 import { LeaderConnection } from '../../../src/broker/replication/leader-connection.ts'
@@ -13,7 +13,7 @@ const VERSION = 3
 const PATIENCE_MS = 1_000
 const CORRELATION_OFFSET = 8
 
-/** A leader that greets at once; every later answer it gives to `late`, to be sent when that likes. */
+/** A leader that responds to ApiVersions at once and passes later responses to `late`. */
 class Leader {
   readonly clock = new TestClock()
   readonly #network = new MemoryNetwork(this.clock)
@@ -55,13 +55,13 @@ class Leader {
     })
   }
 
-  /** Moves time until the promise is settled. */
+  /** Advances time until the promise settles. */
   async run<T>(promise: Promise<T>, eachMs: (passedMs: number) => void = () => {}): Promise<T> {
     let isDone = false
     const finished = promise.finally(() => {
       isDone = true
     })
-    // It is awaited below; until then a rejection is nobody's fault.
+    // Awaited below. This avoids an unhandled rejection until then.
     finished.catch(() => {})
     for (let passedMs = 1; !isDone && passedMs < 20_000; passedMs++) {
       this.clock.advance(1)
@@ -72,8 +72,8 @@ class Leader {
   }
 }
 
-describe('a leader that owes an answer', () => {
-  it('is given up when nothing comes for as long as it may wait, and the patience beyond', async () => {
+describe('a request to the leader', () => {
+  it('times out after its wait plus the response timeout', async () => {
     const leader = new Leader()
     const connection = await leader.connection()
     const beganMs = leader.clock.nowMs
@@ -81,7 +81,7 @@ describe('a leader that owes an answer', () => {
     expect(leader.clock.nowMs - beganMs).toBeLessThan(1_510)
   })
 
-  it('may take longer than that over a large answer, as long as some of it comes', async () => {
+  it('does not time out while a large response keeps arriving', async () => {
     const leader = new Leader()
     const connection = await leader.connection()
     const beganMs = leader.clock.nowMs
@@ -97,7 +97,7 @@ describe('a leader that owes an answer', () => {
   })
 })
 
-it('leaves no connection open to a leader that does not greet', async () => {
+it('closes the connection if ApiVersions fails', async () => {
   const leader = new Leader(errorCode.CLUSTER_AUTHORIZATION_FAILED)
   await expect(leader.connection()).rejects.toThrow('ApiVersions failed')
   await leader.run(new Promise((resolve) => leader.clock.schedule(10, () => resolve(null))))

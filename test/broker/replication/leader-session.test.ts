@@ -5,7 +5,7 @@ import type {
 } from '../../../src/broker/replication/followed-partition.ts'
 import { LeaderSession } from '../../../src/broker/replication/leader-session.ts'
 
-/** What a session asks of a followed partition. */
+/** A stub with the fields that a session reads. */
 function followed(topicId: string, index: number, fetchOffset: number): FollowedPartition {
   const position: FollowerPosition = {
     leaderEpoch: 1,
@@ -24,7 +24,7 @@ function followed(topicId: string, index: number, fetchOffset: number): Followed
   return asked as FollowedPartition
 }
 
-it('does not have a replica forgotten that went and came back before the next request', () => {
+it('does not forget a replica that was removed and added again between requests', () => {
   const session = new LeaderSession()
   const before = followed('t', 0, 100)
   const other = followed('t', 1, 7)

@@ -1,4 +1,7 @@
-/** What a leader tells followers, producers and consumers: over real handlers on a network and a clock in memory. */
+/**
+ * A leader's responses to followers, producers and consumers, with real handlers on an in-memory network and
+ * clock.
+ */
 
 import { afterEach, describe, expect, it } from 'vitest'
 import { nearestReplica } from '../../../src/broker/fetch/nearest-replica.ts'
@@ -26,17 +29,17 @@ afterEach(async () => {
   cluster = null
 })
 
-/** One follower's fetches by hand: its own fetcher is kept away. */
-async function byHand(): Promise<ReplicaCluster> {
+/** A cluster in which the test sends one follower's fetches in place of its fetcher. */
+async function withManualFollower(): Promise<ReplicaCluster> {
   const made = await start({ assignments: [[1, 2]], racks: [null, null] })
-  made.network.part('host-1', 'host-2')
+  made.network.partition('host-1', 'host-2')
   await made.run(10)
   return made
 }
 
-describe('a fetch of a replica', () => {
-  it('goes to the end of the log, and says that the follower has what lies before', async () => {
-    const made = await byHand()
+describe('a follower fetch', () => {
+  it('reads to the log end and confirms everything below its offset', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     const produced = produceTo(client, made.topicId, { count: 4 })
     const other = await made.connect(1)
@@ -53,8 +56,8 @@ describe('a fetch of a replica', () => {
     expect((await made.settle(produced)).errorCode).toBe(0)
   })
 
-  it('gets nothing when it is in sync and has lost what is committed, until the quorum has decided', async () => {
-    const made = await byHand()
+  it('gets no records from an ISR member that lost committed ones, until the controller has decided', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     await made.settle(produceTo(client, made.topicId, { count: 2, acks: 1 }))
     await made.settle(produceTo(client, made.topicId, { count: 2, acks: 1 }))
@@ -70,8 +73,8 @@ describe('a fetch of a replica', () => {
     expect(await fetchAt(2)).toMatchObject({ errorCode: 0, highWatermark: 4n })
   })
 
-  it('is refused as Kafka refuses it', async () => {
-    const made = await byHand()
+  it("is rejected with Kafka's error codes", async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     const codes = async (options: Parameters<typeof fetchFrom>[2]) => {
       const { answer, part } = await made.settle(fetchFrom(client, made.topicId, options))
@@ -80,7 +83,7 @@ describe('a fetch of a replica', () => {
     // A node that does not exist, or the leader itself.
     expect(await codes({ replica: { id: 7, epoch: 7n } })).toEqual([31, undefined])
     expect(await codes({ replica: { id: 1, epoch: 1n } })).toEqual([31, undefined])
-    // An earlier life of that broker (KIP-903).
+    // An earlier incarnation of that broker (KIP-903).
     expect(await codes({ replica: { id: 2, epoch: 1n }, leaderEpoch: 0 })).toEqual([0, 6])
     expect(await codes({ replica: { id: 2, epoch: 2n }, leaderEpoch: 3 })).toEqual([0, 75])
     made.elect(1)
@@ -88,7 +91,7 @@ describe('a fetch of a replica', () => {
     expect(await codes({ replica: { id: 2, epoch: 2n }, leaderEpoch: 1, offset: 9 })).toEqual([0, 1])
   })
 
-  it('of one that is no replica of the partition: its leader epoch is not known yet', async () => {
+  it('from a non-replica gets UNKNOWN_LEADER_EPOCH', async () => {
     const made = await start({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     const replica = { id: 3, epoch: 3n }
@@ -98,8 +101,8 @@ describe('a fetch of a replica', () => {
     expect(older.part?.errorCode).toBe(6)
   })
 
-  it('is told where its history parts from the leader’s', async () => {
-    const made = await byHand()
+  it('gets the diverging epoch', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     await made.settle(produceTo(client, made.topicId, { count: 4, acks: 1 }))
     made.elect(1)
@@ -107,15 +110,15 @@ describe('a fetch of a replica', () => {
     const at = { replica: { id: 2, epoch: 2n }, leaderEpoch: 1, offset: 5, lastFetchedEpoch: 0 }
     const { part } = await made.settle(fetchFrom(client, made.topicId, at))
     expect(part).toMatchObject({ errorCode: 0, divergingEpoch: { epoch: 0, endOffset: 4n } })
-    // Nothing is believed of a position that is none.
+    // A diverged position does not count as progress.
     expect(made.node(1).partition().log.highWatermark).toBe(0)
   })
 
-  it('is told the high watermark again when it has cut its log: beside where to cut it heard nothing', async () => {
-    const made = await byHand()
+  it('gets the high watermark again after a truncation', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     await made.settle(produceTo(client, made.topicId, { count: 4, acks: 1 }))
-    // The follower led for a moment, and appended nothing.
+    // The follower led briefly and appended nothing.
     made.elect(2)
     made.elect(1)
     const at = { replica: { id: 2, epoch: 2n }, leaderEpoch: 2, offset: 4, maxWaitMs: 30_000 }
@@ -136,8 +139,8 @@ describe('a fetch of a replica', () => {
     expect(made.clock.nowMs - beganMs).toBeLessThan(1_000)
   })
 
-  it('that waits makes way for another request on its connection', async () => {
-    const made = await byHand()
+  it('completes early when another request is queued on its connection', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     const options = { replica: { id: 2, epoch: 2n }, leaderEpoch: 0, maxWaitMs: 30_000 }
     const first = await made.settle(
@@ -157,11 +160,11 @@ describe('a fetch of a replica', () => {
 })
 
 describe('producers', () => {
-  it('too few in sync: refused before the append with 19, told after it with 20', async () => {
+  it('below min ISR, get error 19 before the append and 20 after it', async () => {
     const made = await start({ settings: { 'min.insync.replicas': '2', 'replica.lag.time.max.ms': '2000' } })
     const client = await made.connect(1)
-    made.network.part('host-1', 'host-2')
-    made.network.part('host-1', 'host-3')
+    made.network.partition('host-1', 'host-2')
+    made.network.partition('host-1', 'host-3')
     const produced = made.settle(produceTo(client, made.topicId))
     expect((await produced).errorCode).toBe(20)
     expect(made.assigned().isr).toEqual([1])
@@ -177,8 +180,8 @@ describe('producers', () => {
     expect(made.node(1).metric('kafka_server_replicamanager_isrexpands_total')).toBe(1)
   })
 
-  it('are not told that all is well where more must be in sync by the very metadata that takes a follower away', async () => {
-    const made = await byHand()
+  it('get no success if one image both shrinks the ISR and raises its minimum', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     const produced = produceTo(client, made.topicId, { count: 4 })
     await made.run(10)
@@ -195,11 +198,11 @@ describe('producers', () => {
     expect((await made.settle(produced)).errorCode).toBe(20)
   })
 
-  it('are turned away by a follower, and by a leader that was deposed while they waited', async () => {
+  it('are rejected by a follower, and by a leader that was deposed while they waited', async () => {
     const made = await start()
     const follower = await made.connect(2)
     expect((await made.settle(produceTo(follower, made.topicId))).errorCode).toBe(6)
-    made.network.part('host-1', 'host-2')
+    made.network.partition('host-1', 'host-2')
     const leader = await made.connect(1)
     const waiting = produceTo(leader, made.topicId)
     await made.run(20)
@@ -209,12 +212,12 @@ describe('producers', () => {
   })
 })
 
-describe('a sequence that leaves a gap', () => {
+describe('a sequence gap', () => {
   const sequenced = (baseSequence: number) => ({
     producer: { producerId: 9n, producerEpoch: 0, baseSequence },
   })
 
-  it('is refused for good by a leader whose followers keep asking it', async () => {
+  it('is rejected permanently by a leader whose followers keep fetching', async () => {
     const made = await start()
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
@@ -222,16 +225,16 @@ describe('a sequence that leaves a gap', () => {
     expect((await made.settle(produceTo(client, made.topicId, sequenced(7)))).errorCode).toBe(45)
   })
 
-  it('is sent elsewhere by one that may have been deposed, whose successor may know what lies between', async () => {
+  it('is redirected by a leader that may have been deposed, because its successor may have the missing batches', async () => {
     const made = await start()
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
-    made.network.part('host-1', 'host-2')
+    made.network.partition('host-1', 'host-2')
     await made.run(5_000)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(7)))).errorCode).toBe(6)
   })
 
-  it('is judged by a replica that is alone as it is', async () => {
+  it('is rejected by a sole replica', async () => {
     const made = await start({ assignments: [[1]], racks: [null] })
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
@@ -256,7 +259,7 @@ describe('consumers', () => {
     const read = await made.settle(fetchFrom(near, made.topicId, { rackId: 'west' }))
     expect(read.part).toMatchObject({ errorCode: 0, preferredReadReplica: -1, highWatermark: 3n })
     expect(read.part?.records).toEqual(home.part?.records)
-    // One that is ahead of this follower waits for it, and does not start anew somewhere.
+    // A consumer that is ahead of this follower waits instead of resetting its offset.
     const ahead = await made.settle(fetchFrom(near, made.topicId, { rackId: 'west', offset: 9 }))
     expect(ahead.part?.errorCode).toBe(78)
   })
@@ -274,13 +277,13 @@ describe('consumers', () => {
     expect(made.clock.nowMs - beganMs).toBeLessThan(60)
   })
 
-  it('are not told what is latest while a new leader does not know it', async () => {
+  it('get no latest offset until a new leader knows it', async () => {
     const made = await start()
     const first = await made.connect(1)
     await made.settle(produceTo(first, made.topicId, { count: 4 }))
-    made.network.part('host-2', 'host-1')
-    made.network.part('host-2', 'host-3')
-    // The followers have the records, and may not have heard that they are committed.
+    made.network.partition('host-2', 'host-1')
+    made.network.partition('host-2', 'host-3')
+    // The followers have the records, but may not know that they are committed.
     const { log } = made.node(2).partition()
     const knew = log.highWatermark
     made.elect(2)
@@ -305,8 +308,8 @@ describe('consumers', () => {
 })
 
 describe('other requests', () => {
-  it('OffsetForLeaderEpoch: a replica hears of the end of the log, a consumer of what is committed', async () => {
-    const made = await byHand()
+  it('OffsetForLeaderEpoch returns the log end to a replica and the high watermark to a consumer', async () => {
+    const made = await withManualFollower()
     const client = await made.connect(1)
     await made.settle(produceTo(client, made.topicId, { count: 3, acks: 1 }))
     const endOf = async (replicaId: number) => {
@@ -319,7 +322,7 @@ describe('other requests', () => {
     expect(await endOf(-1)).toBe(0n)
   })
 
-  it('DeleteRecords is answered when every living replica has deleted', async () => {
+  it('DeleteRecords completes when every live replica has deleted', async () => {
     const made = await start()
     const client = await made.connect(1)
     for (let i = 0; i < 3; i++) await made.settle(produceTo(client, made.topicId, { count: 2 }))
@@ -331,13 +334,13 @@ describe('other requests', () => {
     const done = await made.settle(request(5_000, 2n))
     expect(done.topics[0]?.partitions[0]).toMatchObject({ errorCode: 0, lowWatermark: 2n })
     for (const node of made.nodes.values()) expect(node.partition().log.logStartOffset).toBe(2)
-    made.network.part('host-1', 'host-3')
+    made.network.partition('host-1', 'host-3')
     const late = await made.settle(request(500, 4n))
     expect(late.topics[0]?.partitions[0]?.errorCode).toBe(7)
   })
 })
 
-it('a produce request whose time is over tells which partitions have its records for sure', async () => {
+it('a Produce request that times out reports which partitions have committed', async () => {
   const made = await start({
     assignments: [
       [1, 2],
@@ -345,7 +348,7 @@ it('a produce request whose time is over tells which partitions have its records
     ],
   })
   const client = await made.connect(1)
-  made.network.part('host-1', 'host-3')
+  made.network.partition('host-1', 'host-3')
   const partitionData = [0, 1].map((index) => ({ index, records: batch() }))
   const topicData = [{ topicId: made.topicId, partitionData }]
   const request = { transactionalId: null, acks: -1, timeoutMs: 500, topicData }
@@ -358,7 +361,7 @@ it('a produce request whose time is over tells which partitions have its records
 })
 
 describe('a replica whose log directory has failed', () => {
-  it('asks for another leader', async () => {
+  it('resigns as the leader', async () => {
     const made = await start({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     made.node(1).storage.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
@@ -368,7 +371,7 @@ describe('a replica whose log directory has failed', () => {
     expect(made.givenUp).toEqual([1])
   })
 
-  it('does not come back in sync, though its log ends where the leader’s does', async () => {
+  it("does not rejoin the ISR, even at the leader's log end offset", async () => {
     const made = await start({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, { count: 1 }))).errorCode).toBe(0)
@@ -381,14 +384,14 @@ describe('a replica whose log directory has failed', () => {
 })
 
 describe('throttles', () => {
-  it('read their lists as Kafka does', () => {
+  it('parse their replica lists as Kafka does', () => {
     expect(throttledPartitions('*', 1)).toBe('all')
     expect(throttledPartitions('0:1,1:2, 2:1', 1)).toEqual(new Set([0, 2]))
     expect(throttledPartitions('', 1)).toEqual(new Set())
   })
 
   it.each(['leader', 'follower'])(
-    '%s: hold back who catches up to the rate, and nobody who is in sync',
+    '%s: limit a lagging replica to the rate, but never an ISR member',
     async (side) => {
       const made = await start({ settings: { 'replica.fetch.max.bytes': '1000' } })
       const config = (resourceType: number, resourceName: string, name: string, value: string) =>
@@ -398,7 +401,7 @@ describe('throttles', () => {
         config(2, 't', `${side}.replication.throttled.replicas`, '*'),
       ])
       const client = await made.connect(1)
-      made.network.part('host-1', 'host-3')
+      made.network.partition('host-1', 'host-3')
       made.elect(1, 0, [1, 2])
       for (let i = 0; i < 40; i++) {
         const produced = await made.settle(produceTo(client, made.topicId, { value: 'x'.repeat(100) }))
@@ -427,7 +430,7 @@ describe('the nearest replica', () => {
     logStartOffset,
   })
 
-  it('is the leader where it is near or nobody else is, else who is furthest', () => {
+  it('is the leader if it is in the rack or no replica is, otherwise the most caught-up one', () => {
     const all = [replica(1, 'a'), replica(2, 'b', 8), replica(3, 'b', 9), replica(4, 'b', 3)]
     expect(nearestReplica('a', 5, 1, all)).toBe(1)
     expect(nearestReplica('b', 5, 1, all)).toBe(3)

@@ -1,6 +1,5 @@
 /**
- * A network in memory: what one side writes the other reads a millisecond later, in order. Hosts are names, and the way
- * between two of them can be cut.
+ * An in-memory network with ordered delivery after one millisecond. The link between two hosts can be cut.
  */
 import type { Clock } from '../../../src/runtime/clock.ts'
 import type { Connection, HttpResponse, Listener, Network, Receiver } from '../../../src/runtime/network.ts'
@@ -109,14 +108,14 @@ export class MemoryNetwork {
     }
   }
 
-  /** From now on the two hear nothing of each other; what was open breaks. */
-  part(one: string, other: string): void {
+  /** Partitions the two hosts and breaks their connections. */
+  partition(one: string, other: string): void {
     this.#cut.add(pair(one, other))
     for (const { ends, one: connection } of this.#open)
       if (pair(...ends) === pair(one, other)) connection.destroy()
   }
 
-  /** What is open between the two is open still, and nothing comes through any more: TCP waits out its back-off. */
+  /** Keeps connections open but delivers nothing, as during TCP's retransmission back-off. */
   stall(one: string, other: string): void {
     for (const { ends, one: connection } of this.#open)
       if (pair(...ends) === pair(one, other)) connection.isStalled = true

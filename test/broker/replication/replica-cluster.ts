@@ -1,6 +1,7 @@
 /**
- * Brokers that replicate, without a quorum: the real partitions, handlers, connections and fetchers of each on a disk, a
- * network and a clock in memory. The test is the controller: it makes the images, and decides in-sync sets at once.
+ * Replicating brokers without a quorum: real partitions, handlers, connections and fetchers on an in-memory
+ * disk, network and clock. The test acts as the controller. It builds the images and decides ISR proposals at
+ * once.
  */
 
 import { setImmediate } from 'node:timers/promises'
@@ -48,8 +49,8 @@ export class ReplicaNode {
   readonly settings: Settings
   readonly #listeners: Listeners
   brokerEpoch: bigint
-  /** Hears nothing of the metadata. */
-  isDeaf = false
+  /** Receives no metadata. */
+  ignoresMetadata = false
   image: MetadataImage = emptyImage
 
   private constructor(
@@ -64,7 +65,7 @@ export class ReplicaNode {
     this.brokerEpoch = BigInt(id)
     this.settings = new Settings(id, statics)
     const { clock, disk, random } = storage
-    // Quorum traffic has no part in this.
+    // There is no quorum traffic.
     const world = {
       clock,
       disk,
@@ -112,7 +113,7 @@ export class ReplicaNode {
       produceHandler,
     ]
     const image = (): MetadataImage => this.image
-    // The handlers under test ask for no other parts of a broker.
+    // The handlers under test use no other services.
     const services = {
       world,
       config: { hostGateways: [], nodeId: id, advertised: new Map() } as unknown as BrokerConfig,
@@ -154,7 +155,7 @@ export class ReplicaNode {
   }
 
   hear(image: MetadataImage, delta: MetadataDelta): void {
-    if (this.isDeaf) return
+    if (this.ignoresMetadata) return
     this.image = image
     this.settings.follow(image)
     this.registry.applyDelta(image, delta)
@@ -175,9 +176,9 @@ export class ReplicaNode {
     return Number(line?.split(' ').at(-1))
   }
 
-  /** The process ends; its disk stays. */
+  /** Kills the process and keeps its disk. */
   async kill(): Promise<void> {
-    this.isDeaf = true
+    this.ignoresMetadata = true
     this.fetchers.stop()
     this.registry.stop()
     await this.#listeners.close(0)
@@ -185,7 +186,7 @@ export class ReplicaNode {
     this.storage.manager.abandon()
   }
 
-  /** All bytes of a log, with what stands in its batches. */
+  /** The raw bytes of a log. */
   bytes(index = 0): Buffer {
     const { log } = this.partition(index)
     return this.storage.read(log as Parameters<ManagedWorld['read']>[0], log.logStartOffset)
@@ -198,7 +199,7 @@ export class ReplicaCluster {
   readonly nodes = new Map<number, ReplicaNode>()
   readonly proposals: IsrProposal[] = []
   readonly givenUp: number[] = []
-  controllerAnswers = true
+  controllerResponds = true
   image: MetadataImage
   readonly #statics: ReadonlyMap<string, string>
 
@@ -219,7 +220,7 @@ export class ReplicaCluster {
     } = {},
   ): Promise<ReplicaCluster> {
     const racks = options.racks ?? [null, null, null]
-    // A new cluster takes this one from the files into its metadata.
+    // A new cluster copies this static config into its metadata.
     const name = 'min.insync.replicas'
     const value = options.settings?.[name] ?? '1'
     const brokers = applied(cluster(...racks), [
@@ -241,7 +242,7 @@ export class ReplicaCluster {
     const controller: PartitionController = {
       proposeIsr: (proposal) => {
         this.proposals.push(proposal)
-        if (this.controllerAnswers) this.clock.schedule(1, () => this.decide())
+        if (this.controllerResponds) this.clock.schedule(1, () => this.decide())
       },
       resign: () => this.givenUp.push(id),
     }
@@ -259,7 +260,7 @@ export class ReplicaCluster {
     return node
   }
 
-  /** Starts a killed node again on its disk, as another life of the broker. */
+  /** Restarts a killed node on its disk, as a new incarnation. */
   async restart(id: number): Promise<ReplicaNode> {
     const { storage } = this.node(id)
     await storage.start()
@@ -268,7 +269,7 @@ export class ReplicaCluster {
     return node
   }
 
-  /** Lets time pass, a millisecond a turn, with what promises have to do in between. */
+  /** Advances time one millisecond per turn, running promises in between. */
   async run(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed++) {
       this.clock.advance(1)
@@ -276,7 +277,7 @@ export class ReplicaCluster {
     }
   }
 
-  /** Runs until it holds, at most for so long. Answers the milliseconds that it took. */
+  /** Runs until the condition holds, for at most `msMax`. Returns the elapsed time. */
   async until(holds: () => boolean, msMax = 5_000): Promise<number> {
     const beganMs = this.clock.nowMs
     while (!holds()) {
@@ -291,7 +292,7 @@ export class ReplicaCluster {
     const finished = promise.finally(() => {
       isDone = true
     })
-    // Whoever awaits the answer hears of the rejection.
+    // The caller that awaits the result sees the rejection.
     finished.catch(() => {})
     await this.until(() => isDone, 120_000)
     return finished
@@ -316,12 +317,12 @@ export class ReplicaCluster {
     return found
   }
 
-  /** Another leader, in the next epoch. */
+  /** Elects a leader in the next epoch. */
   elect(leader: number, index = 0, isr: readonly number[] = this.assigned(index).isr): void {
     this.#change(index, { leader, isr: [...isr] })
   }
 
-  /** The metadata of the cluster goes on. */
+  /** Commits metadata records. */
   commit(records: readonly MetadataRecord[]): void {
     const outcome = apply(this.image, records)
     if (!outcome.ok) throw new Error(outcome.problem.reason)
@@ -329,7 +330,7 @@ export class ReplicaCluster {
     for (const node of this.nodes.values()) node.hear(outcome.image, outcome.delta)
   }
 
-  /** Decides what was proposed: taken while its epochs are current, refused otherwise. */
+  /** Accepts the pending proposals whose epochs are current, and rejects the others. */
   decide(): void {
     for (let next = this.proposals.shift(); next !== undefined; next = this.proposals.shift()) {
       const { partitionEpoch, leaderEpoch } = this.assigned(next.partition)

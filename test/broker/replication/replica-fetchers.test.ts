@@ -1,4 +1,4 @@
-/** Followers copy their leaders: over real handlers, connections and logs, on a network and a clock in memory. */
+/** Follower replication, with real handlers, connections and logs on an in-memory network and clock. */
 
 import { afterEach, describe, expect, it } from 'vitest'
 import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
@@ -28,7 +28,7 @@ function append(made: ReplicaCluster, id: number, count = 1, index = 0): void {
   if (!outcome.ok) throw new Error(outcome.message)
 }
 
-/** The syncs of a node's disk end when the test says so: by calling what this collects. */
+/** Holds a node's syncs. Each completes when the test calls its collected callback. */
 function holdSyncs(made: ReplicaCluster, id: number): (() => void)[] {
   const held: (() => void)[] = []
   const { storage } = made.node(id)
@@ -48,8 +48,8 @@ function highWatermarks(made: ReplicaCluster, index = 0): number[] {
   return [...made.nodes.values()].map((node) => node.partition(index).log.highWatermark)
 }
 
-describe('copying', () => {
-  it('acknowledges acks=all when every replica in sync has persisted it; logs are equal to the byte', async () => {
+describe('replication', () => {
+  it('acknowledges acks=all when every ISR member has persisted it, with byte-identical logs', async () => {
     const made = await start()
     const client = await made.connect(1)
     const answers = Array.from({ length: 20 }, (_, i) =>
@@ -67,7 +67,7 @@ describe('copying', () => {
     expect(made.node(1).bytes().length).toBeGreaterThan(0)
   })
 
-  it('counts what is persisted, and fetches on without waiting for it', async () => {
+  it('counts only persisted records, but fetches without waiting for the sync', async () => {
     const made = await start()
     const { storage } = made.node(2)
     const { later } = storage
@@ -83,11 +83,11 @@ describe('copying', () => {
     storage.later = later
     for (const callback of held.splice(0)) callback()
     const tookMs = await made.until(() => made.node(1).partition().log.highWatermark === 5)
-    // The sync that is done is told at once, though the leader has nothing to send.
+    // The completed sync is reported at once, even though the leader has nothing to send.
     expect(tookMs).toBeLessThan(20)
   })
 
-  it('tells at once that a part of what was copied is persisted, while the rest is being synced', async () => {
+  it('reports a partial sync at once while the rest is syncing', async () => {
     const made = await start()
     const held = holdSyncs(made, 2)
     append(made, 1, 2)
@@ -101,7 +101,7 @@ describe('copying', () => {
     expect(tookMs).toBeLessThanOrEqual(2)
   })
 
-  it('gives the memory back that answers were read into, when the log has written them', async () => {
+  it('releases response memory once the log has written it', async () => {
     const made = await start()
     const name = 'sluice_replication_receive_memory_bytes'
     const copySome = async () => {
@@ -122,7 +122,7 @@ describe('copying', () => {
     expect(made.node(2).metric(name)).toBe(0)
   })
 
-  it('asks about once for each answer: the news that acknowledges it goes with the next request', async () => {
+  it('sends about one request per response, which carries the persisted offset', async () => {
     const made = await start()
     const client = await made.connect(1)
     const requests = 'kafka_server_fetcherstats_requests_total'
@@ -132,7 +132,7 @@ describe('copying', () => {
     expect(made.node(2).metric(requests) - before).toBeLessThanOrEqual(60)
   })
 
-  it('rests while there is nothing to copy', async () => {
+  it('is idle while there is nothing to replicate', async () => {
     const made = await start({ assignments: Array.from({ length: 50 }, () => [1, 2, 3]) })
     await made.run(1_000)
     const before = made.node(2).metric('kafka_server_fetcherstats_requests_total')
@@ -143,7 +143,7 @@ describe('copying', () => {
   it.each([
     ['at once where consumers may read from them', RACK_AWARE, 20],
     ['in a while elsewhere', '', 120],
-  ])('tells followers a high watermark without new records: %s', async (_where, selector, msMax) => {
+  ])('sends followers a high watermark without new records: %s', async (_where, selector, msMax) => {
     const made = await start({ settings: { 'replica.selector.class': selector } })
     append(made, 1)
     await made.until(() => made.node(1).partition().log.highWatermark === 1)
@@ -151,7 +151,7 @@ describe('copying', () => {
     expect(tookMs).toBeLessThan(msMax)
   })
 
-  it('takes up a partition that appears, though its leader is being asked already', async () => {
+  it('adds a new partition while a fetch is in flight', async () => {
     const made = await start({
       assignments: [
         [1, 2],
@@ -175,15 +175,15 @@ describe('copying', () => {
     expect(await made.until(() => made.assigned(1).isr.includes(2))).toBeLessThan(50)
   })
 
-  it('goes on with the others where one partition cannot be fetched', async () => {
+  it('continues with other partitions when one cannot be fetched', async () => {
     const made = await start({
       assignments: [
         [1, 2, 3],
         [1, 2, 3],
       ],
     })
-    // The leader's answer for this one is an error from now on: it knows of a later epoch than the follower.
-    made.node(2).isDeaf = true
+    // The leader now has a newer epoch than the follower, so this partition gets errors.
+    made.node(2).ignoresMetadata = true
     made.elect(1, 1)
     append(made, 1, 4, 0)
     append(made, 1, 4, 1)
@@ -193,14 +193,14 @@ describe('copying', () => {
   })
 })
 
-describe('leaders change', () => {
-  it('followers move to the new one; what only the old one had goes', async () => {
+describe('leader changes', () => {
+  it('followers switch to the new leader and truncate what only the old one had', async () => {
     const made = await start()
     append(made, 1, 3)
     await made.until(() => highWatermarks(made).every((offset) => offset === 3))
-    made.node(1).isDeaf = true
-    made.network.part('host-1', 'host-2')
-    made.network.part('host-1', 'host-3')
+    made.node(1).ignoresMetadata = true
+    made.network.partition('host-1', 'host-2')
+    made.network.partition('host-1', 'host-3')
     const client = await made.connect(1)
     const lost = produceTo(client, made.topicId, { count: 5, value: 'lost' })
     await made.run(10)
@@ -210,7 +210,7 @@ describe('leaders change', () => {
     expect(made.node(1).partition().log.logEndOffset).toBe(8)
     expect(made.node(1).partition().log.highWatermark).toBe(3)
     made.network.join('host-1', 'host-2')
-    made.node(1).isDeaf = false
+    made.node(1).ignoresMetadata = false
     made.elect(2, 0, [2, 3])
     expect((await made.settle(lost)).errorCode).toBe(6)
     await made.until(() => made.assigned().isr.includes(1))
@@ -219,7 +219,7 @@ describe('leaders change', () => {
     expect(made.node(1).metric('sluice_replication_cuts_below_high_watermark_total')).toBe(0)
   })
 
-  it('a leader that was a follower appends in its own epoch, and the old leader follows it', async () => {
+  it('a former follower appends in its own epoch, and the old leader follows it', async () => {
     const made = await start()
     append(made, 1, 2)
     await made.until(() => highWatermarks(made).every((offset) => offset === 2))
@@ -231,11 +231,11 @@ describe('leaders change', () => {
     expect(made.node(1).bytes()).toEqual(made.node(3).bytes())
   })
 
-  it('a leader that is gone is dialled again, ever more slowly, until it is back', async () => {
+  it('a follower reconnects to a dead leader with a growing back-off', async () => {
     const made = await start()
     append(made, 1, 1)
     await made.until(() => ends(made).every((offset) => offset === 1))
-    made.network.part('host-1', 'host-2')
+    made.network.partition('host-1', 'host-2')
     await made.run(2_000)
     const dialledBefore = made.network.dialled
     await made.run(5_000)
@@ -245,7 +245,7 @@ describe('leaders change', () => {
     await made.until(() => made.node(2).partition().log.logEndOffset === 2)
   })
 
-  it('a leader that owes an answer and says nothing is dialled anew, before TCP tries again', async () => {
+  it('a follower reconnects to an unresponsive leader before TCP retransmits', async () => {
     const made = await start()
     append(made, 1, 1)
     await made.until(() => ends(made).every((offset) => offset === 1))
@@ -255,9 +255,9 @@ describe('leaders change', () => {
     expect(tookMs).toBeLessThan(2_200)
   })
 
-  it('it is, too, where it could not be reached for a while before', async () => {
+  it('it does so even after the leader was unreachable for a while', async () => {
     const made = await start()
-    made.network.part('host-1', 'host-2')
+    made.network.partition('host-1', 'host-2')
     await made.run(6_000)
     made.network.join('host-1', 'host-2')
     append(made, 1, 1)
@@ -270,8 +270,8 @@ describe('leaders change', () => {
   })
 })
 
-describe('replicas that come back', () => {
-  it('a killed follower is in sync again soon after its start', async () => {
+describe('returning replicas', () => {
+  it('a killed follower rejoins the ISR soon after its restart', async () => {
     const made = await start()
     append(made, 1, 3)
     await made.until(() => highWatermarks(made).every((offset) => offset === 3))
@@ -285,9 +285,9 @@ describe('replicas that come back', () => {
     expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
   })
 
-  it('a follower whose records the leader has deleted starts where the leader begins, inside a batch too', async () => {
+  it("a follower behind the leader's log start restarts there, even inside a batch", async () => {
     const made = await start()
-    made.network.part('host-1', 'host-2')
+    made.network.partition('host-1', 'host-2')
     made.elect(1, 0, [1, 3])
     append(made, 1, 10)
     append(made, 1, 10)
@@ -300,12 +300,12 @@ describe('replicas that come back', () => {
     await made.until(() => highWatermarks(made).every((offset) => offset === 21))
   })
 
-  it('trap 2: a damaged log is cut to where it is whole and fetched again', async () => {
+  it('a corrupt log is truncated to its valid prefix and refetched', async () => {
     const made = await start()
     for (let i = 0; i < 5; i++) append(made, 1, 2)
     await made.until(() => highWatermarks(made).every((offset) => offset === 10))
     const { log } = made.node(2).partition()
-    // Bit rot under a read: the log itself finds it.
+    // A read detects the corruption.
     const { disk } = made.node(2).storage
     const path = '/data/t-0/00000000000000000000.log'
     const file = disk.open(path, 'read-write')
@@ -327,7 +327,7 @@ describe('replicas that come back', () => {
     await made.until(() => made.assigned().isr.includes(2))
   })
 
-  it('a replica whose directory failed is not in sync any more, though nothing new comes', async () => {
+  it('a replica whose directory failed leaves the ISR, even without new records', async () => {
     const made = await start({
       assignments: [
         [1, 2, 3],
@@ -346,7 +346,7 @@ describe('replicas that come back', () => {
     expect(made.assigned().isr).toEqual([1, 3])
   })
 
-  it('a replica that was taken away is deleted here', async () => {
+  it('a replica that was reassigned away is deleted', async () => {
     const made = await start()
     append(made, 1, 2)
     await made.until(() => ends(made).every((offset) => offset === 2))

@@ -1,4 +1,4 @@
-/** Requests of producers, consumers and followers, as replication tests send them. */
+/** Producer, consumer and follower requests for the replication tests. */
 import type { BrokerConnection } from '../../../src/client/connection.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
@@ -11,7 +11,6 @@ interface Sequenced {
   readonly baseSequence: number
 }
 
-/** A batch of so many records. */
 export function batch(count = 1, value = 'v', producer?: Sequenced): Buffer {
   return testBatch({
     ...producer,
@@ -19,7 +18,7 @@ export function batch(count = 1, value = 'v', producer?: Sequenced): Buffer {
   })
 }
 
-/** Produces one batch to one partition; the answer is that partition's. */
+/** Produces one batch and returns its partition's response. */
 export async function produceTo(
   connection: BrokerConnection,
   topicId: string,
@@ -44,7 +43,10 @@ export async function produceTo(
   return part
 }
 
-/** Fetches one partition, as a consumer or as a replica; the answer is whole, `part` that partition's. */
+/**
+ * Fetches one partition as a consumer or a replica. Returns the whole response, with the partition's in
+ * `part`.
+ */
 export async function fetchFrom(
   connection: BrokerConnection,
   topicId: string,
@@ -56,7 +58,7 @@ export async function fetchFrom(
     lastFetchedEpoch?: number
     rackId?: string
     maxWaitMs?: number
-    /** Of an incremental session: 0 and 0 begin one; a later epoch names no partition, unless told to. */
+    /** Id 0 and epoch 0 start a session. Later epochs list no partition unless `names` is set. */
     session?: { id: number; epoch: number; names?: boolean }
   } = {},
 ) {

@@ -1,11 +1,11 @@
-/** A follower that freezes or is cut off, among three brokers of the simulated world: how long writers wait for it. */
+/** How long writes stall when one of three simulated brokers is paused or partitioned. */
 import { expect, it } from 'vitest'
 import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
-/** Three brokers, each the leader of one partition that is on all of them. */
+/** Three brokers, each leading one partition that is replicated on all. */
 async function scene() {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn: promiseTurn })
   await simulation.start()
@@ -16,7 +16,7 @@ async function scene() {
   const producer = new Producer(client, { idempotent: true })
   const send = (partition: number) =>
     simulation.settled(producer.send('orders', [{ value: Buffer.from('x'), partition }]))
-  // Meanwhile everybody learns how soon the others usually ask.
+  // Let the leaders learn the followers' usual fetch intervals.
   for (let i = 0; i < 200; i++) await Promise.all([0, 1, 2].map(send))
   await simulation.settled(client.refresh(['orders']))
   return { simulation, client, send }

@@ -5,7 +5,7 @@ import { TestClock } from '../../storage/support/world.ts'
 
 type Wishes = Parameters<SuspectedLeaders['reply']>[0]['connection']
 
-/** Who leads, as the metadata has it; and a client that asks. */
+/** The leader in the metadata, and a client that requests it. */
 class Scene {
   readonly clock = new TestClock()
   readonly doubts = new SuspectedLeaders(this.clock)
@@ -49,7 +49,7 @@ class Scene {
   }
 }
 
-it('tells at once while no leader is in doubt, and of leaders that are not', () => {
+it('responds at once unless the response names a suspected leader', () => {
   const scene = new Scene()
   scene.ask()
   scene.doubts.suspect(2)
@@ -57,7 +57,7 @@ it('tells at once while no leader is in doubt, and of leaders that are not', () 
   expect(scene.told).toEqual([1, 1])
 })
 
-it('tells the successor as soon as there is one, once, and leaves nothing behind', () => {
+it('responds once with the successor as soon as there is one, and cleans up', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
   scene.ask()
@@ -71,7 +71,7 @@ it('tells the successor as soon as there is one, once, and leaves nothing behind
   expect(scene.told).toEqual([3, 3])
 })
 
-it('tells what it has when the moment is over, and is in doubt no longer', () => {
+it('responds with the old leader when the suspicion expires', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
   scene.clock.advance(limits.suspectedLeaderMs - 1)
@@ -83,7 +83,7 @@ it('tells what it has when the moment is over, and is in doubt no longer', () =>
   expect(scene.told).toEqual([1, 1])
 })
 
-it('tells of a leader that answers again, which was only cut off for a moment', () => {
+it('responds when the leader is reachable again', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
   scene.ask()
@@ -91,7 +91,7 @@ it('tells of a leader that answers again, which was only cut off for a moment', 
   expect(scene.told).toEqual([1])
 })
 
-it('makes way for a request that waits behind it', () => {
+it('responds when another request is queued', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
   scene.ask()
@@ -101,7 +101,7 @@ it('makes way for a request that waits behind it', () => {
   expect(scene.told).toEqual([1])
 })
 
-it('waits no longer for a client that is gone', () => {
+it('stops waiting when the client disconnects', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
   scene.ask()
@@ -109,7 +109,7 @@ it('waits no longer for a client that is gone', () => {
   expect(scene.wishes).toBe(0)
 })
 
-it('waits only briefly where a connection that came from the leader is gone, unless ours breaks too', () => {
+it('waits only briefly after an inbound connection closes, unless the outbound one breaks too', () => {
   const scene = new Scene()
   scene.doubts.suspectBriefly(1)
   scene.ask()

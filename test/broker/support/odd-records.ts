@@ -1,4 +1,4 @@
-/** Record batches that their checksum vouches for, with odd times, sequences, counts and attributes in their headers. */
+/** Record batches with valid checksums but unusual timestamps, sequences, counts and attributes. */
 import { refreshCrc } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
@@ -7,7 +7,7 @@ const INT64_MAX = 2n ** 63n - 1n
 const TIMES = [0n, 5n, -1n, INT64_MAX, INT64_MAX - 500n, -INT64_MAX - 1n, 1_735_689_600_000n, 10n ** 18n]
 const COUNTS = [0, 1, 2, 1_000, 2 ** 31 - 1, -1]
 const COMPRESSIONS = ['none', 'none', 'gzip', 'lz4', 'snappy', 'zstd'] as const
-/** Where fields of the header of a batch stand. */
+/** Positions of batch header fields. */
 const ATTRIBUTES_AT = 21
 const LAST_OFFSET_DELTA_AT = 23
 const BASE_TIMESTAMP_AT = 27
@@ -15,7 +15,7 @@ const MAX_TIMESTAMP_AT = 35
 const PRODUCER_ID_AT = 43
 const COUNT_AT = 57
 
-/** What a Produce request carries for one partition: a batch, seldom two, or none at all. */
+/** The records of one Produce partition: usually one batch, sometimes two or none. */
 export function oddRecords(random: SeededRandom): Buffer {
   if (random.chance(0.07)) return random.bytes(random.below(200))
   return Buffer.concat(random.chance(0.1) ? [oddBatch(random), oddBatch(random)] : [oddBatch(random)])

@@ -1,8 +1,8 @@
 /**
- * Requests whose values are odd: made from the schema of an API, so that every field of every version gets some.
+ * Generates requests with unusual values from an API's schema, covering every field of every version.
  *
- * Names, ids and epochs are mostly such that the broker knows them, or it would refuse everything at its door; the rest are
- * the least and the largest that there are, empty ones, and those that mean something special somewhere.
+ * Names, ids and epochs are mostly known to the broker, so that requests get past validation. Other values
+ * are extreme, empty or special.
  */
 import { isNullable, isPresent } from '../../../src/protocol/codec/shape.ts'
 import type { Field, Fields, ScalarKind } from '../../../src/protocol/schema/field.ts'
@@ -10,7 +10,7 @@ import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
 import { oddRecords } from './odd-records.ts'
 
-/** What the broker has told so far. */
+/** Values from earlier responses. */
 export interface Known {
   readonly topics: readonly string[]
   readonly topicIds: string[]
@@ -18,7 +18,7 @@ export interface Known {
   generation: number
 }
 
-/** The first rule whose pattern the name of a field has gives its values. */
+/** The first rule that matches a field's name supplies its values. */
 type Rules = readonly (readonly [RegExp, (known: Known) => readonly unknown[]])[]
 
 const INT32_MAX = 2 ** 31 - 1
@@ -39,10 +39,10 @@ const CONFIG_VALUES = [
 ]
 const CONFIG_NAMES = ['cleanup.policy', 'retention.ms', 'segment.ms', 'max.message.bytes', 'compression.type']
 
-/** Of a consumer to the topic `orders`, in version 0. */
+/** A version 0 subscription to the topic `orders`. */
 const SUBSCRIPTION = Buffer.from('\0\0\0\0\0\x01\0\x06orders\xff\xff\xff\xff', 'latin1')
 
-/** Such as a client sends that means well. */
+/** Values that a well-behaved client sends. */
 const USUAL: Partial<Record<ScalarKind, Rules>> = {
   string: [
     [/protocolType/, () => ['consumer']],
@@ -71,7 +71,7 @@ const ODD: Record<Exclude<ScalarKind, 'bytes' | 'records'>, Rules> = {
   int8: [[ANY, () => [0, 1, 2, 3, -1, 16, 127]]],
   int16: [
     [/replicationFactor/, () => [1, -1, 3, 0]],
-    // Never 0: that wants no answer.
+    // Never 0, which gets no response.
     [/acks/, () => [-1, 1, 2]],
     [ANY, () => [0, 1, -1, 2, 32_767, -32_768]],
   ],
@@ -112,7 +112,7 @@ const ODD: Record<Exclude<ScalarKind, 'bytes' | 'records'>, Rules> = {
 export class OddValues {
   readonly #random: SeededRandom
   readonly #known: Known
-  /** Share of the values that are not usual ones. */
+  /** The share of unusual values. */
   #oddShare = 0
 
   constructor(random: SeededRandom, known: Known) {

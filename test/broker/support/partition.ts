@@ -1,4 +1,4 @@
-/** A partition of node 1 on a log of its own, for tests that need no registry; broker 2 is active. */
+/** A standalone partition on node 1, for tests that need no registry. Broker 2 is active. */
 import { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { PartitionController } from '../../../src/broker/partitions/partition-controller.ts'
 import type {
@@ -9,15 +9,15 @@ import type { ManagedWorld } from '../../storage/support/managed-world.ts'
 
 export const SETTINGS: LeaderSettings = { insyncReplicasMin: 1, lagMsMax: 30_000 }
 
-/** Hears what is proposed, and does nothing. */
-const deafController: PartitionController = { proposeIsr() {}, resign() {} }
+/** Ignores all requests. */
+const noopController: PartitionController = { proposeIsr() {}, resign() {} }
 
-/** Led by this node from epoch 0 on, with all replicas in sync, but for what `assigned` says. */
+/** Led by this node in epoch 0 with a full ISR, unless `assigned` overrides that. */
 export function partitionOn(
   storage: ManagedWorld,
   assigned: Partial<LeaderPartition> = {},
   settings = SETTINGS,
-  controller = deafController,
+  controller = noopController,
 ): Partition {
   const { replicas = [1] } = assigned
   return new Partition(storage.create(), {

@@ -12,8 +12,8 @@ const ANSWER = {
   hasRecords: true,
 } as const
 
-/** A log of eight records of one epoch, damaged at the fifth, on a replica that may be elected. */
-function damaged(): { -readonly [field in keyof FollowedLog]: FollowedLog[field] } {
+/** An electable replica with eight records of one epoch, corrupt from offset 5. */
+function corruptLog(): { -readonly [field in keyof FollowedLog]: FollowedLog[field] } {
   return {
     logStartOffset: 0,
     logEndOffset: 8,
@@ -26,8 +26,8 @@ function damaged(): { -readonly [field in keyof FollowedLog]: FollowedLog[field]
   }
 }
 
-it('tells its leader of the damage now and then, not as fast as it is answered, and cuts when nobody may elect it', () => {
-  const log = damaged()
+it('reports corruption with a back-off, and truncates once it is not electable', () => {
+  const log = corruptLog()
   const follower = new PartitionFollower({ log, backOffMsMax: 1_000 })
   const types = (effects: readonly { readonly type: string }[]): string[] => effects.map(({ type }) => type)
   expect(types(follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 }))).toEqual(['ready'])
@@ -45,20 +45,23 @@ it('tells its leader of the damage now and then, not as fast as it is answered, 
   expect(follower.receive({ ...answered, nowMs: 200 })).toContainEqual({ type: 'truncate-to', offset: 5 })
 })
 
-it('cuts nothing before its leader has answered, whatever is known here of who may be elected', () => {
-  const follower = new PartitionFollower({ log: { ...damaged(), isElectable: false }, backOffMsMax: 1_000 })
+it('does not truncate before the leader responds, whatever the local metadata says', () => {
+  const follower = new PartitionFollower({
+    log: { ...corruptLog(), isElectable: false },
+    backOffMsMax: 1_000,
+  })
   const begun = follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 })
   expect([begun, follower.phase]).toEqual([[{ type: 'ready' }], 'reporting-corruption'])
 })
 
-it('tells it again when the epoch changes, though the leader stays', () => {
-  const follower = new PartitionFollower({ log: damaged(), backOffMsMax: 1_000 })
+it('reports again in a new epoch of the same leader', () => {
+  const follower = new PartitionFollower({ log: corruptLog(), backOffMsMax: 1_000 })
   follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 })
   expect(follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 1 })).toEqual([{ type: 'ready' }])
 })
 
-it('never says that it has what lies behind the damage, wherever histories part', () => {
-  const follower = new PartitionFollower({ log: damaged(), backOffMsMax: 1_000 })
+it('never fetches beyond the corruption, wherever the logs diverge', () => {
+  const follower = new PartitionFollower({ log: corruptLog(), backOffMsMax: 1_000 })
   follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 1 })
   const divergingEpoch = { epoch: 0, endOffset: 7 }
   const response = { ...ANSWER, highWatermark: 8, divergingEpoch }
@@ -72,9 +75,9 @@ it('never says that it has what lies behind the damage, wherever histories part'
   expect([effects.map(({ type }) => type), follower.phase]).toEqual([['back-off'], 'backing-off'])
 })
 
-it('cuts though it may be elected, where nothing committed is bad and the leader can tell', () => {
+it('truncates while electable if the leader knows that no corrupt record is committed', () => {
   const answeredWith = (highWatermark: number, knowsCommitted = true): string | undefined => {
-    const follower = new PartitionFollower({ log: damaged(), backOffMsMax: 1_000 })
+    const follower = new PartitionFollower({ log: corruptLog(), backOffMsMax: 1_000 })
     follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 })
     const response = { ...ANSWER, highWatermark, knowsCommitted }
     const answered = { type: 'fetch-response', leaderEpoch: 0, fetchOffset: 5, response, nowMs: 100 } as const

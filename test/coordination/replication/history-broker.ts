@@ -1,6 +1,6 @@
 /**
- * One broker of a random history: a story's node that hears of the metadata image by image, and proposes in-sync sets as the
- * broker does: one request at a time, asked again until its fate is known.
+ * One broker in a random history. It applies metadata image by image. Like the real broker, it keeps one ISR
+ * proposal in flight and retries it until the outcome is known.
  */
 import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
 import type { LeaderEffect } from '../../../src/coordination/replication/partition-leader.ts'
@@ -8,8 +8,8 @@ import { errorCode } from '../../../src/protocol/errors.ts'
 import { type Proposal, partitionOf, rulesOf } from './history-controller.ts'
 import { StoryNode, type StoryWorld } from './story-node.ts'
 
-/** What the metadata tells of, whatever the answer was. */
-const TOLD_BY_METADATA: ReadonlySet<number> = new Set([
+/** After these errors, only the metadata shows the outcome. */
+const OUTCOME_IN_METADATA: ReadonlySet<number> = new Set([
   0,
   errorCode.NEW_LEADER_ELECTED,
   errorCode.FENCED_LEADER_EPOCH,
@@ -22,35 +22,35 @@ export interface BrokerWorld {
   say(line: string): void
   acked(broker: HistoryBroker, endOffset: number): void
   /** A request to the controller. */
-  ask(broker: HistoryBroker, proposal: Proposal): void
+  send(broker: HistoryBroker, proposal: Proposal): void
 }
 
 export class HistoryBroker implements StoryWorld {
   readonly id: number
   readonly node: StoryNode
   readonly #world: BrokerWorld
-  /** Which of the committed images it serves. */
-  served = 0
+  /** The index of the applied image. */
+  imageIndex = 0
   #image: MetadataImage
   insyncReplicasMin = 1
   brokerEpochs: ReadonlyMap<number, bigint> = new Map()
-  /** Counts its processes. */
-  life = 0
+  /** Counts its incarnations. */
+  incarnation = 0
   isRegistered = true
   /** It has been unfenced. */
   isReady = true
   isLeaving = false
-  /** The epoch of a life that was stopped in order, until the next has registered. */
+  /** The epoch of a clean shutdown, until the next incarnation registers. */
   cleanEpoch = -1n
   /** Counts the disks that it lost. */
   directory = 0
-  /** Its disk is another one, and the controller has not heard of that. */
+  /** It has a new disk, which the controller does not know yet. */
   hasLostDisk = false
   isOffline = false
-  /** Others went on without what it has, or with something else: an unclean election. */
+  /** An unclean election left it with a diverged log. */
   isStray = false
   fetches = 0
-  /** How far others have copied: all that was in the file by then. */
+  /** The highest offset that followers have fetched, all of which was written by then. */
   copiedOffset = 0
   #standing: Proposal | null = null
   #waiting: Proposal | null = null
@@ -72,13 +72,16 @@ export class HistoryBroker implements StoryWorld {
     return this.#world.lagMsMax
   }
 
-  /** Nobody is let in before this life was unfenced: what it leads until then it led before, perhaps with another disk. */
+  /**
+   * It admits clients only once unfenced. Until then it leads only in old epochs, possibly with a different
+   * disk.
+   */
   get isServing(): boolean {
     return this.node.isUp && this.isReady && !this.isOffline
   }
 
-  /** It lacks what it had, and the quorum may not know. */
-  get isRuined(): boolean {
+  /** It has lost data, which the controller may not know. */
+  get hasLostData(): boolean {
     return this.hasLostDisk || this.isOffline || this.node.log.corruption !== null
   }
 
@@ -90,9 +93,9 @@ export class HistoryBroker implements StoryWorld {
     this.#world.acked(this, endOffset)
   }
 
-  /** Serves this image from now on. */
-  hear(image: MetadataImage, index: number): void {
-    this.served = index
+  /** Applies an image. */
+  applyImage(image: MetadataImage, index: number): void {
+    this.imageIndex = index
     this.#image = image
     this.insyncReplicasMin = rulesOf(image).insyncReplicasMin
     const epochs = new Map<number, bigint>()
@@ -106,13 +109,13 @@ export class HistoryBroker implements StoryWorld {
       return
     }
     if (partition.partitionEpoch > (this.node.partition?.partitionEpoch ?? -1)) this.#standing = null
-    this.node.hear(partition)
+    this.node.applyMetadata(partition)
     if (this.isOffline) this.node.follow({ type: 'log-offline' })
     const settings = { insyncReplicasMin: this.insyncReplicasMin, lagMsMax: this.lagMsMax }
     this.node.lead({ type: 'settings-changed', settings })
   }
 
-  /** The replica lies elsewhere now. */
+  /** The replica was reassigned away. */
   #drop(): void {
     this.node.crash(false)
     this.node.isUp = true
@@ -127,10 +130,10 @@ export class HistoryBroker implements StoryWorld {
     log.checkpointedPersistedOffset = 0
   }
 
-  /** The process ends; a power cut takes what was not synced. */
+  /** Ends the process. A power failure drops unsynced data. */
   end(isPowerCut: boolean): void {
     this.node.crash(isPowerCut)
-    this.life++
+    this.incarnation++
     this.isRegistered = false
     this.isReady = false
     this.isLeaving = false
@@ -139,7 +142,7 @@ export class HistoryBroker implements StoryWorld {
     this.#underWay = null
   }
 
-  /** Another disk, also in the place of one that has failed. */
+  /** Replaces the disk, failed or not. */
   loseDisk(): void {
     this.directory++
     this.hasLostDisk = true
@@ -160,7 +163,7 @@ export class HistoryBroker implements StoryWorld {
     this.say(`${this.id} proposes isr ${members} at ${partitionEpoch}, lost: ${lost.join(' ') || 'nobody'}`)
   }
 
-  /** As a leader with nothing to serve: others shall lead. */
+  /** Resigns as a leader whose log is unusable. */
   resign(): void {
     const { isr, eligibleLeaderReplicas, leader, leaderEpoch, partitionEpoch } = partitionOf(this.#image)
     if (leader !== this.id || this.#waiting !== null || this.#underWay !== null) return
@@ -180,11 +183,11 @@ export class HistoryBroker implements StoryWorld {
     if (this.#underWay !== null || this.#waiting === null) return
     this.#underWay = this.#waiting
     this.#waiting = null
-    this.#world.ask(this, this.#underWay)
+    this.#world.send(this, this.#underWay)
   }
 
-  /** No answer came: what is newest is asked, while the old request may still be on its way. */
-  askAgain(): void {
+  /** Resends the latest proposal after a timeout. The old request may still be in flight. */
+  resend(): void {
     this.#waiting ??= this.#underWay
     this.#underWay = null
     this.#send()
@@ -194,7 +197,7 @@ export class HistoryBroker implements StoryWorld {
     if (this.#underWay !== proposal) return
     if (code === errorCode.STALE_BROKER_EPOCH || code === errorCode.NOT_CONTROLLER) return
     this.#underWay = null
-    if (!TOLD_BY_METADATA.has(code) && this.#standing === proposal) {
+    if (!OUTCOME_IN_METADATA.has(code) && this.#standing === proposal) {
       this.#standing = null
       this.node.lead({ type: 'isr-rejected' })
     }

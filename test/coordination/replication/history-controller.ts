@@ -1,6 +1,6 @@
 /**
- * The controller of a random history: the real decisions over a real image, one committed image after the other. It
- * watches what it commits: who may lead without having been trusted, and whether the topic's settings allowed that.
+ * The controller of a random history, with the real decisions on a real image. It reports each election, so
+ * that unclean ones can be checked against the topic's config.
  */
 import { decideAlterPartition } from '../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideAlterPartitionReassignments } from '../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
@@ -32,10 +32,10 @@ import {
 export type Proposal = Omit<Extract<LeaderEffect, { type: 'propose-isr' }>, 'type' | 'reason'>
 
 const TOPIC = 't'
-/** Epochs of brokers are offsets: those of the first registrations lie below. */
+/** Broker epochs are offsets, and the initial registrations lie below this one. */
 const FIRST_OFFSET = 100
 
-/** What the image says of the only partition. */
+/** The only partition of the image. */
 export function partitionOf(image: MetadataImage): PartitionImage {
   const partition = topicByName(image, TOPIC)?.partitions.get(0)
   if (partition === undefined) throw new Error('the partition is gone')
@@ -47,7 +47,7 @@ export function rulesOf(image: MetadataImage) {
 }
 
 export class HistoryController {
-  /** Every committed image, the oldest first. */
+  /** Every committed image, oldest first. */
   readonly images: MetadataImage[]
   readonly #topicId: string
   readonly #committed: (before: PartitionImage, after: PartitionImage, byLeader: boolean) => void
@@ -84,8 +84,8 @@ export class HistoryController {
     return this.#commit(decision).brokerEpoch ?? -1n
   }
 
-  /** Whether the broker may go. */
-  beat(id: number, epoch: bigint, served: number, shutDown: boolean): boolean {
+  /** Returns whether the broker may shut down. */
+  heartbeat(id: number, epoch: bigint, served: number, shutDown: boolean): boolean {
     const offset = BigInt(FIRST_OFFSET + served)
     const request = heartbeat(id, epoch, { offset, shutDown })
     return this.#commit(decideBrokerHeartbeat(this.image, request, node)).shouldShutDown ?? false
@@ -96,7 +96,7 @@ export class HistoryController {
     this.#commit(decideFenceBroker(this.image, { brokerId: id, brokerEpoch }, node))
   }
 
-  /** The code of the answer: the request's, or the partition's. */
+  /** Returns the request's or the partition's error code. */
   alterPartition(brokerId: number, brokerEpoch: bigint, { isr, lost, ...epochs }: Proposal): number {
     const asked = { partitionIndex: 0, newIsr: [], newIsrWithEpochs: isr, leaderRecoveryState: 0, ...epochs }
     const request = { brokerId, brokerEpoch, topics: [{ topicId: this.#topicId, partitions: [asked] }] }
@@ -107,8 +107,8 @@ export class HistoryController {
     return reply.errorCode || (reply.topics[0]?.partitions[0]?.errorCode ?? 0)
   }
 
-  /** `null` takes a move back. */
-  move(replicas: readonly number[] | null): void {
+  /** `null` cancels the reassignment. */
+  reassign(replicas: readonly number[] | null): void {
     const partitions = [{ partitionIndex: 0, replicas: replicas === null ? null : [...replicas] }]
     const request = {
       timeoutMs: 0,

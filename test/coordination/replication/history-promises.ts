@@ -1,6 +1,7 @@
 /**
- * What must hold in every random history: whatever was committed is on the disk of everybody who may be elected, equal
- * everywhere, and no epoch has two leaders. An unclean election gives up what the elected replica lacks, and nothing else.
+ * The invariants of a random history. Every electable replica has all committed records, committed records
+ * are equal everywhere, and no epoch has two leaders. An unclean election loses only what the elected replica
+ * lacks.
  */
 import type { PartitionImage } from '../../../src/coordination/metadata/image.ts'
 import type { HistoryBroker } from './history-broker.ts'
@@ -9,28 +10,28 @@ const RECOVERING = 1
 
 interface Mark {
   readonly epoch: number
-  readonly life: number
+  readonly incarnation: number
   readonly offset: number
 }
 
 export class HistoryPromises {
   readonly problems: string[] = []
-  /** Marks of all that was readable or acknowledged, by offset. */
+  /** The marks of all readable or acknowledged records, by offset. */
   readonly #committed: number[] = []
   readonly #leaders = new Map<number, number>()
   readonly #highWatermarks = new Map<number, Mark>()
-  /** Since an unclean election in this epoch nothing holds, until who was elected leads. */
-  #givenUpIn = Number.POSITIVE_INFINITY
+  /** The epoch of an unclean election. Checks are suspended until the elected replica leads. */
+  #uncleanEpoch = Number.POSITIVE_INFINITY
   acknowledgedCount = 0
 
-  /** A producer was told that everything below is safe. */
+  /** A producer was acknowledged for everything below `endOffset`. */
   acked(broker: HistoryBroker, endOffset: number): void {
-    if (broker.isStray || broker.isRuined) return
+    if (broker.isStray || broker.hasLostData) return
     this.acknowledgedCount++
     this.#read(broker, endOffset)
   }
 
-  /** The controller has decided. */
+  /** Checks an election. */
   elected(
     before: PartitionImage,
     after: PartitionImage,
@@ -40,46 +41,46 @@ export class HistoryPromises {
     const trusted = [...before.isr, ...before.eligibleLeaderReplicas]
     const isClean = after.leaderRecoveryState !== RECOVERING || trusted.includes(after.leader)
     if (isClean || after.leader < 0) return
-    const hasHope = trusted.some((id) => brokers.get(id)?.isRuined === false)
+    const hasHope = trusted.some((id) => brokers.get(id)?.hasLostData === false)
     if (!allowsUnclean && hasHope)
       this.problems.push(`${after.leader} is elected uncleanly, though ${trusted.join(' ')} may come back`)
-    this.resign(after.leaderEpoch, brokers)
+    this.acceptLoss(after.leaderEpoch, brokers)
   }
 
-  /** What counts is what the leader of that epoch, or of a later one, begins with. */
-  resign(leaderEpoch: number, brokers: ReadonlyMap<number, HistoryBroker>): void {
-    this.#givenUpIn = leaderEpoch
+  /** Resets the committed records to the log that the leader of that epoch, or a later one, starts with. */
+  acceptLoss(leaderEpoch: number, brokers: ReadonlyMap<number, HistoryBroker>): void {
+    this.#uncleanEpoch = leaderEpoch
     for (const broker of brokers.values()) broker.isStray = true
   }
 
   #beginAnew(brokers: ReadonlyMap<number, HistoryBroker>): void {
     for (const broker of brokers.values()) {
       const { leader, log, partition } = broker.node
-      if (leader?.leads !== true || partition === null || partition.leaderEpoch < this.#givenUpIn) continue
-      this.#givenUpIn = Number.POSITIVE_INFINITY
+      if (leader?.leads !== true || partition === null || partition.leaderEpoch < this.#uncleanEpoch) continue
+      this.#uncleanEpoch = Number.POSITIVE_INFINITY
       broker.isStray = false
-      // What it had copied and not synced is readable all the same: that is a part of the price.
+      // An unclean election also makes unsynced replicated records readable.
       log.durableOffset = log.logEndOffset
       const parting = this.#committed.findIndex((mark, offset) => log.records[offset]?.mark !== mark)
       if (parting >= 0) this.#committed.length = parting
     }
   }
 
-  /** After every step. */
-  look(partition: PartitionImage, brokers: ReadonlyMap<number, HistoryBroker>): void {
+  /** Runs after every step. */
+  check(partition: PartitionImage, brokers: ReadonlyMap<number, HistoryBroker>): void {
     this.#beginAnew(brokers)
-    if (this.#givenUpIn < Number.POSITIVE_INFINITY) return
+    if (this.#uncleanEpoch < Number.POSITIVE_INFINITY) return
     const trusted = [...partition.isr, ...partition.eligibleLeaderReplicas]
     for (const broker of brokers.values()) {
       if (partition.isr.includes(broker.id)) broker.isStray = false
-      if (broker.node.isUp && !broker.isStray && !broker.isRuined) {
+      if (broker.node.isUp && !broker.isStray && !broker.hasLostData) {
         this.#lookAtLeader(broker)
         this.#read(broker, broker.node.log.highWatermark)
       }
     }
     for (const id of trusted) {
       const broker = brokers.get(id)
-      if (broker !== undefined && !broker.isRuined && !broker.isStray) this.#lookAtTrusted(broker)
+      if (broker !== undefined && !broker.hasLostData && !broker.isStray) this.#lookAtTrusted(broker)
     }
   }
 
@@ -90,7 +91,7 @@ export class HistoryPromises {
     if (lacks >= 0) this.problems.push(`${id} may be elected and lacks ${lacks}, which was committed`)
   }
 
-  #lookAtLeader({ id, life, node }: HistoryBroker): void {
+  #lookAtLeader({ id, incarnation, node }: HistoryBroker): void {
     if (node.leader?.leads !== true || node.partition === null) return
     const epoch = node.partition.leaderEpoch
     const other = this.#leaders.get(epoch) ?? id
@@ -98,9 +99,9 @@ export class HistoryPromises {
     this.#leaders.set(epoch, id)
     const offset = node.log.highWatermark
     const before = this.#highWatermarks.get(id)
-    if (before?.epoch === epoch && before.life === life && offset < before.offset)
+    if (before?.epoch === epoch && before.incarnation === incarnation && offset < before.offset)
       this.problems.push(`the high watermark of ${id} falls from ${before.offset} to ${offset}`)
-    this.#highWatermarks.set(id, { epoch, life, offset })
+    this.#highWatermarks.set(id, { epoch, incarnation, offset })
   }
 
   #read({ id, node: { log } }: HistoryBroker, endOffset: number): void {

@@ -1,7 +1,7 @@
 /**
- * Any history of three brokers: appends, fetches, slow disks, power cuts, fenced brokers, deaf leaders, a controller that
- * is silent, refuses or takes. Whatever happens, a clean election loses nothing that was acknowledged, and logs are equal
- * below the high watermark.
+ * Random histories of three brokers: appends, fetches, slow disks, power failures, fencing, stale leaders and
+ * a controller that ignores, rejects or accepts proposals. A clean election must lose no acknowledged record,
+ * and logs must be equal below the high watermark.
  */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
@@ -9,7 +9,7 @@ import { Story } from './story-verbs.ts'
 
 const NODES = [1, 2, 3] as const
 
-/** The step of that kind for that node, if it makes sense now; `null` otherwise. */
+/** The step of that kind for the node, or null if it does not apply now. */
 function lineOf(story: Story, kind: number, node: number, amount: number): string[] {
   const { leader, isr } = story.committed
   switch (kind) {
@@ -28,7 +28,7 @@ function lineOf(story: Story, kind: number, node: number, amount: number): strin
     case 9:
       return story.isUp(node) ? [`persist ${node}`] : []
     case 10:
-      // A crash is noticed: the controller fences the broker, and elects from the in-sync set.
+      // After a crash, the controller fences the broker and elects from the ISR.
       return story.isUp(node) ? [`crash ${node}${amount % 2 === 0 ? ' process' : ''}`, `fence ${node}`] : []
     case 11:
       if (story.isUp(node)) return []
@@ -51,7 +51,7 @@ function lineOf(story: Story, kind: number, node: number, amount: number): strin
 }
 
 describe('any history', () => {
-  it('keeps what was acknowledged, on every replica in sync', () => {
+  it('keeps acknowledged records on every ISR member', () => {
     let acknowledged = 0
     const event = fc.tuple(fc.nat(17), fc.constantFrom(...NODES), fc.nat(9))
     fc.assert(
@@ -74,11 +74,11 @@ describe('any history', () => {
       ),
       { numRuns: 400 },
     )
-    // A test in which nothing is ever acknowledged would show nothing.
+    // Check that the histories acknowledge something.
     expect(acknowledged).toBeGreaterThan(1_000)
   })
 
-  it('ends with equal logs, once all are up and hear', () => {
+  it('ends with equal logs once all brokers are up and receive metadata', () => {
     const event = fc.tuple(fc.nat(17), fc.constantFrom(...NODES), fc.nat(9))
     fc.assert(
       fc.property(fc.array(event, { maxLength: 100, size: 'max' }), (events) => {

@@ -1,4 +1,4 @@
-/** The partition leader: high watermark, ISR, acks, and what an epoch's end means for them. */
+/** The leader state machine: high watermark, ISR, acks and the end of an epoch. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
@@ -46,7 +46,7 @@ function highWatermarks(effects: readonly LeaderEffect[]): number[] {
 describe('one replica', () => {
   const alone = { replicas: [1], isr: [1] }
 
-  it('is the whole ISR: what it has persisted is committed', () => {
+  it('commits what it has persisted', () => {
     const machine = leader(alone)
     expect(machine.appendError).toBe(0)
     expect(machine.receive(persisted(10))).toEqual([
@@ -59,7 +59,7 @@ describe('one replica', () => {
     expect(machine.highWatermark).toBe(10)
   })
 
-  it('trap 11: fails acks of an epoch that is over, and does nothing after, whoever leads the next', () => {
+  it('fails pending acks when the epoch ends, and then does nothing', () => {
     for (const leads of [1, 2]) {
       const machine = leader(alone)
       machine.receive(persisted(10))
@@ -76,7 +76,7 @@ describe('one replica', () => {
 })
 
 describe('high watermark', () => {
-  it('trap 12: waits until every in-sync follower has shown itself', () => {
+  it('waits until every ISR member has fetched', () => {
     const machine = leader()
     expect(machine.receive(persisted(10))).toEqual([])
     expect(machine.receive(fetches(2, 10))).toEqual([])
@@ -90,7 +90,7 @@ describe('high watermark', () => {
     expect(highWatermarks(machine.receive(fetches(2, 9)))).toEqual([9])
   })
 
-  it('never goes back, and starts at what the checkpoint says (trap 10)', () => {
+  it('starts at the checkpoint and never decreases', () => {
     const machine = new PartitionLeader({
       nodeId: 1,
       partition: partition({ isr: [1, 2] }),
@@ -108,7 +108,7 @@ describe('high watermark', () => {
 })
 
 describe('min.insync.replicas', () => {
-  it('refuses appends before, and acks after, when the ISR is too small; readers see nothing more (KIP-966)', () => {
+  it('below the minimum, rejects appends, fails pending acks and holds the high watermark (KIP-966)', () => {
     const machine = leader({ isr: [1] })
     expect(machine.appendError).toBe(19)
     expect(machine.receive(persisted(10))).toEqual([{ type: 'complete-acks', offset: 10, errorCode: 20 }])
@@ -118,20 +118,20 @@ describe('min.insync.replicas', () => {
     expect(machine.appendError).toBe(0)
   })
 
-  it('observed 23: counts as the number of replicas where it is larger', () => {
+  it('is capped at the number of replicas', () => {
     expect(leader({ replicas: [1], isr: [1] }, 0, 5).appendError).toBe(0)
     expect(leader({ replicas: [1, 2], isr: [1] }, 0, 5).appendError).toBe(19)
   })
 
-  it('is not more than there were before a move: who is still to come may never be in sync', () => {
+  it('does not count replicas that a reassignment is adding', () => {
     const machine = leader({ replicas: [1, 2, 3], isr: [1], addingReplicas: [2, 3] })
     expect(machine.appendError).toBe(0)
     expect(highWatermarks(machine.receive(persisted(10)))).toEqual([10])
   })
 })
 
-describe('the ISR shrinks', () => {
-  it('by who has lacked something for too long; trap 13: it counts once it is committed', () => {
+describe('ISR shrink', () => {
+  it('removes a lagging follower, effective once committed', () => {
     const machine = leader()
     machine.receive(persisted(10))
     machine.receive(fetches(2, 10, 20_000))
@@ -156,7 +156,7 @@ describe('the ISR shrinks', () => {
     expect(highWatermarks(effects)).toEqual([10])
   })
 
-  it('not by who keeps up with a busy leader, always a little behind', () => {
+  it('keeps a follower that stays slightly behind a busy leader', () => {
     const machine = leader({ isr: [1, 2] })
     let end = 0
     for (let nowMs = 0; nowMs <= 120_000; nowMs += 500) {
@@ -168,7 +168,7 @@ describe('the ISR shrinks', () => {
     }
   })
 
-  it('not by who has everything while nothing comes, nor at once when something comes after long silence', () => {
+  it('keeps a caught-up follower of an idle partition, even when records arrive after a long pause', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     machine.receive(fetches(2, 10, 0))
     expect(machine.receive({ type: 'tick', nowMs: 1e9 })).toEqual([])
@@ -177,18 +177,18 @@ describe('the ISR shrinks', () => {
     expect(machine.receive({ type: 'tick', nowMs: 1e9 + 31_000 })).toHaveLength(1)
   })
 
-  it('at once by who lacks what was committed: it has lost it', () => {
+  it('removes a follower that lacks committed records at once', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     machine.receive(fetches(2, 10))
     expect(machine.highWatermark).toBe(10)
-    // What is not persisted yet is no loss.
+    // Unpersisted records are not a loss.
     expect(machine.receive({ ...fetches(2, 4), logEndOffset: 10 })).toEqual([])
     expect(machine.receive(fetches(2, 4))).toMatchObject([
       { type: 'propose-isr', isr: [{ brokerId: 1 }], lost: [2] },
     ])
   })
 
-  it('names an eligible replica that lacks what was committed, once (KIP-966)', () => {
+  it('reports an eligible replica that lacks committed records, once (KIP-966)', () => {
     const eligible = { isr: [1], eligibleLeaderReplicas: [2] }
     const machine = leader(eligible, 0, 1)
     machine.receive(persisted(10))
@@ -201,7 +201,7 @@ describe('the ISR shrinks', () => {
     expect(machine.receive(fetches(2, 0))).toEqual([])
   })
 
-  it('names an eligible replica that does not get on, where nobody knows what is committed', () => {
+  it('reports a stalled eligible replica while the committed offset is unknown', () => {
     const machine = leader({ isr: [1], eligibleLeaderReplicas: [2] }, 10)
     const proposals = (fetchOffset: number) =>
       machine.receive(fetches(2, fetchOffset)).filter(({ type }) => type === 'propose-isr')
@@ -209,33 +209,33 @@ describe('the ISR shrinks', () => {
     expect(proposals(4)).toMatchObject([{ isr: [{ brokerId: 1 }], lost: [2] }])
   })
 
-  it('names one that has lost what it had of earlier epochs, though nobody knows how much of that is committed', () => {
+  it('reports a replica that lost records of earlier epochs while the committed offset is unknown', () => {
     const machine = leader({ isr: [1] }, 10)
     const proposals = (fetchOffset: number) =>
       machine.receive(fetches(2, fetchOffset)).filter(({ type }) => type === 'propose-isr')
     expect(proposals(10)).toMatchObject([{ isr: [{}, { brokerId: 2 }], lost: [] }])
-    // While it is being let in its log rots.
+    // Its log becomes corrupt while it is joining the ISR.
     expect([proposals(4), machine.highWatermark, machine.isTrustedWrongly(2, 4)]).toEqual([[], 0, true])
     const grown = partition({ isr: [1, 2], partitionEpoch: 8 })
     machine.receive({ type: 'partition-committed', partition: grown, nowMs: 2 })
     expect(proposals(4)).toMatchObject([{ isr: [{ brokerId: 1 }], lost: [2] }])
   })
 
-  it('names none that waits for what its leader cannot serve', () => {
+  it("does not report a replica that is stalled by the leader's corrupt log", () => {
     const machine = leader({ isr: [1], eligibleLeaderReplicas: [2] }, 10)
     const proposals = () =>
       machine.receive({ ...fetches(2, 4), isLogCorrupt: true }).filter(({ type }) => type === 'propose-isr')
     expect([proposals(), proposals()]).toEqual([[], []])
   })
 
-  it('not by what an earlier life of a broker says late', () => {
+  it('ignores a delayed fetch from an earlier incarnation', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     machine.receive(fetches(2, 3, 0, 20n))
     expect(machine.receive(fetches(2, 10, 0, 12n))).toEqual([])
     expect(machine.highWatermark).toBe(3)
   })
 
-  it('tries again after a refusal', () => {
+  it('retries after a rejection', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     expect(machine.receive({ type: 'tick', nowMs: 31_000 })).toHaveLength(1)
     machine.receive({ type: 'isr-rejected' })
@@ -243,17 +243,17 @@ describe('the ISR shrinks', () => {
   })
 })
 
-describe('a follower that is silent', () => {
+describe('a silent follower', () => {
   const silent = (replica: number, isSilent = true) =>
     ({ type: 'follower-silent', replica, isSilent }) as const
 
-  it('is let go when something waits for it, and the rest goes on', () => {
+  it('is removed once it blocks the high watermark', () => {
     const machine = leader()
     machine.receive(persisted(10))
     machine.receive(fetches(2, 10))
     expect(highWatermarks(machine.receive(fetches(3, 10)))).toEqual([10])
     expect(machine.receive(silent(3))).toEqual([])
-    // Nobody waits for it: it may be back before somebody does.
+    // Nothing waits for it yet, and it may return before anything does.
     expect(machine.receive(persisted(20))).toMatchObject([
       { type: 'propose-isr', isr: [{ brokerId: 1 }, { brokerId: 2 }], lost: [] },
     ])
@@ -266,7 +266,7 @@ describe('a follower that is silent', () => {
     ])
   })
 
-  it('is let go too when it fell silent while another came in', () => {
+  it('is also removed if it fell silent while another follower was joining', () => {
     const machine = leader({ isr: [1, 3] })
     machine.receive(persisted(10))
     machine.receive(fetches(3, 5))
@@ -278,7 +278,7 @@ describe('a follower that is silent', () => {
     ])
   })
 
-  it('is waited for again once it is heard, here or for another partition', () => {
+  it('is waited for again once it fetches any partition', () => {
     for (const heard of [silent(3, false), fetches(3, 10)]) {
       const machine = leader()
       machine.receive(persisted(10))
@@ -290,7 +290,7 @@ describe('a follower that is silent', () => {
     }
   })
 
-  it('stays where the others are no majority, or too few for acks=all', () => {
+  it('stays if the others are not a majority or are below min ISR', () => {
     const lonely = [
       leader({ replicas: [1, 3], isr: [1, 3] }, 0, 1),
       leader({ isr: [1, 3] }, 0, 1),
@@ -301,13 +301,13 @@ describe('a follower that is silent', () => {
       machine.receive(persisted(10))
       expect(machine.receive(silent(3))).toEqual([])
     }
-    // Those that a move is bringing are no part of what there is.
+    // Replicas that a reassignment is adding do not count.
     const moving = leader({ replicas: [1, 2, 3, 4, 5, 6], addingReplicas: [4, 5, 6] })
     moving.receive(persisted(10))
     expect(moving.receive(silent(3))).toMatchObject([{ type: 'propose-isr', isr: [{}, { brokerId: 2 }] }])
   })
 
-  it('is proposed once, and after a refusal not before time has passed', () => {
+  it('is proposed for removal once, and after a rejection only on the next tick', () => {
     const machine = leader()
     machine.receive(persisted(10))
     expect(machine.receive(silent(3))).toHaveLength(1)
@@ -318,8 +318,8 @@ describe('a follower that is silent', () => {
   })
 })
 
-describe('the ISR grows', () => {
-  it('by who has all that is committed; the newcomer is waited for from the proposal on (trap 13)', () => {
+describe('ISR expansion', () => {
+  it('adds a follower that has all committed records, and waits for it from the proposal on', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     machine.receive(fetches(2, 10))
     expect(machine.highWatermark).toBe(10)
@@ -335,14 +335,14 @@ describe('the ISR grows', () => {
     expect(highWatermarks(machine.receive(fetches(3, 20)))).toEqual([20])
   })
 
-  it('trap 12: not by a life of a broker that the metadata does not know', () => {
+  it('ignores an incarnation that the metadata does not know', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     expect(machine.receive(fetches(3, 10, 0, 99n))).toEqual([])
     const epochs = new Map([...brokerEpochs, [3, 99n]])
     expect(machine.receive({ type: 'brokers-changed', epochs })).toMatchObject([{ type: 'propose-isr' }])
   })
 
-  it('by who stood ready when the last proposal came back, without another fetch', () => {
+  it('adds a follower that caught up during the previous proposal, without another fetch', () => {
     const machine = leader({ isr: [1] }, 10, 1)
     machine.receive(fetches(2, 10))
     machine.receive(fetches(3, 10))
@@ -353,7 +353,7 @@ describe('the ISR grows', () => {
     ])
   })
 
-  it('not by who lacks what this replica has but has not persisted since it started', () => {
+  it('requires records that the leader has not persisted since its start', () => {
     const machine = new PartitionLeader({
       nodeId: 1,
       partition: partition({ isr: [1] }),
@@ -368,13 +368,13 @@ describe('the ISR grows', () => {
     expect(machine.receive(fetches(2, 10))).toMatchObject([{ type: 'propose-isr' }])
   })
 
-  it('not by who lacks what the epoch began with, even where nothing is committed yet', () => {
+  it("requires the epoch's start offset, even if nothing is committed yet", () => {
     const machine = leader({ isr: [1, 2] }, 10)
     expect(machine.highWatermark).toBe(0)
     expect(machine.receive(fetches(3, 5))).toEqual([])
   })
 
-  it('goes on without the newcomer when the quorum refuses', () => {
+  it('continues without the follower after a rejection', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     machine.receive(fetches(3, 10))
     machine.receive(persisted(20))
@@ -384,15 +384,15 @@ describe('the ISR grows', () => {
   })
 })
 
-describe('commits that come late or twice', () => {
-  it('say nothing', () => {
+describe('metadata updates', () => {
+  it('are ignored if late or repeated', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     const old = partition({ leaderEpoch: 4, partitionEpoch: 6 })
     expect(machine.receive({ type: 'partition-committed', partition: old, nowMs: 0 })).toEqual([])
     expect(machine.isr).toEqual([1, 2])
   })
 
-  it('forget replicas that are no more, and believe nothing of new ones', () => {
+  it('drop removed replicas and assume nothing about new ones', () => {
     const machine = leader({ isr: [1, 2] }, 10)
     const moved = partition({ replicas: [1, 4], isr: [1, 4], partitionEpoch: 8 })
     machine.receive({ type: 'partition-committed', partition: moved, nowMs: 0 })
@@ -401,8 +401,8 @@ describe('commits that come late or twice', () => {
   })
 })
 
-describe('any course of events', () => {
-  it('keeps the high watermark below what every in-sync replica has, and never takes it back', () => {
+describe('any sequence of events', () => {
+  it("keeps the high watermark monotonic and within every ISR member's log", () => {
     const event = fc.tuple(fc.nat(5), fc.integer({ min: 2, max: 3 }), fc.nat(20))
     fc.assert(
       fc.property(fc.array(event, { maxLength: 120, size: 'max' }), (events) => {
@@ -445,7 +445,7 @@ describe('any course of events', () => {
             expect(proposal).toContain(1)
           }
           expect(machine.highWatermark).toBeGreaterThanOrEqual(before)
-          // Whoever may be in sync by what the quorum has, or will have if it takes the proposal.
+          // The committed ISR plus the pending proposal.
           for (const member of new Set([...committed.isr, ...(proposal ?? [])])) {
             expect(has.get(member) ?? 0).toBeGreaterThanOrEqual(machine.highWatermark)
           }
@@ -456,8 +456,8 @@ describe('any course of events', () => {
   })
 })
 
-describe('a fetch that the network has kept', () => {
-  it('says nothing once a younger one of the same life has spoken', () => {
+describe('a delayed fetch', () => {
+  it('is ignored after a later fetch from the same incarnation', () => {
     const machine = leader({ isr: [1, 3] }, 0, 1)
     machine.receive(persisted(100))
     machine.receive({ ...fetches(3, 100), sequence: 1 })
@@ -465,13 +465,13 @@ describe('a fetch that the network has kept', () => {
     machine.receive({ type: 'isr-rejected' })
     expect(machine.receive({ ...fetches(2, 15), sequence: 5 })).toEqual([])
     expect(machine.progressOf(2)?.endOffset).toBe(100)
-    // It is in sync again as soon as it may be, though it has nothing more to say.
+    // It rejoins the ISR as soon as it is eligible, without another fetch.
     expect(machine.receive({ type: 'brokers-changed', epochs: brokerEpochs })).toMatchObject([
       { type: 'propose-isr' },
     ])
   })
 
-  it('is believed of a later life, which counts anew, and of one that tells no order', () => {
+  it('is accepted from a later incarnation, or without a sequence number', () => {
     const machine = leader({}, 0, 1)
     machine.receive(persisted(100))
     machine.receive({ ...fetches(2, 100), sequence: 8 })

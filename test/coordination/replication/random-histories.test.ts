@@ -1,11 +1,11 @@
-/** Many random histories of leaders, followers and the controller; one that fails prints itself in words. */
+/** Random histories of leaders, followers and the controller. A failing one prints its transcript. */
 import { expect, it } from 'vitest'
 import { RandomHistory } from './random-history.ts'
 
 const HISTORIES = 2_500
 const STEPS = 400
 
-it('keeps what was committed, in any history', () => {
+it('keeps committed records in any history', () => {
   let acknowledgedCount = 0
   for (let seed = 1; seed <= HISTORIES; seed++) {
     const history = new RandomHistory(seed)
@@ -16,6 +16,6 @@ it('keeps what was committed, in any history', () => {
     told.run(STEPS)
     expect.fail(`seed ${seed}: ${problem}\n${told.lines.join('\n')}`)
   }
-  // Histories in which nothing is ever acknowledged would show nothing.
+  // Check that the histories acknowledge something.
   expect(acknowledgedCount).toBeGreaterThan(HISTORIES)
 })

@@ -1,7 +1,7 @@
 /**
- * One random history of a partition on four brokers, all of it made of a seed: the real leaders, followers and controller
- * decisions, and between them a network that loses, delays and repeats. At the end everything heals, and must have come
- * together.
+ * One seeded history of a partition on four brokers: the real leader, follower and controller logic over a
+ * network that drops, delays and duplicates messages. At the end all faults heal, and the replicas must
+ * converge.
  */
 import { Random } from '../random.ts'
 import { HistoryBroker } from './history-broker.ts'
@@ -22,11 +22,11 @@ type Step = (broker: HistoryBroker) => void
 export class RandomHistory {
   readonly lagMsMax = 30_000
   nowMs = 0
-  /** The history in words, where they are wanted. */
+  /** The transcript, if enabled. */
   readonly lines: string[] = []
   readonly promises = new HistoryPromises()
   readonly #isTold: boolean
-  readonly #dice: Random
+  readonly #random: Random
   readonly #controller: HistoryController
   readonly #brokers = new Map<number, HistoryBroker>()
   #network: Message[] = []
@@ -36,9 +36,9 @@ export class RandomHistory {
 
   constructor(seed: number, isTold = false) {
     this.#isTold = isTold
-    this.#dice = new Random(seed)
+    this.#random = new Random(seed)
     const replicas = this.#someBrokers()
-    const facts = { replicas, keepsEligible: this.#dice.below(5) > 0, min: 1 + this.#dice.below(3) }
+    const facts = { replicas, keepsEligible: this.#random.below(5) > 0, min: 1 + this.#random.below(3) }
     this.say(
       `replicas ${replicas.join(' ')}, min.insync.replicas ${facts.min}, eligible: ${facts.keepsEligible}`,
     )
@@ -52,10 +52,10 @@ export class RandomHistory {
     for (const id of BROKERS) {
       const broker = new HistoryBroker(id, this.#controller.image, this)
       this.#brokers.set(id, broker)
-      broker.hear(this.#controller.image, 0)
+      broker.applyImage(this.#controller.image, 0)
     }
-    // Not all that can happen happens in each: some histories are calm enough to get far.
-    const rare = [...this.#faults(), ...this.#operators()].filter(() => this.#dice.below(2) === 0)
+    // Each history enables only some faults, so that some make good progress.
+    const rare = [...this.#faults(), ...this.#operators()].filter(() => this.#random.below(2) === 0)
     this.#steps = [...this.#everyday(), ...rare]
     this.#weightSum = this.#steps.reduce((sum, [weight]) => sum + weight, 0)
   }
@@ -67,9 +67,9 @@ export class RandomHistory {
   /** The first problem, or null. */
   run(stepCount: number): string | null {
     for (let count = 0; count < stepCount; count++) {
-      let at = this.#dice.below(this.#weightSum)
+      let at = this.#random.below(this.#weightSum)
       const chosen = this.#steps.find(([weight]) => (at -= weight) < 0)
-      const broker = this.#brokers.get(1 + this.#dice.below(BROKERS.length))
+      const broker = this.#brokers.get(1 + this.#random.below(BROKERS.length))
       if (broker !== undefined) chosen?.[1](broker)
       const problem = this.#problem()
       if (problem !== null) return problem
@@ -78,7 +78,7 @@ export class RandomHistory {
   }
 
   #problem(): string | null {
-    this.promises.look(this.#controller.partition, this.#brokers)
+    this.promises.check(this.#controller.partition, this.#brokers)
     return this.promises.problems[0] ?? null
   }
 
@@ -90,13 +90,13 @@ export class RandomHistory {
     this.promises.acked(broker, endOffset)
   }
 
-  ask(broker: HistoryBroker, proposal: Proposal): void {
-    const { life } = broker
+  send(broker: HistoryBroker, proposal: Proposal): void {
+    const { incarnation } = broker
     const epoch = broker.node.brokerEpoch
     this.#send(`AlterPartition of ${broker.id} at ${proposal.partitionEpoch}`, () => {
       const code = this.#controller.alterPartition(broker.id, epoch, proposal)
       this.#send(`answer to ${broker.id}: ${codeText(code)}`, () => {
-        if (broker.life === life) broker.answered(proposal, code)
+        if (broker.incarnation === incarnation) broker.answered(proposal, code)
       })
     })
   }
@@ -105,12 +105,12 @@ export class RandomHistory {
     this.#network.push({ text, arrive })
   }
 
-  /** Mostly the oldest; some are lost, and some come again. */
+  /** Usually delivers the oldest message. Some are dropped or duplicated. */
   #deliver(): void {
-    const index = this.#dice.below(3) > 0 ? 0 : this.#dice.below(this.#network.length)
+    const index = this.#random.below(3) > 0 ? 0 : this.#random.below(this.#network.length)
     const message = this.#network[index]
     if (message === undefined) return
-    const fate = this.#dice.below(20)
+    const fate = this.#random.below(20)
     if (fate !== 0) this.#network.splice(index, 1)
     if (fate === 1) return
     this.say(`arrives${fate === 0 ? ', and will again' : ''}: ${message.text}`)
@@ -123,10 +123,10 @@ export class RandomHistory {
       [80, (broker) => this.#fetch(broker)],
       [150, () => this.#deliver()],
       [50, (broker) => this.#persist(broker)],
-      [60, (broker) => this.#hear(broker, this.#dice.below(3) === 0)],
+      [60, (broker) => this.#applyImage(broker, this.#random.below(3) === 0)],
       [30, (broker) => this.#beat(broker)],
-      [4, () => this.#pass(1_000 + this.#dice.below(20_000))],
-      [3, (broker) => broker.askAgain()],
+      [4, () => this.#pass(1_000 + this.#random.below(20_000))],
+      [3, (broker) => broker.resend()],
       [6, (broker) => this.#start(broker)],
       [
         2,
@@ -141,11 +141,11 @@ export class RandomHistory {
   #faults(): (readonly [number, Step])[] {
     return [
       [2, ({ id }) => this.#controller.fence(id)],
-      [2, (broker) => this.#end(broker, this.#dice.below(2) === 0)],
+      [2, (broker) => this.#end(broker, this.#random.below(2) === 0)],
       [1, (broker) => this.#wipe(broker)],
       [1, (broker) => this.#failDirectory(broker)],
       [4, (broker) => this.#fillDisk(broker)],
-      [3, (broker) => this.#rot(broker)],
+      [3, (broker) => this.#corrupt(broker)],
     ]
   }
 
@@ -159,23 +159,23 @@ export class RandomHistory {
           broker.isLeaving = true
         },
       ],
-      [2, () => this.#controller.move(this.#someBrokers())],
+      [2, () => this.#controller.reassign(this.#someBrokers())],
       [1, () => this.#cancel()],
-      [1, () => this.#set('min.insync.replicas', String(1 + this.#dice.below(3)))],
-      [1, () => this.#set('unclean.leader.election.enable', String(this.#dice.below(4) === 0))],
+      [1, () => this.#set('min.insync.replicas', String(1 + this.#random.below(3)))],
+      [1, () => this.#set('unclean.leader.election.enable', String(this.#random.below(4) === 0))],
       [1, () => this.#controller.elect(0)],
     ]
   }
 
   #someBrokers(): number[] {
     const left = [...BROKERS]
-    const count = this.#dice.of([1, 2, 2, 3, 3, 3])
-    return Array.from({ length: count }, () => left.splice(this.#dice.below(left.length), 1)[0] ?? 0)
+    const count = this.#random.of([1, 2, 2, 3, 3, 3])
+    return Array.from({ length: count }, () => left.splice(this.#random.below(left.length), 1)[0] ?? 0)
   }
 
   #produce({ node, isServing }: HistoryBroker): void {
     if (node.leader !== null && isServing)
-      node.produce(1 + this.#dice.below(3), this.#dice.of(['all', 'all', '1']), () => ++this.#mark)
+      node.produce(1 + this.#random.below(3), this.#random.of(['all', 'all', '1']), () => ++this.#mark)
   }
 
   #persist({ id, node, isOffline }: HistoryBroker): void {
@@ -185,12 +185,12 @@ export class RandomHistory {
   }
 
   #fetch(broker: HistoryBroker): void {
-    const { id, life, node } = broker
+    const { id, incarnation, node } = broker
     const { follower, brokerEpoch } = node
     const leader = this.#brokers.get(follower?.leader ?? -1)
     if (!node.isUp || follower === null || leader === undefined || follower.nextRequest === 'nothing') return
     const sequence = ++broker.fetches
-    const isAwaited = (): boolean => broker.life === life && broker.fetches === sequence
+    const isAwaited = (): boolean => broker.incarnation === incarnation && broker.fetches === sequence
     const { leaderEpoch } = follower
     if (follower.nextRequest === 'offsets') {
       this.#send(`${id} asks ${leader.id} for its offsets`, () => {
@@ -205,7 +205,7 @@ export class RandomHistory {
     const where = `${at.offset} after epoch ${at.lastEpoch}, persisted ${at.persisted}`
     this.#send(`${id} fetches from ${leader.id} in epoch ${at.leaderEpoch} from ${where}`, () => {
       if (!leader.isServing) return
-      const answer = leader.node.serve(id, brokerEpoch, at, 1 + this.#dice.below(4))
+      const answer = leader.node.serve(id, brokerEpoch, at, 1 + this.#random.below(4))
       const { errorCode: code, records, divergingEpoch: parting, highWatermark } = answer
       leader.copiedOffset = Math.max(leader.copiedOffset, (records.at(-1)?.offset ?? -1) + 1)
       const text =
@@ -219,24 +219,24 @@ export class RandomHistory {
     })
   }
 
-  /** The next image, or at once the newest. */
-  #hear(broker: HistoryBroker, isAll: boolean): void {
+  /** Applies the next image, or skips to the latest. */
+  #applyImage(broker: HistoryBroker, isAll: boolean): void {
     const { images } = this.#controller
-    const index = isAll ? images.length - 1 : broker.served + 1
+    const index = isAll ? images.length - 1 : broker.imageIndex + 1
     const image = images[index]
-    if (image === undefined || index === broker.served || !broker.node.isUp) return
+    if (image === undefined || index === broker.imageIndex || !broker.node.isUp) return
     this.say(`${broker.id} hears image ${index}`)
-    broker.hear(image, index)
+    broker.applyImage(image, index)
   }
 
   #beat(broker: HistoryBroker): void {
-    const { id, node, served, isLeaving } = broker
+    const { id, node, imageIndex, isLeaving } = broker
     if (!node.isUp) return
     if (!broker.isRegistered || this.#controller.image.brokers.get(id)?.epoch !== node.brokerEpoch) {
       this.#register(broker)
       return
     }
-    const mayGo = this.#controller.beat(id, node.brokerEpoch, served, isLeaving)
+    const mayGo = this.#controller.heartbeat(id, node.brokerEpoch, imageIndex, isLeaving)
     if (this.#controller.image.brokers.get(id)?.fenced === false) broker.isReady = true
     if (!isLeaving || !mayGo) return
     this.say(`${id} stops in order`)
@@ -248,16 +248,16 @@ export class RandomHistory {
   }
 
   #register(broker: HistoryBroker): void {
-    const { id, life, directory, cleanEpoch, hasLostDisk } = broker
-    broker.node.brokerEpoch = this.#controller.register(id, life, directory, cleanEpoch)
+    const { id, incarnation, directory, cleanEpoch, hasLostDisk } = broker
+    broker.node.brokerEpoch = this.#controller.register(id, incarnation, directory, cleanEpoch)
     this.say(`${id} is registered as ${broker.node.brokerEpoch}`)
     broker.isRegistered = true
     broker.cleanEpoch = -1n
     broker.hasLostDisk = false
-    // Without the feature the last one in sync stays, whatever it has lost.
+    // Without eligible leader replicas, the last ISR member stays regardless of data loss.
     const { keepsEligible } = rulesOf(this.#controller.image)
     if (hasLostDisk && !keepsEligible && this.#controller.partition.isr.includes(id))
-      this.promises.resign(this.#controller.partition.leaderEpoch, this.#brokers)
+      this.promises.acceptLoss(this.#controller.partition.leaderEpoch, this.#brokers)
   }
 
   #end(broker: HistoryBroker, isPowerCut: boolean): void {
@@ -273,51 +273,62 @@ export class RandomHistory {
     broker.node.isUp = true
     broker.node.brokerEpoch = -1n
     const newest = this.#controller.images.length - 1
-    broker.hear(this.#controller.image, newest)
+    broker.applyImage(this.#controller.image, newest)
   }
 
   #wipe(broker: HistoryBroker): void {
-    if (this.#dice.below(3) > 0 || this.#everyBroker.some(({ node }) => node.log.corruption !== null)) return
+    if (this.#random.below(3) > 0 || this.#everyBroker.some(({ node }) => node.log.corruption !== null))
+      return
     this.#end(broker, true)
     this.say(`${broker.id} loses its disk`)
     broker.loseDisk()
   }
 
   #failDirectory(broker: HistoryBroker): void {
-    if (this.#dice.below(3) > 0 || !broker.node.isUp || this.#everyBroker.some(({ isRuined }) => isRuined))
+    if (
+      this.#random.below(3) > 0 ||
+      !broker.node.isUp ||
+      this.#everyBroker.some(({ hasLostData }) => hasLostData)
+    )
       return
     this.say(`the directory of ${broker.id} fails`)
     broker.isOffline = true
     broker.node.follow({ type: 'log-offline' })
   }
 
-  /** A batch that was synced goes bad, where others have it. */
-  #rot({ id, node }: HistoryBroker): void {
+  /** Corrupts a synced batch that other replicas also have. */
+  #corrupt({ id, node }: HistoryBroker): void {
     const { isr } = this.#controller.partition
     const { durableOffset } = node.log
     const isLast = isr.every((member) => member === id)
-    if (!node.isUp || durableOffset === 0 || isLast || this.#everyBroker.some(({ isRuined }) => isRuined))
+    if (
+      !node.isUp ||
+      durableOffset === 0 ||
+      isLast ||
+      this.#everyBroker.some(({ hasLostData }) => hasLostData)
+    )
       return
-    const offset = this.#dice.below(durableOffset)
+    const offset = this.#random.below(durableOffset)
     this.say(`the log of ${id} is damaged at ${offset}`)
-    node.log.rot(offset, this.#dice.below(2) === 0)
+    node.log.corrupt(offset, this.#random.below(2) === 0)
     node.follow({ type: 'log-corrupt' })
   }
 
-  /** What is not in the file yet may find no room there. */
+  /** Unwritten records fail on a full disk. */
   #fillDisk({ id, node, isOffline, copiedOffset }: HistoryBroker): void {
     const { durableOffset, logEndOffset } = node.log
     const writtenOffset = Math.max(durableOffset, copiedOffset)
     if (!node.isUp || isOffline || writtenOffset >= logEndOffset) return
-    const endOffset = writtenOffset + this.#dice.below(logEndOffset - writtenOffset)
+    const endOffset = writtenOffset + this.#random.below(logEndOffset - writtenOffset)
     this.say(`${id} has no room from ${endOffset} on`)
-    node.takeBack(endOffset)
+    node.rollBack(endOffset)
   }
 
-  /** Where nobody would be left in sync a move is not taken back: that gives up data, as the topic allows. */
+  /** Skips a cancellation that would empty the ISR, because that loses data if the topic allows it. */
   #cancel(): void {
     const { replicas, addingReplicas, isr } = this.#controller.partition
-    if (isr.some((id) => replicas.includes(id) && !addingReplicas.includes(id))) this.#controller.move(null)
+    if (isr.some((id) => replicas.includes(id) && !addingReplicas.includes(id)))
+      this.#controller.reassign(null)
   }
 
   #set(name: string, value: string): void {
@@ -330,13 +341,13 @@ export class RandomHistory {
     this.say(`${byMs} ms pass`)
     for (const broker of this.#everyBroker) {
       if (!broker.node.isUp) continue
-      if (broker.isRuined && broker.node.leader !== null) broker.resign()
+      if (broker.hasLostData && broker.node.leader !== null) broker.resign()
       broker.node.lead({ type: 'tick', nowMs: this.nowMs })
       broker.node.follow({ type: 'tick', nowMs: this.nowMs })
     }
   }
 
-  /** All are up and hear each other: every replica comes into sync, with the same log. */
+  /** With all brokers up and connected, every replica must join the ISR with the same log. */
   #heal(): string | null {
     this.say('everything heals')
     for (const broker of this.#everyBroker) {
@@ -347,9 +358,9 @@ export class RandomHistory {
     for (let round = 0; round < HEALING_ROUNDS; round++) {
       for (const broker of this.#everyBroker) {
         this.#beat(broker)
-        this.#hear(broker, true)
+        this.#applyImage(broker, true)
         this.#persist(broker)
-        broker.askAgain()
+        broker.resend()
         this.#fetch(broker)
       }
       for (let next = this.#network.shift(); next !== undefined; next = this.#network.shift()) {
@@ -367,7 +378,7 @@ export class RandomHistory {
   #unhealed(): string | null {
     const { leader, isr, replicas, addingReplicas, eligibleLeaderReplicas } = this.#controller.partition
     const trusted = [...isr, ...eligibleLeaderReplicas]
-    // The others had fallen behind when the only whole copy went bad.
+    // The others had fallen behind when the only complete copy became corrupt.
     if (trusted.every((id) => this.#brokers.get(id)?.node.log.corruption !== null)) return null
     if (leader < 0) return 'nobody leads though all are there'
     if (isr.length < replicas.length || addingReplicas.length > 0) return 'not all replicas come into sync'

@@ -1,4 +1,4 @@
-/** A follower whose disk is full: its leader is not asked for the same records as fast as it answers. */
+/** A follower with a full disk backs off instead of refetching the same records in a loop. */
 import { expect, it } from 'vitest'
 import {
   type FollowerEffect,
@@ -15,7 +15,7 @@ const ANSWER = {
 } as const
 
 it.each(['append-rolled-back', 'append-rejected'] as const)(
-  'waits longer each time (%s), until records stay',
+  'increases the back-off (%s) until an append succeeds',
   (type) => {
     const log = {
       logStartOffset: 0,

@@ -1,7 +1,6 @@
 /**
- * Replication stories: `test/stories/replication/*.txt`. Steps, a divider, and everything that happened.
- *
- * `REWRITE_STORIES=1` writes the transcripts anew; the reviewer reads the difference.
+ * Runs `test/stories/replication/*.txt`: steps, a divider and the expected transcript. `REWRITE_STORIES=1`
+ * regenerates the transcripts for review.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +20,7 @@ function retold(text: string): { told: string; problems: string[] } {
 describe('replication stories', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'))
 
-  it('are there', () => {
+  it('exist', () => {
     expect(files.length).toBeGreaterThanOrEqual(25)
   })
 

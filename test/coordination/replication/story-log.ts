@@ -1,13 +1,13 @@
 /**
- * A log for replication stories: one record an offset, each with the epoch that wrote it, a persisted part, and a place
- * from which on it may be damaged. Nothing of it is the broker's; what it must do is the follower's contract.
+ * A model log for replication stories: one record per offset with its epoch, a persisted prefix and an
+ * optional corrupt suffix. It implements the follower's log contract without any broker code.
  */
 import type { FollowedLog } from '../../../src/coordination/replication/partition-follower.ts'
 
 export interface StoryRecord {
   readonly offset: number
   readonly epoch: number
-  /** Different for each append, so that equal histories can be told from those of equal length. */
+  /** Unique per append, to distinguish logs of equal length. */
   readonly mark: number
 }
 
@@ -19,11 +19,11 @@ interface EpochStart {
 export class StoryLog implements FollowedLog {
   logStartOffset = 0
   highWatermark = 0
-  /** What is known to be persisted; after a start, what the checkpoint says. */
+  /** The known persisted offset. After a restart it comes from the checkpoint. */
   persistedOffset = 0
-  /** What a power cut leaves, known or not. */
+  /** What actually survives a power failure. */
   durableOffset = 0
-  /** What a process that starts anew knows of both. */
+  /** The high watermark after a restart. */
   checkpointedHighWatermark = 0
   checkpointedPersistedOffset = 0
   corruption: { readonly offset: number; readonly isEndUnknown: boolean } | null = null
@@ -36,7 +36,7 @@ export class StoryLog implements FollowedLog {
     return this.#end
   }
 
-  /** -1 before all that is known. */
+  /** -1 before the first known epoch. */
   leaderEpochOf(offset: number): number {
     return this.#epochs.findLast((start) => start.offset <= offset)?.epoch ?? -1
   }
@@ -66,8 +66,8 @@ export class StoryLog implements FollowedLog {
     this.durableOffset = this.#end
   }
 
-  /** `isEndUnknown`: nobody can tell any more how far the log had gone. */
-  rot(offset: number, isEndUnknown: boolean): void {
+  /** `isEndUnknown`: the corruption also hides the log end offset. */
+  corrupt(offset: number, isEndUnknown: boolean): void {
     if (isEndUnknown) this.truncateTo(offset)
     this.corruption = { offset, isEndUnknown }
   }
@@ -96,7 +96,7 @@ export class StoryLog implements FollowedLog {
     this.corruption = null
   }
 
-  /** A log is never shorter than its recovery point claims. */
+  /** The recovery point never exceeds the log end offset. */
   #lowerCheckpoint(): void {
     this.checkpointedPersistedOffset = Math.min(this.checkpointedPersistedOffset, this.#end)
   }

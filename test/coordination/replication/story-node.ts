@@ -1,6 +1,6 @@
 /**
- * One broker of a replication story: a log and the machine of its role, with effects carried out at once and told to
- * the story. What a leader checks before it believes a fetch is spelled out here as the broker has it.
+ * One broker in a replication story: a log and the leader or follower state machine. Effects execute at once
+ * and go to the transcript. Fetch validation mirrors the broker's.
  */
 import {
   type FollowerEffect,
@@ -22,7 +22,7 @@ export interface Position {
   readonly offset: number
   readonly lastEpoch: number
   readonly persisted: number
-  /** Which of the follower's fetches this is; left out where nothing comes late. */
+  /** The fetch sequence number. Omitted if fetches are never delayed. */
   readonly sequence?: number
 }
 
@@ -35,7 +35,6 @@ interface ParkedAck {
   readonly acks: 'all' | '1'
 }
 
-/** What the story gives to its nodes. */
 export interface StoryWorld {
   nowMs: number
   readonly insyncReplicasMin: number
@@ -59,8 +58,8 @@ export class StoryNode {
   readonly log = new StoryLog()
   readonly #world: StoryWorld
   isUp = true
-  /** Hears nothing of the metadata. */
-  isDeaf = false
+  /** Receives no metadata. */
+  ignoresMetadata = false
   hasSlowDisk = false
   brokerEpoch: bigint
   leader: PartitionLeader | null = null
@@ -75,9 +74,9 @@ export class StoryNode {
     this.#world = world
   }
 
-  /** The committed metadata. */
-  hear(partition: LeaderPartition): void {
-    if (!this.isUp || this.isDeaf) return
+  /** Applies committed metadata. */
+  applyMetadata(partition: LeaderPartition): void {
+    if (!this.isUp || this.ignoresMetadata) return
     if (this.partition !== null && partition.partitionEpoch <= this.partition.partitionEpoch) return
     const isNewEpoch = this.partition?.leaderEpoch !== partition.leaderEpoch
     this.partition = partition
@@ -118,7 +117,7 @@ export class StoryNode {
     if (!this.hasSlowDisk) this.persist()
   }
 
-  /** A producer's records; acks 0 is never answered. */
+  /** Appends a producer's records. acks=0 gets no response. */
   produce(count: number, acks: 'all' | '1' | '0', mark: () => number): void {
     const { leader, log } = this
     const refusal =
@@ -149,8 +148,8 @@ export class StoryNode {
     if (this.leader !== null) this.lead({ type: 'persisted', endOffset: log.persistedOffset })
   }
 
-  /** The disk has no room: what was appended from `endOffset` on is gone, and its producers are told so. */
-  takeBack(endOffset: number): void {
+  /** A full disk rolls back the appends from `endOffset` on and fails their producers. */
+  rollBack(endOffset: number): void {
     const { log, partition } = this
     log.truncateTo(endOffset)
     this.#acks = this.#acks.filter((ack) => ack.endOffset <= endOffset)
@@ -202,7 +201,9 @@ export class StoryNode {
     }
   }
 
-  /** Answers a follower, as the broker's fetch does: fences, compares histories, believes, and only then reads. */
+  /**
+   * Serves a follower like the broker does: checks the epoch and divergence, records progress, then reads.
+   */
   serve(replica: number, brokerEpoch: bigint, at: Position, recordsMax: number): NodeAnswer {
     const { log, leader, partition } = this
     const known = partition?.leaderEpoch ?? -1
@@ -286,7 +287,7 @@ export class StoryNode {
         this.follow({ type: 'appended' })
         return
       case 'truncate-to':
-        this.#world.say(`${this.id} cuts to ${effect.offset}`)
+        this.#world.say(`${this.id} truncates to ${effect.offset}`)
         log.truncateTo(effect.offset)
         this.follow({ type: 'truncated' })
         return
@@ -296,7 +297,7 @@ export class StoryNode {
         this.follow({ type: 'truncated' })
         return
       case 'truncation-below-high-watermark':
-        this.#world.say(`${this.id} GIVES UP committed ${effect.offset}-${effect.highWatermark - 1}`)
+        this.#world.say(`${this.id} LOSES committed ${effect.offset}-${effect.highWatermark - 1}`)
         return
       case 'follow-high-watermark':
         log.highWatermark = effect.offset
@@ -314,7 +315,7 @@ export class StoryNode {
     }
   }
 
-  /** The process dies; what was not persisted goes, unless only the process died. */
+  /** Kills the process. With `losesUnpersisted`, unsynced records are lost too. */
   crash(losesUnpersisted: boolean): void {
     this.isUp = false
     this.leader = null
@@ -325,7 +326,7 @@ export class StoryNode {
     const { log } = this
     const { corruption } = log
     if (losesUnpersisted) log.truncateTo(log.durableOffset)
-    // The next start finds it too.
+    // Recovery finds the corruption again.
     log.corruption = corruption
     log.highWatermark = Math.min(log.checkpointedHighWatermark, log.logEndOffset)
     log.persistedOffset = Math.min(log.checkpointedPersistedOffset, log.logEndOffset)

@@ -1,7 +1,7 @@
 /**
- * The verbs of replication stories: a cluster of a few brokers, a controller that is nothing but the committed metadata,
- * and one partition. After every step the promises are looked at: nothing that was acknowledged is missing from a
- * replica in sync, and below the high watermark all logs are equal.
+ * The steps of replication stories, on one partition with a few brokers and a controller that is only the
+ * committed metadata. After each step, every ISR member must have all acknowledged records, and logs must be
+ * equal below the high watermark.
  */
 import type { LeaderEffect, LeaderPartition } from '../../../src/coordination/replication/partition-leader.ts'
 import { StepWords } from '../../stories/step-words.ts'
@@ -52,19 +52,19 @@ export class Story implements StoryWorld {
   #mark = 0
   #controllerAnswers = true
   #held: { readonly node: number; readonly effect: Proposal }[] = []
-  /** Marks of what was acknowledged to acks=all producers, by offset. */
+  /** The marks of records acknowledged with acks=all, by offset. */
   readonly #acknowledged = new Map<number, number>()
-  /** Unclean elections and lost disks give up promises; the story says so. */
-  #promisesHold = true
-  /** Nodes whose disk lost something that was acknowledged, until they have it again or are out of sync. */
+  /** False once the story declares an unclean election or a lost disk. */
+  #checksInvariants = true
+  /** Nodes that lost acknowledged records, until they refetch them or leave the ISR. */
   readonly #excused = new Set<number>()
   readonly problems: string[] = []
 
-  /** Tells one step; the answer is its transcript. */
+  /** Runs one step and returns its transcript. */
   step(line: string): string {
     this.#lines = []
     this.#tell(new Step(line))
-    if (this.#promisesHold) this.#check(line)
+    if (this.#checksInvariants) this.#check(line)
     return this.#lines.length === 0 ? 'nothing' : this.#lines.join('\n')
   }
 
@@ -93,7 +93,7 @@ export class Story implements StoryWorld {
     return this.#node(id).isUp
   }
 
-  /** How far the log of a node is committed, as it knows. */
+  /** The node's own high watermark. */
   highWatermarkOf(id: number): number {
     return this.#node(id).log.highWatermark
   }
@@ -136,10 +136,10 @@ export class Story implements StoryWorld {
         this.#commit({ replicas: step.list('replicas', []), isr: step.list('isr', []) })
         return
       case 'deaf':
-        this.#node(step.node).isDeaf = true
+        this.#node(step.node).ignoresMetadata = true
         return
       case 'hears':
-        this.#node(step.node).isDeaf = false
+        this.#node(step.node).ignoresMetadata = false
         this.#publish()
         return
       case 'controller':
@@ -175,7 +175,7 @@ export class Story implements StoryWorld {
         return
       case 'damage':
         this.#excused.add(step.node)
-        this.#node(step.node).log.rot(Number(step.text('at', '0')), step.has('hides-end'))
+        this.#node(step.node).log.corrupt(Number(step.text('at', '0')), step.has('hides-end'))
         this.#node(step.node).follow({ type: 'log-corrupt' })
         return
       case 'offline':
@@ -192,7 +192,7 @@ export class Story implements StoryWorld {
         this.#advance(msOf(step.words[0] ?? ''))
         return
       case 'late-answer':
-        this.#lateAnswer(step)
+        this.#lateResponse(step)
         return
       case 'show':
         this.#show()
@@ -271,7 +271,7 @@ export class Story implements StoryWorld {
     else this.say(`  ${records.length} records, high watermark ${highWatermark}`)
   }
 
-  /** Followers fetch in turn until nothing changes any more. */
+  /** Followers fetch in turn until nothing changes. */
   #settle(): void {
     const quiet = this.#lines
     for (let round = 0; round < 50; round++) {
@@ -302,14 +302,14 @@ export class Story implements StoryWorld {
     const leader = step.node
     const partition = this.#known()
     if (step.has('unclean')) {
-      this.#promisesHold = false
+      this.#checksInvariants = false
       this.#acknowledged.clear()
     } else if (leader >= 0 && !partition.isr.includes(leader)) throw new Error(`${leader} is not in sync`)
     const isr = step.has('unclean') ? [leader] : step.list('isr', partition.isr)
     this.#commit({ leader, leaderEpoch: partition.leaderEpoch + 1, isr })
   }
 
-  /** The controller takes a broker out: of the active ones, of the in-sync set, and of leadership. */
+  /** Fences a broker, which also removes it from the ISR and from leadership. */
   #fence(id: number): void {
     this.brokerEpochs.delete(id)
     this.#brokersChanged()
@@ -326,16 +326,16 @@ export class Story implements StoryWorld {
   #start(step: Step): void {
     const node = this.#node(step.node)
     node.isUp = true
-    node.isDeaf = false
+    node.ignoresMetadata = false
     node.brokerEpoch += 10n
     this.brokerEpochs.set(node.id, node.brokerEpoch)
     this.#brokersChanged()
-    if (this.#partition !== null) node.hear(this.#partition)
+    if (this.#partition !== null) node.applyMetadata(this.#partition)
   }
 
   #brokersChanged(): void {
     for (const node of this.#nodes.values())
-      if (!node.isDeaf) node.lead({ type: 'brokers-changed', epochs: new Map(this.brokerEpochs) })
+      if (!node.ignoresMetadata) node.lead({ type: 'brokers-changed', epochs: new Map(this.brokerEpochs) })
   }
 
   #settingsChanged(): void {
@@ -360,10 +360,14 @@ export class Story implements StoryWorld {
 
   #publish(): void {
     const partition = this.#known()
-    for (const node of this.#nodes.values()) if (partition.replicas.includes(node.id)) node.hear(partition)
+    for (const node of this.#nodes.values())
+      if (partition.replicas.includes(node.id)) node.applyMetadata(partition)
   }
 
-  /** The controller's rules for an in-sync set: the epochs must be current, every member active in that life (KIP-903). */
+  /**
+   * The controller's ISR rules: the epochs must be current, and every member active with that broker epoch
+   * (KIP-903).
+   */
   #decideProposals(isAccepted: boolean): void {
     for (let next = this.#held.shift(); next !== undefined; next = this.#held.shift()) {
       const { node, effect } = next
@@ -394,8 +398,8 @@ export class Story implements StoryWorld {
     }
   }
 
-  /** An answer that comes after the follower has gone on: sent in an older epoch, or for another offset. */
-  #lateAnswer(step: Step): void {
+  /** A delayed response, for an older epoch or an offset that is no longer the log end. */
+  #lateResponse(step: Step): void {
     const node = this.#node(step.node)
     const { position } = node
     const sent = {

@@ -1,4 +1,4 @@
-/** A broker that coordinates groups and leads the quorum, frozen for longer than its session and cut off from the others. */
+/** A group coordinator that also leads the quorum is paused beyond its session and isolated. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../../../src/client/admin-topics.ts'
 import { brokerError } from '../../../../src/client/client-error.ts'
@@ -25,7 +25,7 @@ async function commit(client: Cluster, node: number, groupId: string, offset: bi
   if (code !== 0) throw brokerError(code, groupId)
 }
 
-/** The offset, or the error code below 0. */
+/** The offset, or the negated error code. */
 async function committed(client: Cluster, node: number, groupId: string): Promise<number> {
   const request = { groups: [{ groupId, topics: [{ name: 't', partitionIndexes: [0] }] }] }
   const answer = await client.request(node, offsetFetch, request, { versionMax: GROUP_VERSION_BY_NAME })
@@ -35,7 +35,7 @@ async function committed(client: Cluster, node: number, groupId: string): Promis
   return Number(group.topics[0]?.partitions[0]?.committedOffset)
 }
 
-it('does not vouch for its offsets by what it says to itself', async () => {
+it('does not trust a lease from its own controller', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn: promiseTurn })
   await simulation.start()
   const writer = simulation.client('writer')
@@ -62,7 +62,7 @@ it('does not vouch for its offsets by what it says to itself', async () => {
     simulation.links.cut(host, node.host)
     simulation.links.cut(node.host, host)
   }
-  // Another one has no connection to it, in which a commit would wait to be read.
+  // A new client has no connection to it in which a commit could be buffered.
   const other = simulation.client('other', { requestTimeoutMs: 500 })
   await simulation.settled(
     other.retrying(() => other.atCoordinator(group, (node) => commit(other, node, group, 9n))),

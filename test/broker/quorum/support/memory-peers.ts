@@ -1,7 +1,7 @@
 /**
- * The network between nodes, in memory: ordered streams and calls that take a millisecond of virtual time, and links that
- * can be cut in one direction or both. What is sent over a cut link waits, as in TCP, and comes when it heals. Nodes are
- * named by their hosts; a port is only a number.
+ * An in-memory network between nodes. Streams and calls are ordered and take one virtual millisecond. A link
+ * can be cut in either direction. As in TCP, data on a cut link arrives when it heals. Nodes are identified
+ * by host.
  */
 import type { Clock } from '../../../../src/runtime/clock.ts'
 import {
@@ -62,9 +62,9 @@ export class MemoryNetwork {
   readonly #cut = new Set<string>()
   readonly #held = new Map<string, Array<() => void>>()
   readonly #streams = new Set<MemoryStream>()
-  /** Nodes that never take what is sent to them. */
+  /** Nodes that never read. */
   readonly deaf = new Set<string>()
-  /** What a narrow link takes in a millisecond; the others take anything at once. */
+  /** The bandwidth of slow links. Other links are unlimited. */
   readonly bytesPerMs = new Map<string, number>()
   readonly #busyUntilMs = new Map<string, number>()
 
@@ -72,7 +72,7 @@ export class MemoryNetwork {
     this.#clock = clock
   }
 
-  /** Runs when what was sent has arrived. */
+  /** Calls `arrive` on delivery. */
   carry(from: string, to: string, arrive: () => void, sizeBytes = 0): void {
     const link = `${from}>${to}`
     if (this.#cut.has(link) || this.deaf.has(to)) {
@@ -82,7 +82,7 @@ export class MemoryNetwork {
     } else this.#clock.schedule(LATENCY_MS + this.#waitMs(link, sizeBytes), arrive)
   }
 
-  /** How long it takes until all that was sent on the link before, and this, is through. */
+  /** The time to transmit this message and everything queued before it. */
   #waitMs(link: string, sizeBytes: number): number {
     const bytesPerMs = this.bytesPerMs.get(link)
     if (bytesPerMs === undefined) return 0
@@ -92,7 +92,7 @@ export class MemoryNetwork {
     return Math.ceil(doneMs - nowMs)
   }
 
-  /** Nothing comes from one node to the other any more. */
+  /** Blocks traffic in one direction. */
   cutOneWay(from: string, to: string): void {
     this.#cut.add(`${from}>${to}`)
   }
@@ -109,7 +109,7 @@ export class MemoryNetwork {
     this.#held.clear()
   }
 
-  /** The process of a node is gone: its streams break, and nobody answers there. */
+  /** Kills a node's process: its streams break and connections to it are refused. */
   kill(name: string): void {
     this.#servers.delete(name)
     this.deaf.delete(name)
@@ -122,7 +122,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** The streams between two nodes break; both live. */
+  /** Breaks the streams between two live nodes. */
   breakStreams(a: string, b: string): void {
     for (const stream of [...this.#streams]) {
       if (!((stream.from === a && stream.to === b) || (stream.from === b && stream.to === a))) continue
@@ -141,7 +141,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** A process that is deaf is frozen: connections to it are taken still. */
+  /** A paused process still accepts connections. */
   #probe(from: string, to: string, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
       const isCut = this.#cut.has(`${from}>${to}`) || this.#cut.has(`${to}>${from}`)

@@ -1,10 +1,10 @@
 /**
- * Nodes of a metadata quorum on memory disks, in one virtual time, over a network in memory: started, killed, cut off from
- * each other or from power, wiped.
+ * Quorum nodes on in-memory disks and an in-memory network, in virtual time. Tests can start, kill, partition
+ * and wipe them.
  */
 import type { MetadataCommand } from '../../../../src/broker/quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../../../../src/broker/quorum/open-raft-quorum.ts'
-// A quorum loads it when it needs it: that takes real time, which no virtual one may wait for.
+// The quorum imports this lazily, which takes real time that the virtual clock would not wait for.
 import '../../../../src/broker/quorum/transport/peer-codec.ts'
 import type { RaftQuorum } from '../../../../src/broker/quorum/raft-quorum.ts'
 import {
@@ -35,8 +35,8 @@ export interface ClusterOptions {
   readonly seed?: number
 }
 
-/** The clock of one life of a node: when it dies, nothing that it asked for happens. */
-class LifeClock implements Clock {
+/** The clock of one incarnation. Its timers die with the node. */
+class IncarnationClock implements Clock {
   readonly #clock: TestClock
   isOver = false
 
@@ -69,16 +69,16 @@ interface Life {
   readonly quorum: RaftQuorum
   readonly log: Log
   readonly manager: LogManager
-  readonly clock: LifeClock
+  readonly clock: IncarnationClock
 }
 
 export class QuorumNode {
   readonly id: number
   readonly cluster: QuorumCluster
   disk: MemoryDisk
-  /** How long the next write takes that may wait; null as long as any. */
+  /** The duration of the next asynchronous write, or null for the default. */
   slowNextWriteMs: number | null = null
-  /** How long the disk takes for anything else. */
+  /** The duration of other disk operations. */
   diskMs: () => number = () => 1
   #life: Life | null = null
   #starting: LogManager | null = null
@@ -121,7 +121,7 @@ export class QuorumNode {
 
   async start(): Promise<void> {
     const { cluster, disk } = this
-    const clock = new LifeClock(cluster.clock)
+    const clock = new IncarnationClock(cluster.clock)
     const world: QuorumWorld = {
       clock,
       disk,
@@ -156,7 +156,7 @@ export class QuorumNode {
     await cluster.settled(quorum.start())
   }
 
-  /** The process dies; with `power` the machine does, and unsynced bytes are in the dice's hands. */
+  /** Kills the process. With `power`, the machine loses power and unsynced bytes survive at random. */
   kill(power?: (limit: number) => number): void {
     const life = this.#life
     if (life === null) return
@@ -167,13 +167,13 @@ export class QuorumNode {
     if (power !== undefined) this.disk.crash(power)
   }
 
-  /** A start that failed left the directory claimed. */
+  /** Releases the directory lock after a failed start. */
   release(): void {
     this.#starting?.abandon()
     this.#starting = null
   }
 
-  /** An orderly stop of the quorum and the log. */
+  /** Stops the quorum and the log gracefully. */
   async stop(): Promise<void> {
     const life = this.#life
     if (life === null) return
@@ -184,7 +184,7 @@ export class QuorumNode {
     this.cluster.network.kill(host(this.id))
   }
 
-  /** Its disk is lost: the next life begins on an empty one. */
+  /** The next incarnation starts on an empty disk. */
   wipe(): void {
     this.kill()
     this.disk = this.#newDisk()
@@ -208,7 +208,7 @@ export class QuorumCluster {
   readonly options: ClusterOptions
   readonly roll: (limit: number) => number
   readonly random
-  /** Voters that configuration names from the next start of a node on. */
+  /** The configured voters, effective from a node's next start. */
   configured: readonly number[]
   readonly #nodes = new Map<number, QuorumNode>()
 
@@ -222,7 +222,7 @@ export class QuorumCluster {
     }
   }
 
-  /** A cluster whose voters run, with a leader that has committed the beginning of its epoch. */
+  /** A running cluster whose leader has committed its LeaderChange record. */
   static async started(options: ClusterOptions = {}): Promise<QuorumCluster> {
     const cluster = new QuorumCluster(options)
     for (const id of cluster.voterIds) await cluster.node(id).start()
@@ -273,12 +273,12 @@ export class QuorumCluster {
     return leader
   }
 
-  /** Nodes that run and do not lead. */
+  /** The running nodes that do not lead. */
   get others(): QuorumNode[] {
     return this.up.filter((node) => node !== this.leader())
   }
 
-  /** Another node than these. */
+  /** A node other than these. */
   otherThan(...nodes: readonly QuorumNode[]): QuorumNode {
     const other = this.up.find((node) => !nodes.includes(node))
     if (other === undefined) throw new Error('no other node')
@@ -293,15 +293,15 @@ export class QuorumCluster {
     this.network.cutOneWay(host(from.id), host(to.id))
   }
 
-  /** The node takes nothing that it is sent, as one that was stopped. */
-  deafen(node: QuorumNode): void {
+  /** The node stops reading, like a paused process. */
+  stopReading(node: QuorumNode): void {
     this.network.deaf.add(host(node.id))
   }
 
-  /** One millisecond, with all that follows from it. */
+  /** Advances one millisecond and runs the resulting work. */
   async tick(): Promise<void> {
     this.clock.advance(1)
-    // Lets every promise that was settled go on; no time passes in it.
+    // Run settled promises without advancing virtual time.
     await new Promise<void>((resolve) => setImmediate(resolve))
   }
 
@@ -309,7 +309,7 @@ export class QuorumCluster {
     for (let passed = 0; passed < ms; passed++) await this.tick()
   }
 
-  /** Milliseconds until the condition holds; throws when it does not within the bound. */
+  /** Returns the time until the condition holds. Throws after `msMax`. */
   async until(condition: () => boolean, what: string, msMax = 10_000): Promise<number> {
     for (let passed = 0; passed <= msMax; passed++) {
       if (condition()) return passed
@@ -318,13 +318,13 @@ export class QuorumCluster {
     throw new Error(`not within ${msMax} ms: ${what}`)
   }
 
-  /** Moves time until the promise is settled. */
+  /** Advances time until the promise settles. */
   async settled<T>(promise: Promise<T>): Promise<T> {
     let isDone = false
     const finished = promise.finally(() => {
       isDone = true
     })
-    // It is awaited below; until then a rejection is nobody's fault.
+    // Awaited below. This avoids an unhandled rejection until then.
     finished.catch(() => {})
     for (let passed = 0; !isDone; passed++) {
       if (passed > 20_000) throw new Error('a promise was never settled')
@@ -333,13 +333,13 @@ export class QuorumCluster {
     return finished
   }
 
-  /** Sets a config through the leader and waits for the reply. */
+  /** Sets a config through the leader and waits for the response. */
   async set(name: string, node = this.theLeader): Promise<string> {
-    return this.settled(node.quorum.submit(setting(name)))
+    return this.settled(node.quorum.submit(setConfig(name)))
   }
 
-  /** Everybody who runs serves these configs, and no others. */
-  async untilAllServe(names: readonly string[]): Promise<void> {
+  /** Waits until every running node has exactly these configs. */
+  async untilAllApply(names: readonly string[]): Promise<void> {
     const wanted = [...names].sort().join()
     await this.until(
       () => this.up.every((node) => configNames(node).join() === wanted),
@@ -356,16 +356,16 @@ export class QuorumCluster {
   }
 }
 
-/** A command that sets one config and replies with its name. */
-export function setting(name: string, value = 'v'): MetadataCommand<string> {
+/** A command that sets one config and returns its name. */
+export function setConfig(name: string, value = 'v'): MetadataCommand<string> {
   return () => ({
     records: [{ type: 'ConfigRecord', value: { resourceType: 2, resourceName: name, name: 'k', value } }],
     reply: name,
   })
 }
 
-/** As `setting`, in a batch that is too large to be written to the disk within the turn. */
-export function largeSetting(name: string): MetadataCommand<string> {
+/** Like `setConfig`, in a batch too large to write within the turn. */
+export function setLargeConfig(name: string): MetadataCommand<string> {
   const value = 'x'.repeat(30_000)
   return () => ({
     records: ['k1', 'k2', 'k3'].map((key) => ({
@@ -376,7 +376,7 @@ export function largeSetting(name: string): MetadataCommand<string> {
   })
 }
 
-/** Names of the configs that a node serves. */
+/** The config names in a node's image. */
 export function configNames(node: QuorumNode): string[] {
   return [...node.quorum.image.configs.values()].map(({ resource }) => resource.name).sort()
 }
