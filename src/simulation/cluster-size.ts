@@ -1,16 +1,15 @@
 /**
- * What a cluster of so many nodes can promise: replicas of a topic, how many of them a write waits for, and what may be
- * ruined without the loss of anything that was acknowledged.
+ * The replication configs and fault limits for a cluster of a given size.
  *
- * As many disks as a write waits for are to hold it ever after, so only what a cluster has beyond that may be ruined: of
- * one node or two, nothing.
+ * An acknowledged write must stay on `insyncMin` disks, so faults may destroy only the replicas beyond that
+ * number. With one or two nodes they may destroy none.
  */
 export interface ClusterSize {
   readonly replicationFactor: number
   readonly insyncMin: number
-  /** Replicas of one partition that may be ruined. */
-  readonly ruinsMax: number
-  /** Nodes that may lose their disk. */
+  /** How many replicas of one partition may be corrupted. */
+  readonly corruptionsMax: number
+  /** How many nodes may lose their disk. */
   readonly wipesMax: number
 }
 
@@ -20,11 +19,16 @@ const IN_SYNC = 2
 export function sizeOf(nodes: number): ClusterSize {
   const insyncMin = Math.min(IN_SYNC, nodes)
   const replicationFactor = Math.min(REPLICAS, nodes)
-  const ruinsMax = replicationFactor - insyncMin
-  return { replicationFactor, insyncMin, ruinsMax, wipesMax: Math.min(ruinsMax, lostVotersMax(nodes)) }
+  const corruptionsMax = replicationFactor - insyncMin
+  return {
+    replicationFactor,
+    insyncMin,
+    corruptionsMax,
+    wipesMax: Math.min(corruptionsMax, lostVotersMax(nodes)),
+  }
 }
 
-/** Without so many of its voters a quorum still has a majority. */
+/** How many voters a quorum can lose and keep its majority. */
 export function lostVotersMax(voters: number): number {
   return Math.floor((voters - 1) / 2)
 }

@@ -1,27 +1,29 @@
 /**
- * Virtual time: one event after the other, the earliest first, and of several at one moment whichever the seed says.
+ * The event loop of a simulation, and the only place where virtual time advances.
  *
- * After an event everything that follows from it without time passing is done: promises first, then what waits for the
- * end of the turn, as on the real machine. Events of one source keep their order. It is the only place where time moves.
+ * Events run in time order. The seed breaks ties between sources, and the events of one source keep their
+ * order. After each event the queue runs promise callbacks and then end-of-turn callbacks, as Node.js does.
  */
 import type { Timer } from '../runtime/clock.ts'
 import { TimerHeap } from '../runtime/timer-heap.ts'
 import type { SeededRandom } from './seeded-random.ts'
 
-/** Where what happens to one life of a node is put. */
+/** Schedules the events of one node incarnation. */
 export interface Events {
-  /** Happens at `atMs`, or now if that is past; what is due at one moment keeps its order. */
+  /**
+   * Runs `callback` at `atMs`, or now if that time has passed. Events due at the same time keep their order.
+   */
   schedule(atMs: number, callback: () => void): Timer
   endOfTurn(callback: () => void): void
 }
 
-/** The events of one life of a node, of a link, or of a load. */
+/** The events of a node incarnation, a link or a workload. */
 export class EventSource implements Events {
   readonly name: string
   readonly #queue: EventQueue
   readonly heap = new TimerHeap()
   #frozenUntilMs = 0
-  #isOver = false
+  #isEnded = false
 
   constructor(name: string, queue: EventQueue) {
     this.name = name
@@ -32,27 +34,27 @@ export class EventSource implements Events {
     return Math.max(this.heap.earliestMs, this.#frozenUntilMs)
   }
 
-  /** Happens at `atMs` of virtual time, or now if that is past; never once this source is over. */
+  /** Does nothing after `end`. */
   schedule(atMs: number, callback: () => void): Timer {
-    if (this.#isOver) return { cancel() {} }
+    if (this.#isEnded) return { cancel() {} }
     return this.heap.add(Math.max(atMs, this.#queue.nowMs), callback)
   }
 
   endOfTurn(callback: () => void): void {
     this.#queue.endOfTurn(() => {
-      if (!this.#isOver) callback()
+      if (!this.#isEnded) callback()
     })
   }
 
-  /** Nothing of it happens before `untilMs`; what was due comes then. */
+  /** Delays all events until `untilMs`. */
   freeze(untilMs: number): void {
     this.#frozenUntilMs = Math.max(this.#frozenUntilMs, untilMs)
   }
 
-  /** Nothing of it ever happens again. */
+  /** Drops all pending and future events. */
   end(): void {
-    this.#isOver = true
-    this.#queue.forget(this)
+    this.#isEnded = true
+    this.#queue.remove(this)
   }
 }
 
@@ -61,28 +63,28 @@ export class EventQueue {
   readonly #hostTurn: () => Promise<void>
   readonly #sources: EventSource[] = []
   readonly #timeBits = new DataView(new ArrayBuffer(8))
-  #turnEnds: (() => void)[] = []
+  #endOfTurnCallbacks: (() => void)[] = []
   #nowMs = 0
   #count = 0
   #hash = 0
 
-  /** `hostTurn` resolves when every promise that can be settled now is, and what follows from that. */
+  /** `hostTurn` must resolve after the microtask queue has drained. */
   constructor(random: SeededRandom, hostTurn: () => Promise<void>) {
     this.#random = random
     this.#hostTurn = hostTurn
   }
 
-  /** Milliseconds since the beginning of the simulation. */
+  /** Milliseconds since the simulation started. */
   get nowMs(): number {
     return this.#nowMs
   }
 
-  /** Events so far. */
+  /** The number of events run so far. */
   get count(): number {
     return this.#count
   }
 
-  /** Of which events happened when, eight hexadecimal digits. */
+  /** A hash of each event's source and time, as eight hexadecimal digits. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0')
   }
@@ -93,16 +95,16 @@ export class EventQueue {
     return source
   }
 
-  forget(source: EventSource): void {
+  remove(source: EventSource): void {
     const index = this.#sources.indexOf(source)
     if (index >= 0) this.#sources.splice(index, 1)
   }
 
   endOfTurn(callback: () => void): void {
-    this.#turnEnds.push(callback)
+    this.#endOfTurnCallbacks.push(callback)
   }
 
-  /** Lets the next event happen if it is due by `untilMs`; the name of its source, or null when nothing is due. */
+  /** Runs the next event due by `untilMs`. Returns the name of its source, or null if none is due. */
   async step(untilMs: number): Promise<string | null> {
     const source = this.#next(untilMs)
     if (source === null) {
@@ -117,14 +119,14 @@ export class EventQueue {
     return source.name
   }
 
-  /** Does what follows without time passing. */
+  /** Runs pending promise and end-of-turn callbacks without advancing time. */
   async settle(): Promise<void> {
     await this.#hostTurn()
-    while (this.#turnEnds.length > 0) {
-      const round = this.#turnEnds
-      this.#turnEnds = []
+    while (this.#endOfTurnCallbacks.length > 0) {
+      const round = this.#endOfTurnCallbacks
+      this.#endOfTurnCallbacks = []
       for (const callback of round) callback()
-      if (this.#turnEnds.length === 0) await this.#hostTurn()
+      if (this.#endOfTurnCallbacks.length === 0) await this.#hostTurn()
     }
   }
 

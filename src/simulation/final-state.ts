@@ -1,6 +1,4 @@
-/**
- * What a simulation has come to when all is healed: what must have come about by then, and what lies on the disks.
- */
+/** Waits for a healed cluster to converge, and records its final state in the history. */
 import { quorumOf } from '../client/admin-cluster.ts'
 import { describePartitions, type PartitionDescription } from '../client/admin-topics.ts'
 import { ClientError } from '../client/client-error.ts'
@@ -14,93 +12,109 @@ import type { FinalLog, History } from './history.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import { DATA, type SimulatedNode } from './simulated-node.ts'
 import type { Simulation } from './simulation.ts'
-import { type DiskWitness, METADATA_TOPIC } from './witness/disk-witness.ts'
+import { type DiskObserver, METADATA_TOPIC } from './witness/disk-witness.ts'
 import { metadataStates } from './witness/metadata-states.ts'
-import { wholeBatches } from './witness/replica-track.ts'
+import { validBatches } from './witness/replica-track.ts'
 import { stoppedReplica } from './witness/stopped-replica.ts'
 import { stoppedSegments } from './witness/stopped-segments.ts'
 import { labelOf } from './workload/numbered-writer.ts'
 
-export interface Place {
+export interface TopicPartition {
   readonly topic: string
   readonly partition: number
 }
 
-const LOOK_MS = 100
+const POLL_MS = 100
 const TIME_LOOKUPS = 8
 
-/** Resolves when that is so; what cannot be asked now is not so. */
-async function until(admin: Cluster, isSo: () => Promise<boolean>): Promise<void> {
+/** Polls until `condition` holds. A client error counts as false. */
+async function until(admin: Cluster, condition: () => Promise<boolean>): Promise<void> {
   for (;;) {
     try {
-      if (await isSo()) return
+      if (await condition()) return
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
     }
-    await admin.pause(LOOK_MS)
+    await admin.pause(POLL_MS)
   }
 }
 
 async function every(
   admin: Cluster,
   topics: readonly string[],
-  isSo: (partition: PartitionDescription) => boolean,
+  condition: (partition: PartitionDescription) => boolean,
 ): Promise<boolean> {
   const described = await Promise.all(topics.map((topic) => describePartitions(admin, topic)))
-  return described.flat().every(isSo)
+  return described.flat().every(condition)
 }
 
 /** Resolves when every partition of the topics has a leader. */
-export function led(admin: Cluster, topics: readonly string[]): Promise<void> {
+export function awaitLeaders(admin: Cluster, topics: readonly string[]): Promise<void> {
   return until(admin, () => every(admin, topics, ({ leaderId }) => leaderId >= 0))
 }
 
-/** Resolves when every node runs, and every partition of the topics has a leader and all its replicas in sync. */
-export function whole(simulation: Simulation, admin: Cluster, topics: readonly string[]): Promise<void> {
+/** Resolves when every node is running and every partition of the topics has a leader and a full ISR. */
+export function awaitFullIsr(
+  simulation: Simulation,
+  admin: Cluster,
+  topics: readonly string[],
+): Promise<void> {
   return until(admin, async () => {
-    const isWhole = await every(
+    const isFull = await every(
       admin,
       topics,
       ({ leaderId, isrNodes, replicaNodes }) => leaderId >= 0 && isrNodes.length === replicaNodes.length,
     )
-    return isWhole && simulation.nodes.every(({ isRunning }) => isRunning)
+    return isFull && simulation.nodes.every(({ isRunning }) => isRunning)
   })
 }
 
-/** Resolves when somebody has read the last record of every partition. */
-export function caughtUp(admin: Cluster, history: History, places: readonly Place[]): Promise<void> {
-  const isRead = async ({ topic, partition }: Place): Promise<boolean> => {
+/** Resolves when a consumer has read the last record of every partition. */
+export function awaitConsumers(
+  admin: Cluster,
+  history: History,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  const isRead = async ({ topic, partition }: TopicPartition): Promise<boolean> => {
     const end = await lookUpOffset(admin, topic, partition, LATEST)
     const last = history.reads.findLast((read) => read.topic === topic && read.partition === partition)
     return (last?.offset ?? -1) + 1 >= end || (await lookUpOffset(admin, topic, partition, EARLIEST)) >= end
   }
-  return until(admin, async () => (await Promise.all(places.map(isRead))).every((read) => read))
+  return until(admin, async () => (await Promise.all(partitions.map(isRead))).every((read) => read))
 }
 
-/** Resolves when readers of a group were handed the last record of every partition that is owed to it. */
-export function handedOut(admin: Cluster, { owed, groupReadings }: History): Promise<void> {
+/** Resolves when the consumer group has received the last expected record of every partition. */
+export function awaitGroupDelivery(
+  admin: Cluster,
+  { expectedRecords, consumerSessions }: History,
+): Promise<void> {
   const ends = new Map<string, number>()
-  for (const { topic, partition, baseOffset } of owed) {
-    const place = `${topic}-${partition}`
-    ends.set(place, Math.max(ends.get(place) ?? -1, baseOffset))
+  for (const { topic, partition, baseOffset } of expectedRecords) {
+    const key = `${topic}-${partition}`
+    ends.set(key, Math.max(ends.get(key) ?? -1, baseOffset))
   }
-  const isHanded = ([place, end]: [string, number]): boolean =>
-    groupReadings.some(({ handed }) =>
-      handed.some(({ topic, partition, offset }) => offset >= end && `${topic}-${partition}` === place),
+  const isDelivered = ([key, end]: [string, number]): boolean =>
+    consumerSessions.some(({ delivered }) =>
+      delivered.some(({ topic, partition, offset }) => offset >= end && `${topic}-${partition}` === key),
     )
-  return until(admin, async () => [...ends].every(isHanded))
+  return until(admin, async () => [...ends].every(isDelivered))
 }
 
 /**
- * Resolves when no replica lags: one that is in sync may still lack what only its leader has acknowledged, and the leader may not
- * know yet that it has it. Nor does the quorum hold anything that is not committed: after a cut there may be no controller yet,
- * while topics are served as ever.
+ * Resolves when no replica lags and the metadata log is fully committed.
+ *
+ * A full ISR is not enough: a follower may still lack acks=1 records, and the high watermark may trail the
+ * log end. After a network partition, topics can also be served while the quorum has no leader.
  */
-export function level({ nodes }: Simulation, admin: Cluster, places: readonly Place[]): Promise<void> {
-  const isLevel = async ({ topic, partition }: Place): Promise<boolean> => {
-    const lastOffsets = holders(nodes, topic, partition)
-      .map((node) => [...wholeBatches(node.segmentBytes(topic, partition))].at(-1)?.lastOffset)
-      // Where retention took everything nothing lags.
+export function awaitConvergence(
+  { nodes }: Simulation,
+  admin: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  const hasConverged = async ({ topic, partition }: TopicPartition): Promise<boolean> => {
+    const lastOffsets = replicaNodesOf(nodes, topic, partition)
+      .map((node) => [...validBatches(node.segmentBytes(topic, partition))].at(-1)?.lastOffset)
+      // A replica that retention has emptied does not lag.
       .filter((offset) => offset !== undefined)
     const last = Math.max(...lastOffsets)
     if (lastOffsets.some((offset) => offset < last)) return false
@@ -108,7 +122,9 @@ export function level({ nodes }: Simulation, admin: Cluster, places: readonly Pl
   }
   return until(
     admin,
-    async () => (await Promise.all(places.map(isLevel))).every((so) => so) && (await isAllCommitted(admin)),
+    async () =>
+      (await Promise.all(partitions.map(hasConverged))).every((converged) => converged) &&
+      (await isAllCommitted(admin)),
   )
 }
 
@@ -117,35 +133,37 @@ async function isAllCommitted(admin: Cluster): Promise<boolean> {
   return leaderId >= 0 && currentVoters.every(({ logEndOffset }) => logEndOffset <= highWatermark)
 }
 
-/** Nodes with a log of the partition; one that gave it away may have no room yet to remove the empty folder. */
-function holders(
+/**
+ * The nodes with a log of the partition. A former replica on a full disk may still have the empty directory.
+ */
+function replicaNodesOf(
   nodes: readonly SimulatedNode[],
   topic: string,
   partition: number,
 ): readonly SimulatedNode[] {
-  const folder = joinPath(DATA, `${topic}-${partition}`)
+  const directory = joinPath(DATA, `${topic}-${partition}`)
   return nodes.filter(
     ({ disk }) =>
-      disk.status(folder)?.kind === 'directory' &&
-      disk.list(folder).some(({ name }) => name.endsWith('.log')),
+      disk.status(directory)?.kind === 'directory' &&
+      disk.list(directory).some(({ name }) => name.endsWith('.log')),
   )
 }
 
-/** Takes down every replica of some partitions, and the records as their leader has them, from where it says they begin. */
-export async function noteLogs(
+/** Records each replica's bytes, and the leader's records from its log start offset. */
+export async function recordLogs(
   { nodes }: Simulation,
   admin: Cluster,
   history: History,
-  places: readonly Place[],
+  partitions: readonly TopicPartition[],
 ): Promise<void> {
-  for (const { topic, partition } of places) {
-    // Whoever answers leads; what was known of a leader may be from before the partition moved.
+  for (const { topic, partition } of partitions) {
+    // This request refreshes the cached leader, which may predate a reassignment.
     await lookUpOffset(admin, topic, partition, EARLIEST)
     const leader = await admin.leader(topic, partition)
     const replicas = new Map(
-      holders(nodes, topic, partition).map((node) => [node.id, node.segmentBytes(topic, partition)]),
+      replicaNodesOf(nodes, topic, partition).map((node) => [node.id, node.segmentBytes(topic, partition)]),
     )
-    // Where it begins is asked last: what retention deletes meanwhile lies before that.
+    // Read the log start offset last, so that it covers whatever retention deleted meanwhile.
     const startOffset = await lookUpOffset(admin, topic, partition, EARLIEST)
     history.finalLogs.push(finalLog(topic, partition, replicas, leader, startOffset))
   }
@@ -164,7 +182,7 @@ function finalLog(
     partition,
     startOffset,
     replicas,
-    batches: [...wholeBatches(bytes)],
+    batches: [...validBatches(bytes)],
     records: recordsOf(bytes)
       .filter(({ offset }) => offset >= startOffset)
       .map(({ offset, value, timestampMs }) => ({ offset, label: labelOf(value), timestampMs })),
@@ -175,32 +193,36 @@ function recordsOf(bytes: Buffer): readonly ReceivedRecord[] {
   return decodeRecordSet(bytes, 0).records
 }
 
-/** Stops every node in order, as an administrator would, one after the other. */
+/** Shuts the nodes down gracefully, one at a time. */
 export async function stopAll({ nodes }: Simulation): Promise<void> {
   for (const node of nodes) await node.stop()
 }
 
 /**
- * Takes down what brokers that have stopped left of some partitions, where their marker vouches for it: one that stopped while a
- * log was about to be cut looks at everything again when it starts.
+ * Records the replicas of brokers that wrote a clean shutdown marker. A broker that stopped with a truncation
+ * pending has no marker, and recovers its logs at the next start.
  */
-export function noteStopped(
+export function recordStoppedReplicas(
   { nodes }: Simulation,
   history: History,
-  places: readonly (Place & { readonly isCompacted: boolean })[],
+  partitions: readonly (TopicPartition & { readonly isCompacted: boolean })[],
 ): void {
-  const vouching = nodes.filter(({ disk }) => disk.status(joinPath(DATA, CLEAN_SHUTDOWN_FILE)) !== null)
-  for (const place of places)
-    for (const node of holders(vouching, place.topic, place.partition)) {
-      history.stoppedReplicas.push(stoppedReplica(node, place))
-      history.stoppedSegments.push(...stoppedSegments(node, place))
+  const cleanlyStopped = nodes.filter(({ disk }) => disk.status(joinPath(DATA, CLEAN_SHUTDOWN_FILE)) !== null)
+  for (const key of partitions)
+    for (const node of replicaNodesOf(cleanlyStopped, key.topic, key.partition)) {
+      history.stoppedReplicas.push(stoppedReplica(node, key))
+      history.stoppedSegments.push(...stoppedSegments(node, key))
     }
 }
 
-/** Takes down what each replica of compacted partitions has kept. */
-export function noteKeyedLogs({ nodes }: Simulation, history: History, places: readonly Place[]): void {
-  for (const { topic, partition } of places)
-    for (const node of holders(nodes, topic, partition))
+/** Records the contents of each replica of the compacted partitions. */
+export function recordKeyedLogs(
+  { nodes }: Simulation,
+  history: History,
+  partitions: readonly TopicPartition[],
+): void {
+  for (const { topic, partition } of partitions)
+    for (const node of replicaNodesOf(nodes, topic, partition))
       history.keyedLogs.push({
         topic,
         partition,
@@ -213,14 +235,17 @@ export function noteKeyedLogs({ nodes }: Simulation, history: History, places: r
       })
 }
 
-/** Asks for times that are in the logs, and for some that are not; half of them where another record becomes the first. */
+/**
+ * Looks up timestamps at and next to those in the logs. Half of them are near a new maximum, where the result
+ * changes.
+ */
 export async function lookUpTimes(
   admin: Cluster,
   history: History,
   random: SeededRandom,
-  places: readonly Place[],
+  partitions: readonly TopicPartition[],
 ): Promise<void> {
-  for (const { topic, partition } of places) {
+  for (const { topic, partition } of partitions) {
     const records = history.finalLogs.find(
       (log) => log.topic === topic && log.partition === partition,
     )?.records
@@ -241,29 +266,37 @@ export async function lookUpTimes(
 }
 
 /**
- * What every node tells of the topics, one after the other; one that is still frozen is asked until it is not, and all are
- * asked again until they tell the same: what got stuck on the way to one before the healing comes seconds after it.
+ * Records the topics that each node advertises, and repeats until all nodes agree. A node may still be
+ * frozen, and a delayed packet can arrive seconds after the network has healed.
  */
-export async function askForTopics({ nodes }: Simulation, admin: Cluster, history: History): Promise<void> {
-  const { toldTopics } = history
+export async function recordAdvertisedTopics(
+  { nodes }: Simulation,
+  admin: Cluster,
+  history: History,
+): Promise<void> {
+  const { advertisedTopics } = history
   for (;;) {
     for (const { id } of nodes) {
-      const ask = () => admin.request(id, metadata, { topics: null, allowAutoTopicCreation: false })
-      const { topics } = await admin.retrying(ask)
-      toldTopics.set(id, topics.map(({ name, partitions }) => `${name} ${partitions.length}`).sort())
+      const request = () => admin.request(id, metadata, { topics: null, allowAutoTopicCreation: false })
+      const { topics } = await admin.retrying(request)
+      advertisedTopics.set(id, topics.map(({ name, partitions }) => `${name} ${partitions.length}`).sort())
     }
-    if (new Set([...toldTopics.values()].map(String)).size === 1) return
-    await admin.pause(LOOK_MS)
+    if (new Set([...advertisedTopics.values()].map(String)).size === 1) return
+    await admin.pause(POLL_MS)
   }
 }
 
-/** The metadata log of every node, and what it made of the cluster from its beginning on. */
-export function noteMetadata(nodes: readonly SimulatedNode[], witness: DiskWitness, history: History): void {
+/** Records each node's metadata log, and the metadata images that the longest one produces. */
+export function recordMetadata(
+  nodes: readonly SimulatedNode[],
+  observer: DiskObserver,
+  history: History,
+): void {
   let longest: Buffer = Buffer.alloc(0)
   for (const node of nodes) {
     const bytes = node.segmentBytes(METADATA_TOPIC, 0)
-    history.metadataLogs.set(node.id, [...wholeBatches(bytes)])
+    history.metadataLogs.set(node.id, [...validBatches(bytes)])
     if (bytes.length > longest.length) longest = bytes
   }
-  history.metadataStates = metadataStates(longest, (offset, epoch) => witness.metadataSeenMs(offset, epoch))
+  history.metadataStates = metadataStates(longest, (offset, epoch) => observer.metadataSeenMs(offset, epoch))
 }

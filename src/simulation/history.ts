@@ -1,10 +1,9 @@
 /**
- * What the clients of a simulation did and were told, and what its witnesses saw: the evidence that invariants are
- * judged by.
+ * The history that the invariants check: client operations with their results, and what the observers saw.
  *
- * A record is known by a label that no other record has. Of a send whose answer was lost nobody knows whether its
- * records are in the log (`unknown`, Jepsen's `info`); one that was `refused` left nothing there (Jepsen's `fail`). All
- * times are virtual milliseconds of one clock. It judges nothing.
+ * Each record carries a unique label. A send whose response was lost is `unknown` (Jepsen's `info`), and its
+ * records may be in the log. A `refused` send (Jepsen's `fail`) appended nothing. All times are virtual
+ * milliseconds on one clock.
  */
 import type { MetadataImage } from '../coordination/metadata/image.ts'
 
@@ -13,17 +12,16 @@ export interface SentRecords {
   readonly topic: string
   readonly partition: number
   readonly acks: 0 | 1 | -1
-  /** Idempotent, and tried again until its time was up. */
-  readonly isPatient: boolean
-  /** In the order of sending. */
+  /** The producer is idempotent and retries for longer than any fault lasts. */
+  readonly isRetrying: boolean
+  /** In send order. */
   readonly labels: readonly string[]
   readonly invokedMs: number
-  outcome: 'under way' | 'acknowledged' | 'unknown' | 'refused'
-  /** When the outcome was known; Infinity until then. */
+  outcome: 'pending' | 'acknowledged' | 'unknown' | 'refused'
+  /** When the outcome became known, or Infinity. */
   endedMs: number
-  /** Of the first record, as acknowledged; -1 until then. */
+  /** The acknowledged offset of the first record, or -1. */
   baseOffset: number
-  /** What the writer was told instead of an acknowledgement. */
   error: SendError | null
 }
 
@@ -39,21 +37,21 @@ export interface ReadRecord {
   readonly offset: number
   readonly label: string
   readonly atMs: number
-  /** As told with the record. */
+  /** The high watermark in the same fetch response. */
   readonly highWatermark: number
 }
 
-/** A client asked where a partition ends. */
+/** A ListOffsets result for the latest offset. */
 export interface EndRead {
   readonly topic: string
   readonly partition: number
-  /** One past the last offset that may be read. */
+  /** One past the last readable offset. */
   readonly endOffset: number
   readonly invokedMs: number
   readonly endedMs: number
 }
 
-/** A client asked where a partition begins. */
+/** A ListOffsets result for the earliest offset. */
 export interface StartRead {
   readonly topic: string
   readonly partition: number
@@ -62,30 +60,30 @@ export interface StartRead {
   readonly endedMs: number
 }
 
-/** DeleteRecords was confirmed: nothing below the offset is read any more. */
-export interface RecordCut {
+/** A successful DeleteRecords request. */
+export interface RecordDeletion {
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** The node that was asked. */
+  /** The node that handled the request. */
   readonly leader: number
   readonly invokedMs: number
   readonly confirmedMs: number
 }
 
-/** Keys were written to a topic that keeps the last of each. */
+/** A send to a compacted topic. */
 export interface KeyedSend {
   readonly topic: string
   readonly partition: number
-  /** In the order of sending; a label of null deletes the key. */
+  /** In send order. A null label is a tombstone. */
   readonly records: readonly { readonly key: string; readonly label: string | null }[]
-  /** -1: not acknowledged. */
+  /** -1 if not acknowledged. */
   baseOffset: number
-  /** When it was acknowledged; Infinity: never. */
+  /** The time of the acknowledgement, or Infinity. */
   endedMs: number
 }
 
-/** What one replica of a compacted topic holds at the end. */
+/** The final contents of one replica of a compacted topic. */
 export interface KeyedLog {
   readonly topic: string
   readonly partition: number
@@ -97,164 +95,170 @@ export interface KeyedLog {
   }[]
 }
 
-/** A reader was told that the offset which it was to read next is out of range. */
+/** A consumer received OFFSET_OUT_OF_RANGE. */
 export interface LostPosition {
   readonly reader: string
-  readonly told: string
+  readonly message: string
 }
 
 export interface OffsetCommit {
   readonly group: string
   readonly offset: number
   readonly invokedMs: number
-  /** Infinity: nobody knows when, or whether. */
+  /** Infinity if the outcome is unknown. */
   acknowledgedMs: number
-  /** Of the member that committed; left out where the group has no members. */
+  /** The committing member's generation. Absent for a group without members. */
   readonly generation?: number
 }
 
-/** A member has got its share of a generation. */
+/** A member received its assignment for a generation. */
 export interface GroupJoin {
   readonly group: string
   readonly member: string
   readonly generation: number
-  /** `topic-partition` each. */
-  readonly share: readonly string[]
+  /** Partitions as `topic-partition`. */
+  readonly assignment: readonly string[]
   readonly invokedMs: number
   readonly endedMs: number
 }
 
 export interface OffsetRead {
   readonly group: string
-  /** -1: nothing was committed. */
+  /** -1 if no offset was committed. */
   readonly offset: number
   readonly invokedMs: number
 }
 
-/** Records that a group of readers must be handed in the end: they were acknowledged, and their topic lives on. */
-export interface OwedRecords {
+/** Acknowledged records in a topic that is never deleted. The consumer group must receive them. */
+export interface ExpectedRecords {
   readonly topic: string
   readonly partition: number
-  /** -1: it was not told. */
+  /** -1 if the response had no offset. */
   readonly baseOffset: number
   readonly labels: readonly string[]
 }
 
-/** A process read as a member of a group. */
-export interface GroupReading {
+/** One consumer process's membership of a group. */
+export interface ConsumerSession {
   readonly reader: string
-  /** What it was told that the group had committed, before it joined; by `topic-partition`. */
+  /** The group's committed offsets before the consumer joined, by `topic-partition`. */
   readonly committed: ReadonlyMap<string, number>
-  readonly handed: HandedRecord[]
-  /** What ended it, if it was not told to end. */
-  failure: { readonly code: string; readonly told: string; readonly isTopicGone: boolean } | null
+  readonly delivered: DeliveredRecord[]
+  /** The error that ended the consumer, if any. */
+  failure: { readonly code: string; readonly message: string; readonly isTopicGone: boolean } | null
 }
 
-export interface HandedRecord {
+export interface DeliveredRecord {
   readonly topic: string
   readonly partition: number
   readonly offset: number
   readonly label: string
 }
 
-/** A batch where it lay on a disk. */
-export interface SeenBatch {
+/** A batch as observed on a disk. */
+export interface ObservedBatch {
   readonly baseOffset: number
   readonly lastOffset: number
   readonly leaderEpoch: number
   readonly checksum: number
 }
 
-/** A batch when it was first seen in one place. */
-export interface WrittenBatch extends SeenBatch {
+/** The first observation of a batch on one replica. */
+export interface WrittenBatch extends ObservedBatch {
   readonly atMs: number
   readonly topic: string
   readonly partition: number
   readonly node: number
 }
 
-/** What one disk held of a partition at one moment: the first `count` of `batches`, which may have grown since. */
-export interface ReplicaSight {
+/**
+ * One replica's state on disk at one time. Only the first `count` of `batches` belong to it: the array is
+ * shared and grows.
+ */
+export interface ReplicaObservation {
   readonly topic: string
   readonly partition: number
   readonly node: number
-  /** Which disk that was; null when it had no name yet. */
+  /** Null if the log directory was not formatted yet. */
   readonly directoryId: string | null
-  readonly batches: readonly SeenBatch[]
+  readonly batches: readonly ObservedBatch[]
   readonly count: number
-  /** Where its first segment begins. */
+  /** The base offset of the first segment. */
   readonly startOffset: number
-  /** So far it has been compacted, as far as the broker has written that down. */
+  /** The offset in the cleaner checkpoint. */
   readonly cleanedOffset: number
-  /** False while something lies there that is no batch: a torn end, or damage. Then more may be lost than `count` says. */
-  readonly isWhole: boolean
+  /**
+   * False if a torn write or corruption follows the valid batches. The replica may then have held more than
+   * `count`.
+   */
+  readonly isIntact: boolean
 }
 
-/** Where a replica ends, of which that was seen: the first `count` batches, or all. */
+/** The log end offset after the first `count` batches, by default all of them. */
 export function endOf({
   batches,
   count = batches.length,
   startOffset,
-}: Pick<ReplicaSight, 'batches' | 'startOffset'> & { readonly count?: number }): number {
+}: Pick<ReplicaObservation, 'batches' | 'startOffset'> & { readonly count?: number }): number {
   return Math.max(startOffset, (batches[count - 1]?.lastOffset ?? -1) + 1)
 }
 
-/** All disks at one moment. */
-export interface Sight {
+/** The state of all disks at one time. */
+export interface DiskObservation {
   readonly atMs: number
-  readonly replicas: readonly ReplicaSight[]
+  readonly replicas: readonly ReplicaObservation[]
 }
 
-/** The cluster's metadata after one batch of its log, of the log as it is at the end. */
+/** The metadata image after one batch of the final metadata log. */
 export interface MetadataState {
-  /** One past the batch. */
+  /** One past the batch's last offset. */
   readonly endOffset: number
-  /** Of the quorum, as the batch was written. */
+  /** The quorum epoch of the batch. */
   readonly epoch: number
-  /** When the batch was first seen on any disk: it was not committed before. */
+  /** When the batch was first observed on any disk. It cannot have been committed earlier. */
   readonly seenMs: number
   readonly image: MetadataImage
 }
 
-/** What a node takes for the brokers of the cluster, from that moment on. */
-export interface BrokersKnown {
+/** One node's view of the registered brokers, valid from `atMs`. */
+export interface BrokerView {
   readonly node: number
   readonly atMs: number
   readonly brokers: MetadataImage['brokers']
 }
 
-/** A change of metadata that was asked for. */
+/** A metadata change that an admin client requested. */
 export interface MetadataChange {
   readonly what:
     | { readonly kind: 'create' | 'delete'; readonly topic: string }
     | { readonly kind: 'grow'; readonly topic: string; readonly partitions: number }
     | { readonly kind: 'set'; readonly topic: string; readonly value: string }
   readonly invokedMs: number
-  /** Infinity: nobody knows when, or whether. */
+  /** Infinity if the outcome is unknown. */
   confirmedMs: number
 }
 
-/** A vote that a node gave away, itself included. */
-export interface OverheardVote {
+/** A vote that a node granted, possibly to itself. */
+export interface ObservedVote {
   readonly epoch: number
-  /** The voter, disk included: with another disk it is another voter. */
+  /** The voter's node id and directory id. A node with a new disk is a different voter. */
   readonly voter: string
-  /** The voter by its id alone, as candidates ask that know of no disk. */
+  /** The voter's name without a directory id, as used by a candidate that does not know it. */
   readonly anyDisk: string
   readonly candidate: number
-  /** What the voter's disk said as it was told, as far as that was synced; null nothing. */
+  /** The voter's synced quorum state when it sent the vote, or null if it had none. */
   readonly onDisk: { readonly epoch: number; readonly candidate: number | null } | null
 }
 
-/** A candidate asked for a vote; itself, too. */
-export interface VoteAsked {
+/** A vote request, including the candidate's implicit request to itself. */
+export interface ObservedVoteRequest {
   readonly epoch: number
-  /** As in `OverheardVote`, one or the other. */
+  /** Either form of the name in `ObservedVote`. */
   readonly voter: string
   readonly candidate: number
 }
 
-/** A leader asked the controller for an in-sync set. */
+/** An AlterPartition request. */
 export interface IsrProposal {
   readonly atMs: number
   readonly topicId: string
@@ -264,16 +268,16 @@ export interface IsrProposal {
   readonly isr: readonly { readonly brokerId: number; readonly brokerEpoch: bigint }[]
 }
 
-/** A node told the leader of the quorum how far it has the metadata log. */
+/** A follower acknowledged the metadata log up to `endOffset`. */
 export interface AcceptedMetadata {
   readonly node: number
   readonly endOffset: number
-  /** Where the log on its disk ended as it told, as far as that was synced. */
+  /** The synced end of the follower's log at that time. */
   readonly endOnDisk: number
 }
 
-/** What a leader of the quorum told one follower, in the order of telling. */
-export interface OverheardLeader {
+/** A high watermark that a quorum leader sent to a follower. */
+export interface ObservedLeader {
   readonly epoch: number
   readonly leader: number
   readonly highWatermark: number
@@ -281,67 +285,68 @@ export interface OverheardLeader {
   readonly atMs: number
 }
 
-/** One record where it lies at the end. */
+/** A record in the final log. */
 export interface LoggedRecord {
   readonly offset: number
   readonly label: string
   readonly timestampMs: number
 }
 
-/** Asked for the first record that is not older than a time (ListOffsets), when nothing changes any more. */
+/** A ListOffsets result for a timestamp, taken after all writes have stopped. */
 export interface TimeLookup {
   readonly topic: string
   readonly partition: number
   readonly timestampMs: number
-  /** -1: there is none. */
+  /** -1 if no record is that recent. */
   readonly offset: number
 }
 
-/** Something that must have come about after the last fault, and how long that took; Infinity: it never did. */
+/**
+ * A liveness condition and how long it took to hold after the last fault. `tookMs` is Infinity if it timed
+ * out.
+ */
 export interface Milestone {
   readonly what: string
   readonly tookMs: number
   readonly limitMs: number
 }
 
-/** A partition at the end, when all is healed and nothing is under way. */
+/** A partition after the cluster has healed and all requests have completed. */
 export interface FinalLog {
   readonly topic: string
   readonly partition: number
-  /** What is below has been deleted. */
   readonly startOffset: number
   readonly records: readonly LoggedRecord[]
-  readonly batches: readonly SeenBatch[]
-  /** Bytes of the segments of each replica, by node. */
+  readonly batches: readonly ObservedBatch[]
+  /** The concatenated segments of each replica, by node id. */
   readonly replicas: ReadonlyMap<number, Buffer>
 }
 
-/** A batch of an idempotent producer. */
+/** A batch from an idempotent producer. */
 export interface ProducedBatch {
   readonly producerId: bigint
   readonly lastSequence: number
   readonly lastOffset: number
 }
 
-/** A replica after its broker has stopped in order at the end. */
+/** A replica after the final graceful shutdown. */
 export interface StoppedReplica {
   readonly topic: string
   readonly partition: number
   readonly node: number
-  /** Of old batches the last of each key are left. */
   readonly isCompacted: boolean
-  /** What is below has been deleted, though its segment may be there still. */
+  /** The log start offset, which may lie inside the first segment. */
   readonly startOffset: number
-  readonly batches: readonly SeenBatch[]
-  /** Those of the batches that idempotent producers sent, in the order of the log. */
+  readonly batches: readonly ObservedBatch[]
+  /** The batches from idempotent producers, in log order. */
   readonly produced: readonly ProducedBatch[]
-  /** As the broker has kept them, oldest first. */
+  /** The leader epoch checkpoint, oldest first. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[]
-  /** What it remembers of producers. */
-  readonly remembered: readonly ProducedBatch[]
+  /** The batches in the producer snapshot. */
+  readonly snapshotBatches: readonly ProducedBatch[]
 }
 
-/** What a broker that has stopped left of one segment: its batches, and what its indexes say of them. */
+/** A segment and its indexes after the final graceful shutdown. */
 export interface StoppedSegment {
   readonly topic: string
   readonly partition: number
@@ -358,28 +363,30 @@ export interface IndexedBatch {
   readonly maxTimestampMs: number
 }
 
-/** A fault destroyed a part of a replica: from then on it is worth nothing, mended or not, until others have made it whole. */
-export interface Ruin {
+/** A fault destroyed part of a replica. Invariants about its contents skip the replica from then on. */
+export interface Corruption {
   readonly atMs: number
   readonly node: number
   /** `topic-partition` */
-  readonly place: string
+  readonly topicPartition: string
 }
 
-/** What a topic was created with, as far as invariants must know it. */
+/** The topic configs that the invariants depend on. */
 export interface TopicRules {
-  /** On so many disks lies what acks=all acknowledged; 0 where replicas are taken away. */
+  /**
+   * How many disks must hold a record acknowledged with acks=all. 0 for topics whose replicas may be removed.
+   */
   readonly disksMin: number
-  /** Old records are deleted, each replica's in its own time. */
-  readonly isBrief: boolean
+  /** Retention deletes records during the run, at different times on each replica. */
+  readonly hasShortRetention: boolean
 }
 
-/** A send as it begins; what becomes of it is noted there. */
-export function sendBegun(
-  send: Pick<SentRecords, 'writer' | 'topic' | 'partition' | 'acks' | 'isPatient' | 'labels' | 'invokedMs'>,
+/** Creates the history entry for a send. The producer fills in the outcome later. */
+export function pendingSend(
+  send: Pick<SentRecords, 'writer' | 'topic' | 'partition' | 'acks' | 'isRetrying' | 'labels' | 'invokedMs'>,
 ): SentRecords {
   const endedMs = Number.POSITIVE_INFINITY
-  return { ...send, outcome: 'under way', endedMs, baseOffset: -1, error: null }
+  return { ...send, outcome: 'pending', endedMs, baseOffset: -1, error: null }
 }
 
 export class History {
@@ -390,34 +397,34 @@ export class History {
   readonly reads: ReadRecord[] = []
   readonly endReads: EndRead[] = []
   readonly startReads: StartRead[] = []
-  readonly cuts: RecordCut[] = []
+  readonly deletions: RecordDeletion[] = []
   readonly keyedSends: KeyedSend[] = []
   readonly keyedLogs: KeyedLog[] = []
   readonly lostPositions: LostPosition[] = []
   readonly commits: OffsetCommit[] = []
   readonly offsetReads: OffsetRead[] = []
   readonly joins: GroupJoin[] = []
-  readonly owed: OwedRecords[] = []
-  readonly groupReadings: GroupReading[] = []
+  readonly expectedRecords: ExpectedRecords[] = []
+  readonly consumerSessions: ConsumerSession[] = []
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []
   readonly stoppedSegments: StoppedSegment[] = []
   readonly timeLookups: TimeLookup[] = []
   readonly milestones: Milestone[] = []
-  readonly sights: Sight[] = []
-  ruins: readonly Ruin[] = []
+  readonly observations: DiskObservation[] = []
+  corruptions: readonly Corruption[] = []
   readonly writtenBatches: WrittenBatch[] = []
-  readonly votes: OverheardVote[] = []
-  readonly votesAsked: VoteAsked[] = []
+  readonly votes: ObservedVote[] = []
+  readonly voteRequests: ObservedVoteRequest[] = []
   readonly proposals: IsrProposal[] = []
-  readonly leaders: OverheardLeader[] = []
+  readonly leaders: ObservedLeader[] = []
   readonly metadataAccepted: AcceptedMetadata[] = []
   readonly metadataChanges: MetadataChange[] = []
-  /** What each node tells at the end: the name of every topic and how many partitions it has. */
-  readonly toldTopics = new Map<number, readonly string[]>()
-  /** Of the metadata log, oldest first. */
+  /** The topics that each node advertises at the end, as a name and a partition count. */
+  readonly advertisedTopics = new Map<number, readonly string[]>()
+  /** Oldest first. */
   metadataStates: readonly MetadataState[] = []
-  readonly brokersKnown: BrokersKnown[] = []
-  /** The metadata log of each node at the end. */
-  readonly metadataLogs = new Map<number, readonly SeenBatch[]>()
+  readonly brokerViews: BrokerView[] = []
+  /** The final metadata log of each node. */
+  readonly metadataLogs = new Map<number, readonly ObservedBatch[]>()
 }

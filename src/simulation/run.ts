@@ -1,96 +1,101 @@
 /**
- * One seed from beginning to end: a cluster, its load, faults, healing, and the judgement of what was seen.
+ * Runs one seed: starts a cluster and its workloads, injects faults, heals the cluster and checks the
+ * history.
  *
- * Safety phase: the nemesis strikes under load while witnesses look on. Then all heals, and one thing after the other must
- * come about within its bound: leaders, replicas in sync, answers to every send, readers at the end. At last the logs are
- * read, the nodes stop in order, and every invariant is asked; where something did not come about, that alone is told. Same
- * seed, same code, same result.
+ * In the fault phase the nemesis injects faults while observers watch the disks and the network. After
+ * healing, each liveness condition must hold within its limit: leaders, full ISRs, completed requests and
+ * caught-up consumers. The run then reads the logs, shuts the nodes down and checks every invariant. If a
+ * liveness condition fails, only that failure is reported. The same seed and code give the same result.
  */
 import { createTopic } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
-import { comesAboutInTime } from './invariants/comes-about-in-time.ts'
+import { liveness } from './invariants/comes-about-in-time.ts'
 import { invariants } from './invariants/index.ts'
 import { FaultAtlas } from './nemesis/fault-atlas.ts'
 import { LOST_MAJORITY, loseMajority } from './nemesis/lost-majority.ts'
 import { type FaultKind, Nemesis } from './nemesis/nemesis.ts'
 import { SeededRandom } from './seeded-random.ts'
 import { Simulation } from './simulation.ts'
-import { DiskWitness } from './witness/disk-witness.ts'
-import { knownBrokers } from './witness/known-brokers.ts'
-import { OverheardProposals } from './witness/overheard-proposals.ts'
-import { OverheardQuorum } from './witness/overheard-quorum.ts'
+import { DiskObserver } from './witness/disk-witness.ts'
+import { observeBrokerView } from './witness/known-brokers.ts'
+import { IsrObserver } from './witness/overheard-proposals.ts'
+import { QuorumObserver } from './witness/overheard-quorum.ts'
 import { QuorumDisks } from './witness/quorum-disks.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
-import { GROUP, type Load, loadsOf } from './workload/loads.ts'
+import { GROUP, type Workload, workloadsOf } from './workload/loads.ts'
 import { partitionsOf, type SimulatedTopic, TOPIC, topicsOf } from './workload/topics.ts'
 
 export interface RunOptions {
   readonly seed: number
   readonly nodes: number
-  /** Virtual time under faults. */
-  readonly rageMs: number
+  /** The virtual duration of the fault phase. */
+  readonly faultPhaseMs: number
   readonly faults?: readonly FaultKind[]
   readonly keepsLines?: boolean
-  /** It ends with the rage, without healing and without judgement: only what happened is asked for. */
-  readonly isCutShort?: boolean
+  /** Ends the run after the fault phase, without healing or checks. */
+  readonly skipsChecks?: boolean
   readonly hostTurn: () => Promise<void>
 }
 
 export interface RunReport {
   readonly seed: number
   readonly violations: readonly string[]
-  /** Of everything that happened. */
+  /** A hash of all events and log lines. */
   readonly hash: string
   readonly simulatedMs: number
   readonly events: number
   readonly sends: number
   readonly acknowledged: number
   readonly faults: ReadonlyMap<FaultKind, number>
-  /** How many loads of each kind ran. */
+  /** How many workloads of each kind ran. */
   readonly loads: ReadonlyMap<string, number>
   readonly lines: readonly string[]
 }
 
 const OFFSETS_TOPIC = '__consumer_offsets'
-/** Bounds of what must come about after the last fault. */
-const LED_MS_MAX = 20_000
-const WHOLE_MS_MAX = 60_000
+/** Liveness limits after the last fault. */
+const LEADERS_MS_MAX = 20_000
+const FULL_ISR_MS_MAX = 60_000
 const RESOLVED_MS_MAX = 120_000
 const READ_MS_MAX = 20_000
-const TOLD_MS_MAX = 60_000
+const QUERIES_MS_MAX = 60_000
 const STOPPED_MS_MAX = 60_000
-/** The nemesis ends what it has begun. */
-const RAGE_END_MS_MAX = 120_000
-/** Between two looks at the disks. */
-const WITNESS_MS = 50
-const SETTINGS = {
+/** Time for the faults in progress to finish. */
+const FAULT_END_MS_MAX = 120_000
+const OBSERVE_INTERVAL_MS = 50
+const CONFIGS = {
   'offsets.topic.num.partitions': '2',
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '500',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
-  // A broker whose clock is wrong must not refuse what a client's clock says.
+  // A broker with a skewed clock must not reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '9223372036854775807',
 }
 
-/** How long a follower may lack something: so long that nobody leaves the ISR for it, or so short that many do. Only the default (null) leaves the detection of silent followers on. */
+/**
+ * With the long limit followers rarely leave the ISR, and with the short one they often do. Only the default
+ * (null) keeps the detection of silent followers enabled.
+ */
 const LAG_MS_MAX = [null, 3_000, 700] as const
 
-/** How soon a broker of which nothing is heard is fenced: seldom while it is cut off, or often while it goes on as leader. */
+/**
+ * With the long timeout an isolated broker is rarely fenced. With the short one it is often fenced while it
+ * still acts as leader.
+ */
 const SESSION_MS_MAX = [2_500, 800] as const
 
-/** Between two times at which brokers write down where their logs stand. */
 const CHECKPOINT_MS = [5_000, 300] as const
 
-function settingsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
+function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
   const lagMs = random.pick(LAG_MS_MAX)
   return {
-    ...SETTINGS,
+    ...CONFIGS,
     ...(lagMs !== null && { 'replica.lag.time.max.ms': String(lagMs) }),
     'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
@@ -101,42 +106,49 @@ function settingsOf(seed: number, nodes: number): Readonly<Record<string, string
 }
 
 export async function runSeed(options: RunOptions): Promise<RunReport> {
-  const { seed, nodes, faults, keepsLines = false, isCutShort = false, hostTurn } = options
+  const { seed, nodes, faults, keepsLines = false, skipsChecks = false, hostTurn } = options
   const history = new History()
-  let stage: Stage | null = null
-  const look = (): void => stage?.look()
+  let seedRun: SeedRun | null = null
+  const observe = (): void => seedRun?.observe()
   const nowMs = (): number => simulation.queue.nowMs
   const disks = new QuorumDisks(() => simulation.machines)
-  const quorum = new OverheardQuorum(history, nowMs, look, disks)
-  const proposals = new OverheardProposals(history, nowMs, look)
+  const quorum = new QuorumObserver(history, nowMs, observe, disks)
+  const proposals = new IsrObserver(history, nowMs, observe)
   const simulation: Simulation = new Simulation({
     seed,
     nodes,
-    settings: settingsOf(seed, nodes),
+    settings: configsOf(seed, nodes),
     keepsLines,
     surroundings: {
       tapPeers: (peers) => proposals.tap(quorum.tap(peers)),
-      around: (nodeId) => knownBrokers(history, nowMs, nodeId),
+      around: (nodeId) => observeBrokerView(history, nowMs, nodeId),
     },
     hostTurn,
   })
   const atlas = new FaultAtlas(sizeOf(nodes))
   const nemesis = new Nemesis(simulation, atlas, faults)
   const topics = topicsOf(simulation.random.stream('topics'))
-  const loads = loadsOf(simulation, history, topics, atlas)
+  const loads = workloadsOf(simulation, history, topics, atlas)
   const violations: string[] = []
   try {
-    stage = new Stage(simulation, history, topics)
-    await stage.begin(loads)
-    if (isCutShort) await stage.pass(nemesis, options.rageMs)
-    else violations.push(...(await judged(stage, nemesis, options.rageMs, history)))
-    if (nemesis.losesMajority && !isCutShort && violations.length === 0 && simulation.machines.length === 3) {
+    seedRun = new SeedRun(simulation, history, topics)
+    await seedRun.start(loads)
+    if (skipsChecks) await seedRun.injectFaults(nemesis, options.faultPhaseMs)
+    else violations.push(...(await runAndCheck(seedRun, nemesis, options.faultPhaseMs, history)))
+    if (
+      nemesis.losesMajority &&
+      !skipsChecks &&
+      violations.length === 0 &&
+      simulation.machines.length === 3
+    ) {
       nemesis.counts.set(LOST_MAJORITY, 1)
       const plain = partitionsOf(topics.filter(({ policy }) => policy === 'plain'))
-      violations.push(...(await loseMajority(simulation, plain)).map((told) => `${LOST_MAJORITY}: ${told}`))
+      violations.push(
+        ...(await loseMajority(simulation, plain)).map((violation) => `${LOST_MAJORITY}: ${violation}`),
+      )
     }
   } catch (error) {
-    violations.push(`did not end: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
+    violations.push(`run aborted: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
   }
   return {
     seed,
@@ -152,118 +164,143 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   }
 }
 
-/** All that broke an invariant; where something did not come about in its time, that alone is told. */
-async function judged(
-  stage: Stage,
+/**
+ * Runs the fault phase and returns the violations. After a liveness failure the history is incomplete, so no
+ * other invariant is checked.
+ */
+async function runAndCheck(
+  seedRun: SeedRun,
   nemesis: Nemesis,
-  rageMs: number,
+  faultPhaseMs: number,
   history: History,
 ): Promise<readonly string[]> {
-  const isWell = (await stage.rage(nemesis, rageMs)) && (await stage.end())
-  const asked = isWell ? Object.entries(invariants) : [['all is well in time', comesAboutInTime] as const]
-  return asked.flatMap(([name, invariant]) => invariant(history).map((told) => `${name}: ${told}`))
+  const hasRecovered =
+    (await seedRun.injectAndHeal(nemesis, faultPhaseMs)) && (await seedRun.recordFinalState())
+  const selected = hasRecovered ? Object.entries(invariants) : [['liveness', liveness] as const]
+  return selected.flatMap(([name, invariant]) =>
+    invariant(history).map((violation) => `${name}: ${violation}`),
+  )
 }
 
-/** What happens, phase by phase, and all that is noted of it. */
-class Stage {
+/** Drives the phases of one run and records its history. */
+class SeedRun {
   readonly #simulation: Simulation
   readonly #history: History
   readonly #topics: readonly SimulatedTopic[]
   readonly #admin: Cluster
-  readonly #witness: DiskWitness
-  #isOver = false
-  #isRead = false
-  #isSeen = false
+  readonly #observer: DiskObserver
+  #stopsWorkloads = false
+  #stopsConsumers = false
+  #stopsObserving = false
   #running: Promise<unknown> = Promise.resolve()
-  #reading: Promise<unknown> = Promise.resolve()
+  #consuming: Promise<unknown> = Promise.resolve()
   #watching: Promise<void> = Promise.resolve()
 
   constructor(simulation: Simulation, history: History, topics: readonly SimulatedTopic[]) {
     this.#simulation = simulation
     this.#history = history
     this.#topics = topics
-    this.#admin = simulation.client('admin', { retryMs: WHOLE_MS_MAX, requestTimeoutMs: 3_000 })
-    this.#witness = new DiskWitness(simulation.machines, history, this.#watchedPlaces())
+    this.#admin = simulation.client('admin', { retryMs: FULL_ISR_MS_MAX, requestTimeoutMs: 3_000 })
+    this.#observer = new DiskObserver(simulation.machines, history, this.#observedPartitions())
   }
 
-  #watchedPlaces(): (final.Place & { readonly isCompacted: boolean })[] {
+  #observedPartitions(): (final.TopicPartition & { readonly isCompacted: boolean })[] {
     return [
-      ...this.#places('plain', 'wandering', 'brief').map((place) => ({ ...place, isCompacted: false })),
-      ...this.#places('compacted').map((place) => ({ ...place, isCompacted: true })),
+      ...this.#partitions('plain', 'reassigned', 'short-retention').map((place) => ({
+        ...place,
+        isCompacted: false,
+      })),
+      ...this.#partitions('compacted').map((place) => ({ ...place, isCompacted: true })),
     ]
   }
 
-  #places(...policies: readonly SimulatedTopic['policy'][]): readonly final.Place[] {
+  #partitions(...policies: readonly SimulatedTopic['policy'][]): readonly final.TopicPartition[] {
     return partitionsOf(this.#topics.filter(({ policy }) => policies.includes(policy)))
   }
 
-  /** Starts the cluster, its load and its witnesses. */
-  async begin(loads: readonly Load[]): Promise<void> {
+  /** Starts the cluster, the workloads and the disk observer. */
+  async start(loads: readonly Workload[]): Promise<void> {
     await this.#simulation.start()
     for (const topic of this.#topics) await this.#create(topic)
     this.#watching = this.#watch()
     const run = (isReader: boolean, isOver: () => boolean): Promise<unknown> =>
-      Promise.all(loads.filter((load) => load.isReader === isReader).map((load) => load.run(isOver)))
-    this.#reading = run(true, () => this.#isRead)
-    this.#running = run(false, () => this.#isOver)
+      Promise.all(loads.filter((load) => load.isConsumer === isReader).map((load) => load.run(isOver)))
+    this.#consuming = run(true, () => this.#stopsConsumers)
+    this.#running = run(false, () => this.#stopsWorkloads)
   }
 
-  /** Faults for that long, and nothing more. */
-  async pass(nemesis: Nemesis, ms: number): Promise<void> {
-    void nemesis.rage(ms)
+  /** Injects faults for `ms` and leaves the cluster unhealed. */
+  async injectFaults(nemesis: Nemesis, ms: number): Promise<void> {
+    void nemesis.run(ms)
     await this.#simulation.pass(ms)
   }
 
-  /** Load under faults, then healing; false when the cluster does not become well. */
-  async rage(nemesis: Nemesis, rageMs: number): Promise<boolean> {
+  /** Injects faults, then heals the cluster. Returns false if it does not recover in time. */
+  async injectAndHeal(nemesis: Nemesis, faultPhaseMs: number): Promise<boolean> {
     const simulation = this.#simulation
-    await simulation.settled(nemesis.rage(rageMs), 2 * rageMs + RAGE_END_MS_MAX)
+    await simulation.settled(nemesis.run(faultPhaseMs), 2 * faultPhaseMs + FAULT_END_MS_MAX)
     await simulation.settled(nemesis.heal())
-    this.#history.ruins = nemesis.ruins
+    this.#history.corruptions = nemesis.corruptions
     this.#history.healedMs = simulation.queue.nowMs
     const admin = this.#admin
     const names = [...this.#topics.map(({ name }) => name), OFFSETS_TOPIC]
-    const whole = () => final.whole(simulation, admin, names)
-    if (!(await this.#reaches('every partition is led', final.led(admin, names), LED_MS_MAX))) return false
-    if (!(await this.#reaches('every replica is in sync', whole(), WHOLE_MS_MAX))) return false
-    this.#isOver = true
-    if (!(await this.#reaches('every request is resolved', this.#running, RESOLVED_MS_MAX))) return false
-    if (!(await this.#reaches('every replica is in sync at the end', whole(), WHOLE_MS_MAX))) return false
-    const read = final.caughtUp(admin, this.#history, this.#places('plain', 'wandering', 'brief'))
-    if (!(await this.#reaches('readers have read everything', read, READ_MS_MAX))) return false
-    const handedOut = final.handedOut(admin, this.#history)
-    if (!(await this.#reaches('a group was handed everything', handedOut, READ_MS_MAX))) return false
-    this.#isRead = true
-    return await this.#reaches('every reader has ended', this.#reading, RESOLVED_MS_MAX)
+    const fullIsr = () => final.awaitFullIsr(simulation, admin, names)
+    if (
+      !(await this.#awaitMilestone(
+        'every partition has a leader',
+        final.awaitLeaders(admin, names),
+        LEADERS_MS_MAX,
+      ))
+    )
+      return false
+    if (!(await this.#awaitMilestone('every ISR is full', fullIsr(), FULL_ISR_MS_MAX))) return false
+    this.#stopsWorkloads = true
+    if (!(await this.#awaitMilestone('every request has completed', this.#running, RESOLVED_MS_MAX)))
+      return false
+    if (
+      !(await this.#awaitMilestone('every ISR is full after the workloads end', fullIsr(), FULL_ISR_MS_MAX))
+    )
+      return false
+    const read = final.awaitConsumers(
+      admin,
+      this.#history,
+      this.#partitions('plain', 'reassigned', 'short-retention'),
+    )
+    if (!(await this.#awaitMilestone('consumers have caught up', read, READ_MS_MAX))) return false
+    const delivered = final.awaitGroupDelivery(admin, this.#history)
+    if (!(await this.#awaitMilestone('the consumer group has received every record', delivered, READ_MS_MAX)))
+      return false
+    this.#stopsConsumers = true
+    return await this.#awaitMilestone('every consumer has stopped', this.#consuming, RESOLVED_MS_MAX)
   }
 
-  /** Notes what lies on the disks at this moment, as long as anybody asks. */
-  look(): void {
-    if (!this.#isSeen) this.#witness.look(this.#simulation.queue.nowMs)
+  /** Records the current state of the disks, unless observation has ended. */
+  observe(): void {
+    if (!this.#stopsObserving) this.#observer.observe(this.#simulation.queue.nowMs)
   }
 
   async #create({ name, partitions, policy, configs }: SimulatedTopic): Promise<void> {
     const { replicationFactor, insyncMin } = sizeOf(this.#simulation.nodes.length)
     this.#history.topics.set(name, {
       disksMin: policy === 'plain' ? insyncMin : 0,
-      isBrief: policy === 'brief',
+      hasShortRetention: policy === 'short-retention',
     })
-    const asked = { ...configs, 'min.insync.replicas': String(insyncMin) }
-    const topic = { name, partitions, replicationFactor, configs: asked }
+    const selected = { ...configs, 'min.insync.replicas': String(insyncMin) }
+    const topic = { name, partitions, replicationFactor, configs: selected }
     await this.#simulation.settled(createTopic(this.#admin, topic))
   }
 
   async #watch(): Promise<void> {
     const clock = this.#simulation.clientClock()
-    while (!this.#isSeen) {
-      this.look()
-      await new Promise<void>((resolve) => clock.schedule(WITNESS_MS, resolve))
+    while (!this.#stopsObserving) {
+      this.observe()
+      await new Promise<void>((resolve) => clock.schedule(OBSERVE_INTERVAL_MS, resolve))
     }
   }
 
-  /** Lets time pass until that has come about, and notes how long it took; false when it did not in its time. */
-  async #reaches(what: string, work: Promise<unknown>, limitMs: number): Promise<boolean> {
-    const beganMs = this.#simulation.queue.nowMs
+  /** Runs until `work` completes and records how long it took. Returns false on timeout. */
+  async #awaitMilestone(what: string, work: Promise<unknown>, limitMs: number): Promise<boolean> {
+    const startMs = this.#simulation.queue.nowMs
     let isReached = false
     const reached = work.then(() => {
       isReached = true
@@ -271,38 +308,43 @@ class Stage {
     try {
       await this.#simulation.settled(reached, limitMs)
     } catch (error) {
-      // Only that it took too long is told; what failed is told as it is.
-      if (this.#simulation.queue.nowMs < beganMs + limitMs) throw error
+      // A timeout is recorded as a milestone. Any other error is rethrown.
+      if (this.#simulation.queue.nowMs < startMs + limitMs) throw error
     }
-    const tookMs = isReached ? this.#simulation.queue.nowMs - beganMs : Number.POSITIVE_INFINITY
+    const tookMs = isReached ? this.#simulation.queue.nowMs - startMs : Number.POSITIVE_INFINITY
     this.#history.milestones.push({ what, tookMs, limitMs })
     return isReached
   }
 
-  /** Asks the last questions and takes down what lies on the disks; false when there is no answer in time. */
-  async end(): Promise<boolean> {
+  /** Sends the final queries and records the final state of the disks. Returns false on timeout. */
+  async recordFinalState(): Promise<boolean> {
     const simulation = this.#simulation
     const admin = this.#admin
     const history = this.#history
-    const plain = this.#places('plain')
-    const logs = this.#places('plain', 'wandering', 'brief')
-    const looking = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
-    const level = final.level(simulation, admin, this.#places('plain', 'wandering', 'brief', 'compacted'))
-    if (!(await this.#reaches('replicas are level', level, WHOLE_MS_MAX))) return false
-    this.#isSeen = true
-    const asked = async (): Promise<void> => {
+    const plain = this.#partitions('plain')
+    const logs = this.#partitions('plain', 'reassigned', 'short-retention')
+    const group = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
+    const converged = final.awaitConvergence(
+      simulation,
+      admin,
+      this.#partitions('plain', 'reassigned', 'short-retention', 'compacted'),
+    )
+    if (!(await this.#awaitMilestone('replicas have converged', converged, FULL_ISR_MS_MAX))) return false
+    this.#stopsObserving = true
+    const selected = async (): Promise<void> => {
       await this.#watching
-      await admin.retrying(() => looking.look())
-      await final.noteLogs(simulation, admin, history, logs)
+      await admin.retrying(() => group.fetchOffset())
+      await final.recordLogs(simulation, admin, history, logs)
       await final.lookUpTimes(admin, history, simulation.random.stream('times'), plain)
-      await final.askForTopics(simulation, admin, history)
+      await final.recordAdvertisedTopics(simulation, admin, history)
     }
-    if (!(await this.#reaches('the last questions are answered', asked(), TOLD_MS_MAX))) return false
-    final.noteKeyedLogs(simulation, history, this.#places('compacted'))
-    final.noteMetadata(simulation.nodes, this.#witness, history)
-    if (!(await this.#reaches('every node has stopped', final.stopAll(simulation), STOPPED_MS_MAX)))
+    if (!(await this.#awaitMilestone('the final queries have completed', selected(), QUERIES_MS_MAX)))
       return false
-    final.noteStopped(simulation, history, this.#watchedPlaces())
+    final.recordKeyedLogs(simulation, history, this.#partitions('compacted'))
+    final.recordMetadata(simulation.nodes, this.#observer, history)
+    if (!(await this.#awaitMilestone('every node has stopped', final.stopAll(simulation), STOPPED_MS_MAX)))
+      return false
+    final.recordStoppedReplicas(simulation, history, this.#observedPartitions())
     return true
   }
 }

@@ -1,11 +1,12 @@
 /**
- * All chances of a simulation, from one seed: sfc32 (PractRand), whose streams are independent for different names.
+ * The random number generator of a simulation: sfc32 (from PractRand), with an independent stream for each
+ * name.
  *
- * Every part draws from a stream of its own, so that one part that draws more does not change what another sees.
+ * Each component uses its own stream, so an extra draw in one does not change the numbers of another.
  */
 import type { Random } from '../runtime/random.ts'
 
-const ROUNDS_UNTIL_MIXED = 15
+const WARM_UP_ROUNDS = 15
 const WORDS = 2 ** 32
 
 export class SeededRandom implements Random {
@@ -22,10 +23,10 @@ export class SeededRandom implements Random {
     this.#a = seed | 0
     this.#b = Math.floor(seed / WORDS) | 0
     this.#c = hashOf(name)
-    for (let round = 0; round < ROUNDS_UNTIL_MIXED; round++) this.#next()
+    for (let round = 0; round < WARM_UP_ROUNDS; round++) this.#next()
   }
 
-  /** A stream of its own for the part of that name. */
+  /** Returns the independent stream with this name. */
   stream(name: string): SeededRandom {
     return new SeededRandom(this.seed, `${this.#name}/${name}`)
   }
@@ -40,20 +41,20 @@ export class SeededRandom implements Random {
     return Math.floor((this.#next() / WORDS) * limit)
   }
 
-  /** A number in `[least, most)`. */
-  between(least: number, most: number): number {
-    return least + (this.#next() / WORDS) * (most - least)
+  /** Returns a number in `[min, max)`. */
+  between(min: number, max: number): number {
+    return min + (this.#next() / WORDS) * (max - min)
   }
 
-  /** True in that share of the cases. */
-  chance(share: number): boolean {
-    return this.#next() / WORDS < share
+  /** Returns true with the given probability. */
+  chance(probability: number): boolean {
+    return this.#next() / WORDS < probability
   }
 
-  /** One of them; they must not be empty. */
+  /** `choices` must not be empty. */
   pick<T>(choices: readonly T[]): T {
     const chosen = choices[this.below(choices.length)]
-    if (chosen === undefined) throw new Error('nothing to choose from')
+    if (chosen === undefined) throw new Error('Cannot pick from an empty list')
     return chosen
   }
 

@@ -1,13 +1,14 @@
 /**
- * One node of a simulated cluster: a machine with a disk and clocks, and the lives of the broker on it.
+ * A simulated machine with a disk and clocks, which runs successive incarnations of the real broker.
  *
- * The broker is the real one. A killed process loses what was not written, a power cut what was not synced; a frozen one
- * comes back later as if nothing had happened. It decides nothing about when faults strike.
+ * A kill loses unwritten data, and a power loss also loses unsynced data. A frozen process resumes later with
+ * its state intact. The caller decides when faults happen.
  */
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
-// A quorum loads it when it needs it: that takes real time, which no virtual one may wait for.
+// The quorum imports this module lazily. That takes real time, which virtual time cannot wait for, so load it
+// up front.
 import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
@@ -26,25 +27,25 @@ export const CONTROLLER_PORT = 9093
 const DESCRIPTORS = 10_000
 export const DATA = '/data'
 
-/** What all nodes of a simulation share. */
+/** The infrastructure that all nodes of a simulation share. */
 export interface SimulatedMachines {
   readonly queue: EventQueue
   readonly network: VirtualNetwork
   readonly peers: VirtualPeers
   readonly logOf: (host: string) => Log
-  readonly surroundings: Surroundings
+  readonly hooks: SimulationHooks
 }
 
-/** What somebody else than the simulation puts around its brokers. */
-export interface Surroundings {
+/** Hooks through which a test or an observer wraps the simulated brokers. */
+export interface SimulationHooks {
   readonly around?: (nodeId: number) => BrokerOptions
-  /** Stands before the port by which a node speaks to its peers, of each of its lives. */
+  /** Wraps the peer network of each incarnation. */
   readonly tapPeers?: (peers: PeerNetwork) => PeerNetwork
-  /** The clocks of a life, over its machine's. */
-  readonly clocksOver?: (machine: Clock) => LifeClocks
+  /** Builds an incarnation's clocks on top of the machine's clock. */
+  readonly clocksOver?: (machine: Clock) => IncarnationClocks
 }
 
-export interface LifeClocks {
+export interface IncarnationClocks {
   readonly clock: Clock
   readonly calendar: Clock
   end(): void
@@ -56,11 +57,11 @@ export interface NodeOptions {
   readonly settings: Readonly<Record<string, string>>
 }
 
-interface Life {
-  /** What the network knows it by. */
-  readonly ends: HostLife
+interface Incarnation {
+  /** Identifies this incarnation to the network. */
+  readonly endpoint: HostLife
   readonly source: EventSource
-  readonly clocks: LifeClocks
+  readonly clocks: IncarnationClocks
   readonly broker: Broker
   isStopping: boolean
 }
@@ -77,10 +78,10 @@ export class SimulatedNode {
   readonly #random: SeededRandom
   readonly clockErrors: ClockErrors
   disk: MemoryDisk
-  /** What a call of the disk may take longer than of a sound one. */
+  /** The maximum extra latency of a disk operation. */
   slowDiskMs = 0
-  #life: Life | null = null
-  #lives = 0
+  #incarnation: Incarnation | null = null
+  #incarnations = 0
   #started: Promise<void> = Promise.resolve()
 
   constructor(options: NodeOptions, machines: SimulatedMachines, random: SeededRandom) {
@@ -94,53 +95,56 @@ export class SimulatedNode {
   }
 
   get isRunning(): boolean {
-    return this.#life !== null
+    return this.#incarnation !== null
   }
 
-  /** Of the newest life; see `start`. */
+  /** The result of the latest `start`. */
   get started(): Promise<void> {
     return this.#started
   }
 
-  /** Begins a life; resolves when it serves, or has given up. One that is killed meanwhile never does. */
+  /**
+   * Starts a new incarnation. Resolves when it serves or has failed to start, and never if it is killed
+   * first.
+   */
   start(): Promise<void> {
-    this.#started = this.#begin()
+    this.#started = this.#startIncarnation()
     return this.#started
   }
 
-  async #begin(): Promise<void> {
-    if (this.#life !== null) throw new Error(`${this.host} runs already`)
-    const { queue, network, peers, logOf, surroundings } = this.#machines
-    this.#lives++
+  async #startIncarnation(): Promise<void> {
+    if (this.#incarnation !== null) throw new Error(`${this.host} is already running`)
+    const { queue, network, peers, logOf, hooks } = this.#machines
+    this.#incarnations++
     const source = queue.source(this.host)
-    const ends = { host: this.host, source }
+    const endpoint = { host: this.host, source }
     const machine = new VirtualClock(queue, source, this.clockErrors)
-    const clocks = surroundings.clocksOver?.(machine) ?? { clock: machine, calendar: machine, end() {} }
+    const clocks = hooks.clocksOver?.(machine) ?? { clock: machine, calendar: machine, end() {} }
     const world: World = {
       clock: clocks.clock,
       calendar: clocks.calendar,
       disk: this.disk,
-      network: network.of(ends),
-      peers: surroundings.tapPeers?.(peers.of(ends)) ?? peers.of(ends),
-      random: this.#random.stream(`life-${this.#lives}`),
+      network: network.of(endpoint),
+      peers: hooks.tapPeers?.(peers.of(endpoint)) ?? peers.of(endpoint),
+      random: this.#random.stream(`life-${this.#incarnations}`),
       log: logOf(this.host),
       descriptorsMax: DESCRIPTORS,
     }
-    const broker = createBroker(this.#config(), world, surroundings.around?.(this.id))
-    const life: Life = { ends, source, clocks, broker, isStopping: false }
-    this.#life = life
+    const broker = createBroker(this.#config(), world, hooks.around?.(this.id))
+    const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
+    this.#incarnation = incarnation
     this.#attach(source)
-    life.broker.onFailed((error) => {
-      world.log.error('this node halts', { reason: error.message })
+    incarnation.broker.onFailed((error) => {
+      world.log.error('Node halted', { reason: error.message })
       source.endOfTurn(() => this.kill())
     })
     try {
-      await life.broker.start()
+      await incarnation.broker.start()
     } catch (error) {
-      // One that is told to stop while it starts gives its start up.
-      if (life.isStopping) return
-      world.log.error('this node does not start', { reason: String(error) })
-      if (this.#life === life) this.kill()
+      // A stop during startup aborts the start.
+      if (incarnation.isStopping) return
+      world.log.error('Node failed to start', { reason: String(error) })
+      if (this.#incarnation === incarnation) this.kill()
     }
   }
 
@@ -150,53 +154,53 @@ export class SimulatedNode {
     const source = queue.source(this.host)
     this.#attach(source)
     const clock = new VirtualClock(queue, source, this.clockErrors)
-    return tool({ clock, disk: this.disk, random: this.#random.stream(`offline-${this.#lives}`) })
+    return tool({ clock, disk: this.disk, random: this.#random.stream(`offline-${this.#incarnations}`) })
   }
 
-  /** Ends in order, as by SIGTERM. */
+  /** Shuts down gracefully, as on SIGTERM. */
   async stop(): Promise<void> {
-    const life = this.#life
-    if (life === null) return
-    life.isStopping = true
-    await life.broker.stop()
-    if (this.#life === life) this.kill()
+    const incarnation = this.#incarnation
+    if (incarnation === null) return
+    incarnation.isStopping = true
+    await incarnation.broker.stop()
+    if (this.#incarnation === incarnation) this.kill()
   }
 
-  /** SIGKILL: what was written stays, synced or not. */
+  /** Simulates SIGKILL: written data survives, synced or not. */
   kill(): void {
-    if (this.#endLife()) this.disk.killed()
+    if (this.#endIncarnation()) this.disk.killed()
   }
 
-  /** The power fails: what was not synced is in the dice's hands. */
+  /** Simulates a power loss: the seed decides which unsynced data survives. */
   losePower(): void {
-    this.#endLife('silently')
+    this.#endIncarnation('silent')
     this.disk.crash((limit) => this.#random.below(limit))
   }
 
-  /** The disk is replaced by an empty one. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
-    this.#endLife()
+    this.#endIncarnation()
     this.disk = this.#newDisk()
   }
 
-  /** Wall time stands still until `clockErrors.frozenMs` is null again. */
+  /** Stops the wall clock until `clockErrors.frozenMs` is reset to null. */
   freezeWallTime(): void {
     this.clockErrors.frozenMs = wallMs(this.#machines.queue.nowMs, this.clockErrors)
   }
 
-  /** The disk works again, with what it holds. */
+  /** Clears all disk faults and keeps the contents. */
   mendDisk(): void {
     this.disk.fault = () => null
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
     this.slowDiskMs = 0
   }
 
-  /** All segments of a partition's replica here, one behind the other. */
+  /** The concatenated segments of this node's replica. */
   segmentBytes(topic: string, partition: number): Buffer {
-    const folder = joinPath(DATA, `${topic}-${partition}`)
-    const names = this.disk.list(folder).map(({ name }) => name)
+    const directory = joinPath(DATA, `${topic}-${partition}`)
+    const names = this.disk.list(directory).map(({ name }) => name)
     const segments = names.filter((name) => name.endsWith('.log')).sort()
-    return Buffer.concat(segments.map((name) => this.#read(joinPath(folder, name))))
+    return Buffer.concat(segments.map((name) => this.#read(joinPath(directory, name))))
   }
 
   #read(path: string): Buffer {
@@ -207,20 +211,20 @@ export class SimulatedNode {
     return bytes
   }
 
-  /** SIGSTOP until that time. */
+  /** Simulates SIGSTOP until `untilMs`. */
   freeze(untilMs: number): void {
-    this.#life?.source.freeze(untilMs)
+    this.#incarnation?.source.freeze(untilMs)
   }
 
-  /** Who is killed resets its connections; of a machine without power nobody hears. */
-  #endLife(how: 'audibly' | 'silently' = 'audibly'): boolean {
-    const life = this.#life
-    if (life === null) return false
-    this.#life = null
-    this.#machines.network.end(life.ends, how)
-    this.#machines.peers.end(life.ends, how)
-    life.source.end()
-    life.clocks.end()
+  /** A killed process resets its connections. After a power loss its peers receive nothing. */
+  #endIncarnation(how: 'reset' | 'silent' = 'reset'): boolean {
+    const incarnation = this.#incarnation
+    if (incarnation === null) return false
+    this.#incarnation = null
+    this.#machines.network.end(incarnation.endpoint, how)
+    this.#machines.peers.end(incarnation.endpoint, how)
+    incarnation.source.end()
+    incarnation.clocks.end()
     return true
   }
 
@@ -242,27 +246,27 @@ export class SimulatedNode {
     return loaded.config
   }
 
-  /** Calls of the disk come back to the life that made them. */
+  /** Routes disk completions to the incarnation that owns `source`. */
   #attach(source: EventSource): void {
-    this.#later = (callback, operation) => {
+    this.#scheduleCompletion = (callback, operation) => {
       source.schedule(this.#machines.queue.nowMs + this.#latencyMs(operation), callback)
     }
   }
 
-  #later: (callback: () => void, operation: DiskOperation) => void = () => {
-    throw new Error('a disk is used by nobody')
+  #scheduleCompletion: (callback: () => void, operation: DiskOperation) => void = () => {
+    throw new Error('The disk was used before its node started')
   }
 
   #latencyMs(operation: DiskOperation): number {
     const isSync = operation === 'sync' || operation === 'syncDirectory'
-    const soundMs = isSync ? this.#random.between(0.2, 3) : this.#random.between(0.01, 0.2)
-    return this.slowDiskMs === 0 ? soundMs : soundMs + this.#random.between(0, this.slowDiskMs)
+    const baseMs = isSync ? this.#random.between(0.2, 3) : this.#random.between(0.01, 0.2)
+    return this.slowDiskMs === 0 ? baseMs : baseMs + this.#random.between(0, this.slowDiskMs)
   }
 
   #newDisk(): MemoryDisk {
     const { queue } = this.#machines
     const disk = new MemoryDisk({
-      later: (callback, operation) => this.#later(callback, operation),
+      later: (callback, operation) => this.#scheduleCompletion(callback, operation),
       tracksDurability: true,
       wallMs: () => wallMs(queue.nowMs, this.clockErrors),
     })

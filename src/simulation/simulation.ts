@@ -1,8 +1,8 @@
 /**
- * A cluster in a world of its own: the real brokers on virtual machines, and clients of theirs, in one virtual time.
+ * A cluster of real brokers and clients on simulated machines, in virtual time.
  *
- * Everything that happens follows from the seed. Time stands still until somebody lets it pass: `settled` for as long as
- * something takes, `pass` for a while. It strikes no faults by itself.
+ * The seed determines every event. Time advances only in `settled` and `pass`. This class injects no faults
+ * itself.
  */
 import { Cluster, type ClusterOptions } from '../client/cluster.ts'
 import { EventQueue, type EventSource } from './event-queue.ts'
@@ -13,7 +13,7 @@ import {
   type NodeOptions,
   type SimulatedMachines,
   SimulatedNode,
-  type Surroundings,
+  type SimulationHooks,
 } from './simulated-node.ts'
 import { Transcript } from './transcript.ts'
 import { VirtualClock } from './virtual-clock.ts'
@@ -23,26 +23,26 @@ import { VirtualPeers } from './virtual-peers.ts'
 
 export interface SimulationOptions {
   readonly seed: number
-  /** How many nodes there are at first, each a broker and a voter. */
+  /** The initial number of nodes. Each is a broker and a voter. */
   readonly nodes: number
-  /** Broker settings by Kafka's names, beside those that make a cluster. */
+  /** Additional broker configs, by their Kafka names. */
   readonly settings?: Readonly<Record<string, string>>
-  /** Keeps what happened in words; else only its hash. */
+  /** Keeps the transcript's lines. Otherwise only their hash is kept. */
   readonly keepsLines?: boolean
-  readonly surroundings?: Surroundings
+  readonly surroundings?: SimulationHooks
   /** See `EventQueue`. */
   readonly hostTurn: () => Promise<void>
 }
 
 export interface ClientProcess {
   readonly cluster: Cluster
-  /** SIGSTOP for that long. */
+  /** Simulates SIGSTOP for `ms`. */
   freeze(ms: number): void
-  /** SIGKILL: nothing of it ever happens again, nor are promises settled that it had given. */
+  /** Simulates SIGKILL. The client's pending promises never settle. */
   kill(): void
 }
 
-/** One that has not ended in its time is stuck. */
+/** Work that takes longer is considered stuck. */
 const SETTLED_MS_MAX = 120_000
 
 export class Simulation {
@@ -54,12 +54,12 @@ export class Simulation {
   /** Every node that ever belonged to the cluster. */
   readonly machines: SimulatedNode[] = []
   readonly #shared: SimulatedMachines
-  readonly #deployed: Omit<NodeOptions, 'id'>
+  readonly #nodeOptions: Omit<NodeOptions, 'id'>
   #nodes: readonly SimulatedNode[] = []
   readonly #clients: EventSource
 
   constructor(options: SimulationOptions) {
-    const { seed, nodes, settings = {}, keepsLines = false, surroundings = {}, hostTurn } = options
+    const { seed, nodes, settings = {}, keepsLines = false, surroundings: hooks = {}, hostTurn } = options
     this.random = new SeededRandom(seed)
     this.queue = new EventQueue(this.random.stream('order'), hostTurn)
     this.transcript = new Transcript(() => this.queue.nowMs, keepsLines)
@@ -72,107 +72,110 @@ export class Simulation {
       network: this.network,
       peers,
       logOf: (host: string) => this.transcript.logOf(host),
-      surroundings,
+      hooks,
     }
     const voters = Array.from({ length: nodes }, (_, index) => index + 1)
-    this.#deployed = { voters, settings }
+    this.#nodeOptions = { voters, settings }
     for (const _ of voters) this.join()
   }
 
-  /** Those that belong to the cluster now, whether or not they run. */
+  /** The current members of the cluster, running or not. */
   get nodes(): readonly SimulatedNode[] {
     return this.#nodes
   }
 
-  /** A new machine for the cluster, set up as the first ones were; it does not run yet. */
+  /** Adds a node with the same config as the initial ones, without starting it. */
   join(): SimulatedNode {
     const id = this.machines.length + 1
-    const node = new SimulatedNode({ id, ...this.#deployed }, this.#shared, this.random.stream(hostOf(id)))
+    const node = new SimulatedNode({ id, ...this.#nodeOptions }, this.#shared, this.random.stream(hostOf(id)))
     this.machines.push(node)
     this.readmit(node)
     return node
   }
 
-  /** It does not belong to the cluster any more: nobody starts it. */
+  /** Removes a node from the cluster, so that nothing restarts it. */
   dismiss(node: SimulatedNode): void {
     this.#nodes = this.#nodes.filter((one) => one !== node)
   }
 
-  /** One that was dismissed belongs to the cluster again. */
+  /** Reverses `dismiss`. */
   readmit(node: SimulatedNode): void {
     this.#nodes = [...this.#nodes, node].sort((one, other) => one.id - other.id)
   }
 
-  /** Of everything that happened: which events, when, and what was told. */
+  /** A hash of all events and log lines. */
   get hash(): string {
     return `${this.queue.hash}${this.transcript.hash}`
   }
 
   node(id: number): SimulatedNode {
     const node = this.#nodes.find((one) => one.id === id)
-    if (node === undefined) throw new Error(`there is no node ${id}`)
+    if (node === undefined) throw new Error(`Node ${id} does not exist`)
     return node
   }
 
-  /** Starts every node that does not run; resolves when all serve. */
+  /** Starts every stopped node and waits until all of them serve. */
   async start(): Promise<void> {
     const starting = this.nodes.filter((node) => !node.isRunning).map((node) => node.start())
     await this.settled(Promise.all(starting))
   }
 
-  /** A client on a machine of its own. */
+  /** Creates a client on its own host. */
   client(name: string, options: Omit<ClusterOptions, 'bootstrap'> = {}): Cluster {
     return this.#clientOf({ host: name, source: this.#clients }, options)
   }
 
-  /** A client whose process can be frozen and killed. */
+  /** Creates a client that can be frozen and killed. */
   clientProcess(name: string, options: Omit<ClusterOptions, 'bootstrap'> = {}): ClientProcess {
-    const life = { host: name, source: this.queue.source(name) }
+    const incarnation = { host: name, source: this.queue.source(name) }
     return {
-      cluster: this.#clientOf(life, options),
-      freeze: (ms) => life.source.freeze(this.queue.nowMs + ms),
+      cluster: this.#clientOf(incarnation, options),
+      freeze: (ms) => incarnation.source.freeze(this.queue.nowMs + ms),
       kill: () => {
-        this.network.end(life)
-        life.source.end()
+        this.network.end(incarnation)
+        incarnation.source.end()
       },
     }
   }
 
   #clientOf(
-    life: { readonly host: string; readonly source: EventSource },
+    incarnation: { readonly host: string; readonly source: EventSource },
     options: Omit<ClusterOptions, 'bootstrap'>,
   ): Cluster {
     const world = {
-      clock: new VirtualClock(this.queue, life.source),
-      network: this.network.of(life),
-      random: this.random.stream(life.host),
+      clock: new VirtualClock(this.queue, incarnation.source),
+      network: this.network.of(incarnation),
+      random: this.random.stream(incarnation.host),
     }
     const bootstrap = this.nodes.map(({ host }) => `${host}:${CLIENT_PORT}`)
-    return new Cluster(world, { clientId: life.host, ...options, bootstrap })
+    return new Cluster(world, { clientId: incarnation.host, ...options, bootstrap })
   }
 
-  /** The clock of loads and faults, which is right. */
+  /** An accurate clock, for workloads and faults. */
   clientClock(): VirtualClock {
     return new VirtualClock(this.queue, this.#clients)
   }
 
-  /** Lets time pass until `work` has ended; what it ended with. Throws when that takes too long, or can never be. */
+  /**
+   * Advances time until `work` settles and returns its result. Throws on timeout, or if no event is left that
+   * could settle it.
+   */
   async settled<T>(work: Promise<T>, limitMs = SETTLED_MS_MAX): Promise<T> {
     const untilMs = this.queue.nowMs + limitMs
-    let isOver = false
+    let isSettled = false
     const end = (): void => {
-      isOver = true
+      isSettled = true
     }
     work.then(end, end)
     await this.queue.settle()
-    while (!isOver) {
+    while (!isSettled) {
       if ((await this.queue.step(untilMs)) !== null) continue
-      throw new Error(`nothing more happened, or not within ${limitMs} ms`)
+      throw new Error(`The simulation ran out of events or exceeded ${limitMs} ms`)
     }
     return await work
   }
 
-  /** Lets that much time pass. */
+  /** Advances time by `ms`. */
   async pass(ms: number): Promise<void> {
     const untilMs = this.queue.nowMs + ms
     await this.queue.settle()

@@ -1,8 +1,8 @@
 /**
- * What happened in a simulation, in words, and a hash of all of it: the same seed and code must give the same one.
+ * The log of a simulation, with a hash that must be equal for the same seed and code.
  *
- * The hash covers every line, also those that are not kept, but for the stack of an error: that tells the folder in which the
- * code lies. Lines carry virtual time, never that of the machine.
+ * The hash covers every line, kept or not. It excludes stack traces, because they contain the path of the
+ * checkout. Lines carry virtual time.
  */
 import { crc32c } from '../protocol/records/crc32c.ts'
 import type { Log, LogFields } from '../runtime/log.ts'
@@ -23,7 +23,7 @@ export class Transcript {
     this.#keepsLines = keepsLines
   }
 
-  /** Of everything so far, eight hexadecimal digits. */
+  /** Eight hexadecimal digits. */
   get hash(): string {
     return this.#hash.toString(16).padStart(8, '0')
   }
@@ -32,13 +32,13 @@ export class Transcript {
     return this.#count
   }
 
-  /** The last lines; all of them, unless there were very many. */
+  /** The most recent lines, up to `LINES_MAX`. */
   get lines(): readonly string[] {
     return this.#lines
   }
 
-  note(who: string, what: string): void {
-    const line = `${this.#nowMs().toFixed(3).padStart(12)} ${who.padEnd(8)} ${what}`
+  note(source: string, message: string): void {
+    const line = `${this.#nowMs().toFixed(3).padStart(12)} ${source.padEnd(8)} ${message}`
     const bytes = Buffer.from(`${this.#hash} ${line.replaceAll(STACK_LINE, '')}`)
     this.#hash = crc32c(bytes, 0, bytes.length)
     this.#count++
@@ -47,20 +47,20 @@ export class Transcript {
     this.#lines.push(line)
   }
 
-  /** A broker's log that writes here. */
-  logOf(who: string, bound: LogFields = {}): Log {
+  /** Returns a broker log that writes to this transcript. */
+  logOf(source: string, bound: LogFields = {}): Log {
     const write =
       (level: Level) =>
       (event: string, fields: LogFields = {}): void => {
-        const told = Object.entries({ ...bound, ...fields }).map(([name, value]) => `${name}=${value}`)
-        this.note(who, [level === 'info' ? '' : level, event, ...told].filter(Boolean).join(' '))
+        const pairs = Object.entries({ ...bound, ...fields }).map(([name, value]) => `${name}=${value}`)
+        this.note(source, [level === 'info' ? '' : level, event, ...pairs].filter(Boolean).join(' '))
       }
     return {
       debug: () => {},
       info: write('info'),
       warn: write('warn'),
       error: write('error'),
-      child: (fields) => this.logOf(who, { ...bound, ...fields }),
+      child: (fields) => this.logOf(source, { ...bound, ...fields }),
     }
   }
 }

@@ -1,25 +1,26 @@
 /**
- * The clocks of one life of a node: monotonic time that may run fast or slow, and wall time that may be wrong and jump.
+ * The clocks of one node incarnation: a monotonic clock that may drift, and a wall clock that may be skewed
+ * or jump.
  *
- * Both follow the virtual time of the whole simulation. When the life is over, nothing that it asked for happens.
+ * Both derive from the simulation's virtual time. Timers do not fire after the incarnation has ended.
  */
 import type { Clock, Timer } from '../runtime/clock.ts'
 import type { EventQueue, EventSource } from './event-queue.ts'
 
-/** How wrong the clocks of a machine are; may change while it runs. */
+/** A machine's clock errors. Faults change them during a run. */
 export interface ClockErrors {
-  /** What wall time is ahead of the truth. */
+  /** How far the wall clock is ahead of true time. */
   skewMs: number
-  /** Milliseconds of the machine for each true one; constant for a life. */
+  /** Machine milliseconds per true millisecond. Constant within an incarnation. */
   rate: number
-  /** Where wall time stands still; null while it does not. */
+  /** The time at which the wall clock is stopped, or null. */
   frozenMs: number | null
 }
 
-/** Wall time at the beginning of a simulation: 2025-01-01T00:00:00Z. */
+/** The wall time at which a simulation starts: 2025-01-01T00:00:00Z. */
 export const EPOCH_MS = 1_735_689_600_000
 
-/** Wall time of a machine, at `nowMs` of virtual time. */
+/** A machine's wall time at virtual time `nowMs`. */
 export function wallMs(nowMs: number, { skewMs, frozenMs }: ClockErrors): number {
   return frozenMs ?? Math.floor(EPOCH_MS + nowMs + skewMs)
 }
@@ -50,7 +51,7 @@ export class VirtualClock implements Clock {
   schedule(delayMs: number, callback: () => void): Timer {
     const { nowMs } = this.#queue
     let atMs = nowMs + Math.max(0, delayMs) / this.#errors.rate
-    // Rounding must not let a timer fire before its time.
+    // Rounding must not make a timer fire early.
     const dueMs = nowMs * this.#errors.rate + Math.max(0, delayMs)
     while (atMs * this.#errors.rate < dueMs) atMs += Number.EPSILON * Math.max(1, atMs)
     return this.#source.schedule(atMs, callback)

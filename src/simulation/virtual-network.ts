@@ -1,36 +1,36 @@
 /**
- * The network port of virtual hosts: listeners by host and port, connections that carry bytes in order.
+ * The `Network` of simulated hosts: listeners and ordered byte streams, modelled on TCP.
  *
- * Bytes arrive in pieces as the seed says, down to single ones; a sender whose peer takes nothing has them unsent; a
- * process that dies resets what it had open. A host that is cut off answers nobody, which only time tells; nor does one
- * that lost its power, and when it is back it resets what it no longer knows.
+ * The seed splits writes into chunks as small as one byte. A peer that does not read causes backpressure. A
+ * killed process resets its connections. A partitioned or powered-off host stays silent, so only a timeout
+ * detects it. After a reboot it resets the connections that it no longer knows.
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
 import type { Events } from './event-queue.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 
-/** What a peer's kernel takes of a sender before it is read. */
+/** The receive window: bytes that the peer's kernel accepts before the process reads them. */
 const WINDOW_BYTES = 256 * 1024
 const FIRST_PORT = 40_000
 const SPLIT_SHARE = 0.1
-const PIECES_MAX = 12
+const CHUNKS_MAX = 12
 const GHOST_MS_MAX = 5_000
 
-/** One life of a host's process: what it listens on and has open ends with it. */
+/** One incarnation of a process. Its listeners and connections end with it. */
 export interface HostLife {
   readonly host: string
   readonly source: Events
 }
 
-/** What a connection asks of the network around it. */
-interface Surroundings {
+/** What a connection needs from the network. */
+interface NetworkContext {
   readonly random: SeededRandom
-  /** Share of the writes that are taken apart into many pieces; null where few are, into two. */
+  /** The fraction of writes that are split into many chunks. If null, a few writes are split in two. */
   readonly splitShare: number | null
-  gone(connection: VirtualConnection): void
-  /** Calls back if somebody is there, when an answer can have come. */
-  knock(life: HostLife, host: string, answered: () => void): void
+  onClosed(connection: VirtualConnection): void
+  /** Calls back after a round trip if a process is running on `host`. */
+  roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void
 }
 
 class VirtualConnection implements Connection {
@@ -38,37 +38,37 @@ class VirtualConnection implements Connection {
   readonly remotePort: number
   readonly localAddress: string
   readonly localPort: number
-  readonly life: HostLife
-  readonly #around: Surroundings
+  readonly incarnation: HostLife
+  readonly #context: NetworkContext
   #peer: VirtualConnection | null = null
   #out: Pipe | null = null
   #receiver: Receiver | null = null
-  /** Arrived, not taken by the receiver. */
+  /** Chunks that the receiver has not read yet. */
   readonly #arrived: Buffer[] = []
   #peerEnded = false
-  /** Sent, and not yet taken by the peer. */
+  /** Bytes sent that the peer has not read yet. */
   #outstandingBytes = 0
   #mustDrain = false
   #isPaused = false
   #isClosed = false
   #isEnding = false
   #isVanished = false
-  #breaksAmid = false
+  #breaksMidWrite = false
 
   constructor(
-    life: HostLife,
+    incarnation: HostLife,
     ports: { readonly local: number; readonly remoteHost: string; readonly remote: number },
-    around: Surroundings,
+    context: NetworkContext,
   ) {
-    this.life = life
-    this.localAddress = life.host
+    this.incarnation = incarnation
+    this.localAddress = incarnation.host
     this.localPort = ports.local
     this.remoteAddress = ports.remoteHost
     this.remotePort = ports.remote
-    this.#around = around
+    this.#context = context
   }
 
-  meet(peer: VirtualConnection, out: Pipe): void {
+  attach(peer: VirtualConnection, out: Pipe): void {
     this.#peer = peer
     this.#out = out
   }
@@ -79,22 +79,23 @@ class VirtualConnection implements Connection {
 
   start(receiver: Receiver): void {
     this.#receiver = receiver
-    this.life.source.endOfTurn(() => this.#hand())
+    this.incarnation.source.endOfTurn(() => this.#deliver())
   }
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
     const peer = this.#peer
     if (!this.#isClosed && !this.#isEnding && peer !== null) {
       const all = Buffer.concat([...buffers])
-      const bytes = this.#breaksAmid ? all.subarray(0, this.#around.random.below(all.length)) : all
+      const bytes = this.#breaksMidWrite ? all.subarray(0, this.#context.random.below(all.length)) : all
       this.#outstandingBytes += bytes.length
       if (this.unsentBytes > 0) this.#mustDrain = true
-      for (const piece of this.#pieces(bytes)) this.#out?.send(() => peer.arrive(piece))
-      if (this.#breaksAmid) this.#break(peer)
-      else if (peer.#isVanished) this.#around.knock(this.life, this.remoteAddress, () => this.close(broken()))
+      for (const chunk of this.#split(bytes)) this.#out?.send(() => peer.arrive(chunk))
+      if (this.#breaksMidWrite) this.#break(peer)
+      else if (peer.#isVanished)
+        this.#context.roundTrip(this.incarnation, this.remoteAddress, () => this.close(resetError()))
     }
-    // Copied: the memory may change.
-    if (sent !== undefined) this.life.source.endOfTurn(sent)
+    // The bytes were copied, so the caller may reuse its buffers.
+    if (sent !== undefined) this.incarnation.source.endOfTurn(sent)
   }
 
   pause(): void {
@@ -104,124 +105,124 @@ class VirtualConnection implements Connection {
   resume(): void {
     if (!this.#isPaused) return
     this.#isPaused = false
-    this.life.source.endOfTurn(() => this.#hand())
+    this.incarnation.source.endOfTurn(() => this.#deliver())
   }
 
   end(): void {
     if (this.#isClosed || this.#isEnding) return
     this.#isEnding = true
-    this.#out?.send(() => this.#peer?.peerIsDone())
-    this.life.source.endOfTurn(() => this.close(null))
+    this.#out?.send(() => this.#peer?.onPeerEnd())
+    this.incarnation.source.endOfTurn(() => this.close(null))
   }
 
   destroy(): void {
     if (this.#isClosed) return
     const peer = this.#peer
-    this.#out?.send(() => peer?.peerIsDone())
+    this.#out?.send(() => peer?.onPeerEnd())
     this.#isClosed = true
-    this.#around.gone(this)
-    this.life.source.endOfTurn(() => this.#receiver?.closed(null))
+    this.#context.onClosed(this)
+    this.incarnation.source.endOfTurn(() => this.#receiver?.closed(null))
   }
 
-  /** The peer may have had what is under way just before: here it always has. */
+  /** A real abort may discard bytes in flight. Here they always arrive. */
   abort(): void {
     this.destroy()
   }
 
-  /** What is written next goes out in part, and then both ends are reset. */
-  breakAmid(): void {
-    this.#breaksAmid = true
+  /** Makes the next write partial and then resets both ends. */
+  breakMidWrite(): void {
+    this.#breaksMidWrite = true
   }
 
   #break(peer: VirtualConnection): void {
-    this.#out?.send(() => peer.close(broken()))
+    this.#out?.send(() => peer.close(resetError()))
     this.#isEnding = true
-    this.life.source.endOfTurn(() => this.close(broken()))
+    this.incarnation.source.endOfTurn(() => this.close(resetError()))
   }
 
-  /** Its machine lost power: nobody is told. */
+  /** The machine lost power, so the peer is not notified. */
   vanish(): void {
     this.#isClosed = true
     this.#isVanished = true
   }
 
-  /** Its process died: the peer is told by its kernel. */
+  /** The process died, so its kernel resets the connection. */
   reset(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#around.gone(this)
+    this.#context.onClosed(this)
     const peer = this.#peer
-    this.#out?.send(() => peer?.close(broken()))
+    this.#out?.send(() => peer?.close(resetError()))
   }
 
   close(error: Error | null): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#around.gone(this)
+    this.#context.onClosed(this)
     this.#receiver?.closed(error)
   }
 
-  #pieces(bytes: Buffer): Buffer[] {
-    const { random, splitShare } = this.#around
+  #split(bytes: Buffer): Buffer[] {
+    const { random, splitShare } = this.#context
     if (bytes.length < 2 || !random.chance(splitShare ?? SPLIT_SHARE)) return [bytes]
-    const pieces: Buffer[] = []
+    const chunks: Buffer[] = []
     let rest = bytes
-    for (let left = splitShare === null ? 2 : PIECES_MAX; left > 1 && rest.length > 1; left--) {
-      // Single bytes at the head, where lengths stand, and anything behind.
+    for (let left = splitShare === null ? 2 : CHUNKS_MAX; left > 1 && rest.length > 1; left--) {
+      // Favour single bytes at the start, which splits length prefixes.
       const isSingle = splitShare !== null ? random.chance(0.7) : random.chance(0.3)
       const at = isSingle ? 1 : 1 + random.below(rest.length - 1)
-      pieces.push(rest.subarray(0, at))
+      chunks.push(rest.subarray(0, at))
       rest = rest.subarray(at)
     }
-    return [...pieces, rest]
+    return [...chunks, rest]
   }
 
-  arrive(piece: Buffer): void {
+  arrive(chunk: Buffer): void {
     if (this.#isClosed) return
-    this.#arrived.push(piece)
-    this.#hand()
+    this.#arrived.push(chunk)
+    this.#deliver()
   }
 
-  peerIsDone(): void {
+  onPeerEnd(): void {
     this.#peerEnded = true
-    this.#hand()
+    this.#deliver()
   }
 
-  /** Gives the receiver what has arrived, as long as it takes it. */
-  #hand(): void {
+  /** Delivers buffered chunks until the receiver pauses or closes. */
+  #deliver(): void {
     const receiver = this.#receiver
     if (receiver === null) return
     while (!this.#isClosed && !this.#isPaused) {
-      const piece = this.#arrived[0]
-      if (piece === undefined) break
-      const copied = piece.copy(receiver.nextBuffer(), 0)
-      if (copied === piece.length) this.#arrived.shift()
-      else this.#arrived[0] = piece.subarray(copied)
+      const chunk = this.#arrived[0]
+      if (chunk === undefined) break
+      const copied = chunk.copy(receiver.nextBuffer(), 0)
+      if (copied === chunk.length) this.#arrived.shift()
+      else this.#arrived[0] = chunk.subarray(copied)
       receiver.received(copied)
-      this.#peer?.taken(copied)
+      this.#peer?.onRead(copied)
     }
     if (this.#peerEnded && this.#arrived.length === 0) this.close(null)
   }
 
-  taken(sizeBytes: number): void {
+  onRead(sizeBytes: number): void {
     this.#outstandingBytes -= sizeBytes
     if (!this.#mustDrain || this.unsentBytes > 0 || this.#isClosed) return
     this.#mustDrain = false
-    this.life.source.endOfTurn(() => this.#receiver?.drained())
+    this.incarnation.source.endOfTurn(() => this.#receiver?.drained())
   }
 }
 
 interface Listening {
-  readonly life: HostLife
+  readonly incarnation: HostLife
   readonly accept: (connection: Connection) => void
 }
 
-export class VirtualNetwork implements Surroundings {
+export class VirtualNetwork implements NetworkContext {
   readonly #links: VirtualLinks
   readonly random: SeededRandom
-  /** See `Surroundings`. */
+  /** See `NetworkContext`. */
   splitShare: number | null = null
-  /** Share of the connections of which a copy arrives: nobody is at its other end. */
+  /** The fraction of connections that are accepted twice. The duplicate has no client behind it. */
   ghostShare = 0
   readonly #listening = new Map<string, Listening>()
   readonly #open = new Map<HostLife, Set<VirtualConnection>>()
@@ -232,52 +233,53 @@ export class VirtualNetwork implements Surroundings {
     this.random = random
   }
 
-  /** The network as one life of a host sees it. */
-  of(life: HostLife): Network {
-    this.#open.set(life, new Set())
+  /** Returns the network as one incarnation sees it. */
+  of(incarnation: HostLife): Network {
+    this.#open.set(incarnation, new Set())
     return {
-      listen: async (_host, port, accept) => this.#listen(life, port, accept),
-      connect: (host, port, timeoutMs) => this.#connect(life, host, port, timeoutMs),
-      serveHttp: (_host, port) => Promise.resolve({ host: life.host, port, close: async () => {} }),
-      localAddresses: () => [life.host],
+      listen: async (_host, port, accept) => this.#listen(incarnation, port, accept),
+      connect: (host, port, timeoutMs) => this.#connect(incarnation, host, port, timeoutMs),
+      serveHttp: (_host, port) => Promise.resolve({ host: incarnation.host, port, close: async () => {} }),
+      localAddresses: () => [incarnation.host],
     }
   }
 
-  /** The process is gone: nobody listens there, and what it had open is reset, unless nobody is there to do it. */
-  end(life: HostLife, how: 'audibly' | 'silently' = 'audibly'): void {
-    for (const [key, listening] of this.#listening) if (listening.life === life) this.#listening.delete(key)
-    for (const connection of [...(this.#open.get(life) ?? [])])
-      if (how === 'audibly') connection.reset()
+  /** Removes a dead process's listeners, and resets its connections unless the machine lost power. */
+  end(incarnation: HostLife, how: 'reset' | 'silent' = 'reset'): void {
+    for (const [key, listening] of this.#listening)
+      if (listening.incarnation === incarnation) this.#listening.delete(key)
+    for (const connection of [...(this.#open.get(incarnation) ?? [])])
+      if (how === 'reset') connection.reset()
       else connection.vanish()
-    this.#open.delete(life)
+    this.#open.delete(incarnation)
   }
 
-  /** Of that share of the connections that the host has, the next write comes in part, and then a reset. */
+  /** Breaks this fraction of the host's connections in the middle of their next write. */
   breakSome(host: string, share: number): void {
-    for (const [life, connections] of this.#open)
-      if (life.host === host)
-        for (const connection of connections) if (this.random.chance(share)) connection.breakAmid()
+    for (const [incarnation, connections] of this.#open)
+      if (incarnation.host === host)
+        for (const connection of connections) if (this.random.chance(share)) connection.breakMidWrite()
   }
 
-  gone(connection: VirtualConnection): void {
-    this.#open.get(connection.life)?.delete(connection)
+  onClosed(connection: VirtualConnection): void {
+    this.#open.get(connection.incarnation)?.delete(connection)
   }
 
-  knock(life: HostLife, host: string, answered: () => void): void {
-    const back = this.#links.pipe(host, life.host, life.source)
-    this.#links.pipe(life.host, host, life.source).send(() => {
-      if ([...this.#open.keys()].some((there) => there.host === host)) back.send(answered)
+  roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void {
+    const back = this.#links.pipe(host, incarnation.host, incarnation.source)
+    this.#links.pipe(incarnation.host, host, incarnation.source).send(() => {
+      if ([...this.#open.keys()].some((there) => there.host === host)) back.send(onResponse)
     })
   }
 
-  #listen(life: HostLife, port: number, accept: (connection: Connection) => void): Listener {
+  #listen(incarnation: HostLife, port: number, accept: (connection: Connection) => void): Listener {
     const bound = port === 0 ? this.#nextPort++ : port
-    const key = `${life.host}:${bound}`
+    const key = `${incarnation.host}:${bound}`
     if (this.#listening.has(key)) throw new Error(`${key} is in use by another program`)
-    const listening = { life, accept }
+    const listening = { incarnation, accept }
     this.#listening.set(key, listening)
     return {
-      host: life.host,
+      host: incarnation.host,
       port: bound,
       close: async () => {
         if (this.#listening.get(key) === listening) this.#listening.delete(key)
@@ -285,58 +287,62 @@ export class VirtualNetwork implements Surroundings {
     }
   }
 
-  #connect(life: HostLife, host: string, port: number, timeoutMs: number): Promise<Connection> {
+  #connect(incarnation: HostLife, host: string, port: number, timeoutMs: number): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const { source } = life
-      let isOver = false
+      const { source } = incarnation
+      let isTimedOut = false
       const timer = source.schedule(this.#links.nowMs + timeoutMs, () => {
-        isOver = true
-        reject(systemError('ETIMEDOUT', `no answer from ${host}:${port} within ${timeoutMs} ms`))
+        isTimedOut = true
+        reject(systemError('ETIMEDOUT', `Connecting to ${host}:${port} timed out after ${timeoutMs} ms`))
       })
-      const there = this.#links.pipe(life.host, host, source)
-      const back = this.#links.pipe(host, life.host, source)
+      const there = this.#links.pipe(incarnation.host, host, source)
+      const back = this.#links.pipe(host, incarnation.host, source)
       there.send(() => {
-        // Whoever is there now takes it, in its kernel: a frozen process too.
+        // The kernel accepts the connection, even if the process is frozen.
         const listening = this.#listening.get(`${host}:${port}`)
-        const pair = listening === undefined || isOver ? null : this.#pair(life, listening.life, port)
+        const pair =
+          listening === undefined || isTimedOut ? null : this.#pair(incarnation, listening.incarnation, port)
         back.send(() => {
           timer.cancel()
-          if (isOver) pair?.near.destroy()
-          else if (pair === null) reject(systemError('ECONNREFUSED', `nobody listens at ${host}:${port}`))
-          else resolve(pair.near)
+          if (isTimedOut) pair?.client.destroy()
+          else if (pair === null) reject(systemError('ECONNREFUSED', `Connection refused by ${host}:${port}`))
+          else resolve(pair.client)
         })
         if (listening === undefined || pair === null) return
-        listening.life.source.schedule(0, () => listening.accept(pair.far))
-        if (this.ghostShare > 0 && this.random.chance(this.ghostShare)) this.#ghost(life, listening, port)
+        listening.incarnation.source.schedule(0, () => listening.accept(pair.server))
+        if (this.ghostShare > 0 && this.random.chance(this.ghostShare))
+          this.#ghost(incarnation, listening, port)
       })
     })
   }
 
-  /** A connection that was asked for twice: what is at its other end says nothing, and goes some time. */
-  #ghost(life: HostLife, listening: Listening, port: number): void {
-    const { near, far } = this.#pair(life, listening.life, port)
-    listening.life.source.schedule(0, () => listening.accept(far))
-    life.source.schedule(this.#links.nowMs + this.random.between(0, GHOST_MS_MAX), () => near.destroy())
+  /** Opens a duplicate connection that sends nothing and closes after a random delay. */
+  #ghost(incarnation: HostLife, listening: Listening, port: number): void {
+    const { client, server } = this.#pair(incarnation, listening.incarnation, port)
+    listening.incarnation.source.schedule(0, () => listening.accept(server))
+    incarnation.source.schedule(this.#links.nowMs + this.random.between(0, GHOST_MS_MAX), () =>
+      client.destroy(),
+    )
   }
 
   #pair(
     one: HostLife,
     other: HostLife,
     port: number,
-  ): { readonly near: VirtualConnection; readonly far: VirtualConnection } {
+  ): { readonly client: VirtualConnection; readonly server: VirtualConnection } {
     const local = this.#nextPort++
-    const near = new VirtualConnection(one, { local, remoteHost: other.host, remote: port }, this)
-    const far = new VirtualConnection(other, { local: port, remoteHost: one.host, remote: local }, this)
-    near.meet(far, this.#links.pipe(one.host, other.host, other.source))
-    far.meet(near, this.#links.pipe(other.host, one.host, one.source))
-    this.#open.get(one)?.add(near)
-    this.#open.get(other)?.add(far)
-    return { near, far }
+    const client = new VirtualConnection(one, { local, remoteHost: other.host, remote: port }, this)
+    const server = new VirtualConnection(other, { local: port, remoteHost: one.host, remote: local }, this)
+    client.attach(server, this.#links.pipe(one.host, other.host, other.source))
+    server.attach(client, this.#links.pipe(other.host, one.host, one.source))
+    this.#open.get(one)?.add(client)
+    this.#open.get(other)?.add(server)
+    return { client, server }
   }
 }
 
-function broken(): Error {
-  return systemError('ECONNRESET', 'the connection was reset')
+function resetError(): Error {
+  return systemError('ECONNRESET', 'Connection reset by peer')
 }
 
 function systemError(code: string, message: string): Error {

@@ -1,8 +1,9 @@
 /**
- * The peer port of virtual hosts: what gRPC does between real ones, over the same links as everything else.
+ * The `PeerNetwork` of simulated hosts: a model of gRPC over the virtual links.
  *
- * Streams carry whole frames in order; calls have deadlines and say whether they can have arrived. A process that dies
- * breaks its streams; one that is frozen keeps them; of a machine that lost its power nobody hears before it is back.
+ * Streams deliver whole frames in order. Calls have deadlines and report whether the request may have
+ * arrived. A killed process breaks its streams, and a frozen one keeps them. Peers notice a power loss only
+ * through the keepalive or after the reboot.
  */
 import { limits } from '../runtime/limits.ts'
 import {
@@ -19,42 +20,42 @@ import type { Pipe, VirtualLinks } from './virtual-links.ts'
 import type { HostLife } from './virtual-network.ts'
 
 class VirtualStream implements PeerStream {
-  readonly life: HostLife
-  readonly #onGone: (stream: VirtualStream) => void
+  readonly incarnation: HostLife
+  readonly #onClosed: (stream: VirtualStream) => void
   #other: VirtualStream | null = null
   #out: Pipe | null = null
   #receiver: PeerReceiver | null = null
-  /** Sent before anybody had answered: they follow the greeting. */
+  /** Frames sent before the stream was accepted. */
   #early: Buffer[] = []
-  readonly #knock: (host: string, answered: () => void) => void
+  readonly #roundTrip: (host: string, onResponse: () => void) => void
   #isOpen = true
   isVanished = false
   unsentBytes = 0
 
-  /** `knock` calls back if somebody is there, when an answer can have come. */
+  /** `roundTrip` calls back after a round trip if a process is running on `host`. */
   constructor(
-    life: HostLife,
-    onGone: (stream: VirtualStream) => void,
-    knock: (host: string, answered: () => void) => void,
+    incarnation: HostLife,
+    onClosed: (stream: VirtualStream) => void,
+    roundTrip: (host: string, onResponse: () => void) => void,
   ) {
-    this.life = life
-    this.#onGone = onGone
-    this.#knock = knock
+    this.incarnation = incarnation
+    this.#onClosed = onClosed
+    this.#roundTrip = roundTrip
   }
 
-  meet(other: VirtualStream, out: Pipe): void {
+  attach(other: VirtualStream, out: Pipe): void {
     this.#other = other
     this.#out = out
     const early = this.#early
     this.#early = []
-    for (const frame of early) this.#carry(frame, out)
+    for (const frame of early) this.#transmit(frame, out)
   }
 
   get isOpen(): boolean {
     return this.#isOpen
   }
 
-  hears(receiver: PeerReceiver): void {
+  setReceiver(receiver: PeerReceiver): void {
     this.#receiver = receiver
   }
 
@@ -63,51 +64,53 @@ class VirtualStream implements PeerStream {
     this.unsentBytes += frame.length
     const copy = Buffer.from(frame)
     if (this.#out === null) this.#early.push(copy)
-    else this.#carry(copy, this.#out)
+    else this.#transmit(copy, this.#out)
   }
 
   close(): void {
     if (!this.#isOpen) return
-    this.#out?.send(() => this.#other?.broken(new Error('the other side hung up')))
-    this.broken(null)
+    this.#out?.send(() => this.#other?.onBroken(new Error('Stream closed by peer')))
+    this.onBroken(null)
   }
 
-  /** Its process died. */
+  /** The process died. */
   reset(): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#onGone(this)
-    this.#out?.send(() => this.#other?.broken(new Error('the connection was reset')))
+    this.#onClosed(this)
+    this.#out?.send(() => this.#other?.onBroken(new Error('Connection reset by peer')))
   }
 
-  /** Its machine lost power: the other side is told by nobody, and misses the answer to its keepalive by `missedMs`. */
-  vanish(missedMs: number): void {
+  /** The machine lost power. The peer's keepalive times out at `keepaliveDeadlineMs`. */
+  vanish(keepaliveDeadlineMs: number): void {
     this.#isOpen = false
     this.isVanished = true
     const other = this.#other
-    other?.life.source.schedule(missedMs, () => other.broken(new Error('nobody answers')))
+    other?.incarnation.source.schedule(keepaliveDeadlineMs, () =>
+      other.onBroken(new Error('Keepalive timed out')),
+    )
   }
 
-  #carry(frame: Buffer, out: Pipe): void {
+  #transmit(frame: Buffer, out: Pipe): void {
     const other = this.#other
     if (other?.isVanished === true)
-      this.#knock(other.life.host, () => this.broken(new Error('the connection was reset')))
+      this.#roundTrip(other.incarnation.host, () => this.onBroken(new Error('Connection reset by peer')))
     out.send(() => {
       this.unsentBytes -= frame.length
       if (other?.isOpen === true) other.#receiver?.received(frame)
     })
   }
 
-  broken(error: Error | null): void {
+  onBroken(error: Error | null): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#onGone(this)
+    this.#onClosed(this)
     this.#receiver?.closed(error)
   }
 }
 
 interface Serving {
-  readonly life: HostLife
+  readonly incarnation: HostLife
   readonly handlers: PeerHandlers
 }
 
@@ -120,85 +123,86 @@ export class VirtualPeers {
     this.#links = links
   }
 
-  of(life: HostLife): PeerNetwork {
-    this.#streams.set(life, new Set())
+  of(incarnation: HostLife): PeerNetwork {
+    this.#streams.set(incarnation, new Set())
     return {
-      serve: (_host, port, handlers) => Promise.resolve(this.#serve(life, port, handlers)),
-      openStream: (address, _tls, receiver) => this.#openStream(life, address, receiver),
-      call: (address, _tls, request, deadlineMs) => this.#call(life, address, request, deadlineMs),
-      probe: (address, limitMs) => this.#probe(life, address, limitMs),
+      serve: (_host, port, handlers) => Promise.resolve(this.#serve(incarnation, port, handlers)),
+      openStream: (address, _tls, receiver) => this.#openStream(incarnation, address, receiver),
+      call: (address, _tls, request, deadlineMs) => this.#call(incarnation, address, request, deadlineMs),
+      probe: (address, limitMs) => this.#probe(incarnation, address, limitMs),
       close() {},
     }
   }
 
-  end(life: HostLife, how: 'audibly' | 'silently' = 'audibly'): void {
-    for (const [key, serving] of this.#serving) if (serving.life === life) this.#serving.delete(key)
-    for (const stream of [...(this.#streams.get(life) ?? [])])
-      if (how === 'audibly') stream.reset()
+  end(incarnation: HostLife, how: 'reset' | 'silent' = 'reset'): void {
+    for (const [key, serving] of this.#serving)
+      if (serving.incarnation === incarnation) this.#serving.delete(key)
+    for (const stream of [...(this.#streams.get(incarnation) ?? [])])
+      if (how === 'reset') stream.reset()
       else stream.vanish(this.#links.nowMs + limits.peerKeepaliveMs + limits.peerKeepaliveTimeoutMs)
-    this.#streams.delete(life)
+    this.#streams.delete(incarnation)
   }
 
-  #knock(life: HostLife, host: string, answered: () => void): void {
-    const back = this.#links.pipe(host, life.host, life.source)
-    this.#links.pipe(life.host, host, life.source).send(() => {
-      if ([...this.#streams.keys()].some((there) => there.host === host)) back.send(answered)
+  #roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void {
+    const back = this.#links.pipe(host, incarnation.host, incarnation.source)
+    this.#links.pipe(incarnation.host, host, incarnation.source).send(() => {
+      if ([...this.#streams.keys()].some((there) => there.host === host)) back.send(onResponse)
     })
   }
 
-  #serve(life: HostLife, port: number, handlers: PeerHandlers): PeerServer {
-    const key = keyOf({ host: life.host, port })
-    const serving = { life, handlers }
+  #serve(incarnation: HostLife, port: number, handlers: PeerHandlers): PeerServer {
+    const key = keyOf({ host: incarnation.host, port })
+    const serving = { incarnation, handlers }
     this.#serving.set(key, serving)
     return {
       port,
       close: async () => {
         if (this.#serving.get(key) === serving) this.#serving.delete(key)
-        for (const stream of [...(this.#streams.get(life) ?? [])]) stream.close()
+        for (const stream of [...(this.#streams.get(incarnation) ?? [])]) stream.close()
       },
     }
   }
 
-  #openStream(life: HostLife, address: PeerAddress, receiver: PeerReceiver): PeerStream {
-    const gone = (stream: VirtualStream): void => {
-      this.#streams.get(stream.life)?.delete(stream)
+  #openStream(incarnation: HostLife, address: PeerAddress, receiver: PeerReceiver): PeerStream {
+    const onClosed = (stream: VirtualStream): void => {
+      this.#streams.get(stream.incarnation)?.delete(stream)
     }
-    const knock =
+    const roundTrip =
       (from: HostLife) =>
-      (host: string, answered: () => void): void =>
-        this.#knock(from, host, answered)
-    const near = new VirtualStream(life, gone, knock(life))
-    near.hears(receiver)
-    this.#streams.get(life)?.add(near)
-    const there = this.#links.pipe(life.host, address.host, life.source)
+      (host: string, onResponse: () => void): void =>
+        this.#roundTrip(from, host, onResponse)
+    const client = new VirtualStream(incarnation, onClosed, roundTrip(incarnation))
+    client.setReceiver(receiver)
+    this.#streams.get(incarnation)?.add(client)
+    const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
     there.send(() => {
       const serving = this.#serving.get(keyOf(address))
       if (serving === undefined) {
-        near.broken(new Error('connection refused'))
+        client.onBroken(new Error('Connection refused'))
         return
       }
-      if (!near.isOpen) return
-      const accepted = new VirtualStream(serving.life, gone, knock(serving.life))
-      // First of all: what has been sent already is on its way to it.
-      serving.life.source.schedule(0, () => accepted.hears(serving.handlers.accept(accepted)))
-      near.meet(accepted, this.#links.pipe(life.host, address.host, serving.life.source))
-      accepted.meet(near, this.#links.pipe(address.host, life.host, life.source))
-      this.#streams.get(serving.life)?.add(accepted)
+      if (!client.isOpen) return
+      const accepted = new VirtualStream(serving.incarnation, onClosed, roundTrip(serving.incarnation))
+      // Schedule the accept first, so that it precedes the frames already sent.
+      serving.incarnation.source.schedule(0, () => accepted.setReceiver(serving.handlers.accept(accepted)))
+      client.attach(accepted, this.#links.pipe(incarnation.host, address.host, serving.incarnation.source))
+      accepted.attach(client, this.#links.pipe(address.host, incarnation.host, incarnation.source))
+      this.#streams.get(serving.incarnation)?.add(accepted)
     })
-    return near
+    return client
   }
 
-  #call(life: HostLife, address: PeerAddress, request: Buffer, deadlineMs: number): Promise<Buffer> {
+  #call(incarnation: HostLife, address: PeerAddress, request: Buffer, deadlineMs: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const timer = life.source.schedule(this.#links.nowMs + deadlineMs, () =>
-        reject(new PeerCallError('no answer in time', true)),
+      const timer = incarnation.source.schedule(this.#links.nowMs + deadlineMs, () =>
+        reject(new PeerCallError('Deadline exceeded', true)),
       )
-      const there = this.#links.pipe(life.host, address.host, life.source)
-      const back = this.#links.pipe(address.host, life.host, life.source)
+      const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
+      const back = this.#links.pipe(address.host, incarnation.host, incarnation.source)
       const fail = (mayHaveArrived: boolean): void =>
         back.send(() => {
           timer.cancel()
-          reject(new PeerCallError('no connection', mayHaveArrived))
+          reject(new PeerCallError('Connection failed', mayHaveArrived))
         })
       there.send(() => {
         const serving = this.#serving.get(keyOf(address))
@@ -206,12 +210,12 @@ export class VirtualPeers {
           fail(false)
           return
         }
-        serving.life.source.schedule(0, () => {
+        serving.incarnation.source.schedule(0, () => {
           serving.handlers.onCall(Buffer.from(request)).then(
-            (answer) =>
+            (response) =>
               back.send(() => {
                 timer.cancel()
-                resolve(answer)
+                resolve(response)
               }),
             () => fail(true),
           )
@@ -220,12 +224,12 @@ export class VirtualPeers {
     })
   }
 
-  /** A frozen process's kernel takes connections still. */
-  #probe(life: HostLife, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
+  /** A frozen process counts as listening, because its kernel still accepts connections. */
+  #probe(incarnation: HostLife, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
-      const timer = life.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
-      const there = this.#links.pipe(life.host, address.host, life.source)
-      const back = this.#links.pipe(address.host, life.host, life.source)
+      const timer = incarnation.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
+      const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
+      const back = this.#links.pipe(address.host, incarnation.host, incarnation.source)
       there.send(() => {
         const isServed = this.#serving.has(keyOf(address))
         back.send(() => {

@@ -1,6 +1,4 @@
-/**
- * When records were acknowledged, of one writer or of several, and the longest silence between two of them.
- */
+/** Records acknowledgement times and finds the longest gap between them. */
 export class AcknowledgedTimes {
   readonly #atMs: number[]
 
@@ -8,7 +6,7 @@ export class AcknowledgedTimes {
     this.#atMs = of.flatMap((times) => times.#atMs).sort((a, b) => a - b)
   }
 
-  /** Now. */
+  /** Records an acknowledgement now. */
   note(): void {
     this.#atMs.push(performance.now())
   }

@@ -1,8 +1,8 @@
-/** A short run of the chaos script, so that it stays able to run and to find nothing. */
+/** A short run of the chaos script. */
 import { expect, test } from 'vitest'
 import { runChaos } from './chaos.ts'
 
-test('three brokers under kills, freezes, stops and a wiped disk lose nothing', async () => {
+test('three brokers lose no data under kills, pauses, shutdowns and a wiped disk', async () => {
   const report = await runChaos({ minutes: 2, rounds: 2, seed: 4 }, (line) => console.log(line))
   expect(report.violations).toEqual([])
 }, 240_000)

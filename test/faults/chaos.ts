@@ -1,23 +1,21 @@
 /**
- * Three real brokers under every fault that a process can have, again and again, held to what they acknowledged.
+ * Injects process faults into three real brokers and checks every acknowledged write.
  *
  *   node test/faults/chaos.ts --minutes 60 [--seed N]
  *
- * Faults: SIGKILL of one node or of all at once, SIGSTOP for 1 to 30 seconds, clean stops, a wiped disk. Load:
- * producers with acks=all, idempotent and not, committed offsets, topics made and deleted, producer ids; and stock kafkajs
- * with idempotent producers and consumer groups. After each round all heals, and the cluster is compared with what was
- * acknowledged; at the end the replicas' files are compared byte by byte.
+ * The faults are SIGKILL of one or more nodes, SIGSTOP for 1 to 30 seconds, graceful shutdowns and a wiped
+ * disk. The workload is `ClusterLoad`. After each round the cluster heals and is compared with the
+ * acknowledgements. At the end the replicas are compared byte by byte.
  */
 import { rmSync } from 'node:fs'
 import { BrokerCluster } from '../cluster/broker-cluster.ts'
 import { ClusterLoad, LOADED_TOPICS } from './cluster-load.ts'
-import { dice } from './dice.ts'
+import { seededRandom } from './dice.ts'
 import { compareReplicas, healed } from './healed-cluster.ts'
 import { conclude, isProgram, numberArgument, pause } from './script.ts'
 
 const NODES = 3
 const SETTINGS = { 'offsets.topic.num.partitions': '4' }
-/** A client gives up on a node that is frozen for longer. */
 const REQUEST_TIMEOUT_MS = 10_000
 
 export interface ChaosReport {
@@ -33,7 +31,7 @@ class Chaos {
 
   constructor(cluster: BrokerCluster, seed: number) {
     this.#cluster = cluster
-    this.#random = dice(seed)
+    this.#random = seededRandom(seed)
   }
 
   #between(least: number, most: number): number {
@@ -44,8 +42,8 @@ class Chaos {
     return 1 + Math.floor(this.#random() * NODES)
   }
 
-  /** One fault, from its beginning to its end. */
-  async strike(): Promise<void> {
+  /** Injects one fault and waits for it to end. */
+  async inject(): Promise<void> {
     const faults = [
       ['kill', () => this.#kill()],
       ['kill', () => this.#kill()],
@@ -70,10 +68,10 @@ class Chaos {
 
   async #killTwo(): Promise<void> {
     const spared = this.#node()
-    const struck = [1, 2, 3].filter((node) => node !== spared)
-    await Promise.all(struck.map((node) => this.#cluster.kill(node)))
+    const injected = [1, 2, 3].filter((node) => node !== spared)
+    await Promise.all(injected.map((node) => this.#cluster.kill(node)))
     await pause(this.#between(0, 2_000))
-    await Promise.all(struck.map((node) => this.#cluster.startNode(node)))
+    await Promise.all(injected.map((node) => this.#cluster.startNode(node)))
   }
 
   async #killAll(): Promise<void> {
@@ -95,7 +93,7 @@ class Chaos {
     await this.#cluster.startNode(node)
   }
 
-  /** The disk is lost with all that was on it; the others have everything. */
+  /** Wipes one node's disk. The other nodes hold all its data. */
   async #wipe(): Promise<void> {
     const node = this.#node()
     await this.#cluster.kill(node)
@@ -104,10 +102,10 @@ class Chaos {
   }
 }
 
-/** Runs rounds until the time is over, or `rounds` of them are done; `told` hears of each. */
+/** Runs until the time is up or `rounds` have completed. `log` receives a line per round. */
 export async function runChaos(
   options: { readonly minutes: number; readonly rounds: number; readonly seed: number },
-  told: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<ChaosReport> {
   const cluster = await BrokerCluster.start({ settings: SETTINGS })
   const violations: string[] = []
@@ -122,11 +120,11 @@ export async function runChaos(
       round++
     ) {
       await pause(500)
-      await chaos.strike()
+      await chaos.inject()
       await pause(500)
       await healed(cluster)
       await load.compare(violations)
-      if (round % 10 === 0) told(`round ${round}: ${load.summary.join('; ')}`)
+      if (round % 10 === 0) log(`round ${round}: ${load.summary.join('; ')}`)
       load.resume()
     }
     await load.close(violations)
@@ -135,8 +133,8 @@ export async function runChaos(
     return { faults: chaos.counts, summary: load.summary, violations }
   } catch (error) {
     for (const node of cluster.runningNodes)
-      told(`node ${node}: ${cluster.node(node).errors().split('\n').slice(-12).join('\n')}`)
-    for (const line of load?.logged ?? []) told(`client: ${line}`)
+      log(`node ${node}: ${cluster.node(node).errors().split('\n').slice(-12).join('\n')}`)
+    for (const line of load?.logged ?? []) log(`client: ${line}`)
     throw error
   } finally {
     await cluster.close()
@@ -151,6 +149,6 @@ if (isProgram(import.meta.url)) {
   for (const line of report.summary) console.log(line)
   conclude(
     report.violations,
-    'nothing acknowledged was lost, doubled, reordered or undone, and replicas are equal',
+    'no acknowledged write was lost, duplicated, reordered or rolled back, and the replicas are equal',
   )
 }

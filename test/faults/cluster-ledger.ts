@@ -1,8 +1,8 @@
 /**
- * Keeps a broker busy in every way that promises something, and holds it to its promises after a crash.
+ * A workload that tracks every acknowledgement and checks it after a fault.
  *
- * Loops write records, make and delete topics, commit offsets; each remembers what was acknowledged. `compare`
- * stops them all, reads what the broker has now and tells every promise that it broke.
+ * Its loops produce records, create and delete topics, and commit offsets. `compare` pauses them, reads the
+ * cluster's state and reports each violation.
  */
 import { resetOffsets } from '../../src/client/admin-groups.ts'
 import { createTopic, deleteTopic, describeTopics } from '../../src/client/admin-topics.ts'
@@ -23,7 +23,7 @@ const PARTITIONS = LEDGER_PARTITIONS
 const WRITERS = 8
 const GROUPS = 3
 const LOOPS = WRITERS + GROUPS + 1
-/** However long the load runs: brokers that have more and more to open take longer and longer to start. */
+/** Keeps startup time from growing during a long run. */
 const TOPICS_MAX = 300
 
 interface CommittingGroup {
@@ -33,8 +33,8 @@ interface CommittingGroup {
 }
 
 export class ClusterLedger {
-  readonly #patient: Cluster
-  readonly #hasty: Cluster
+  readonly #retrying: Cluster
+  readonly #nonRetrying: Cluster
   readonly #gate = new Gate(LOOPS)
   readonly #writers: NumberedWriter[] = []
   readonly #groups: CommittingGroup[] = []
@@ -43,28 +43,26 @@ export class ClusterLedger {
   readonly #topicsGone = new Set<string>()
   readonly #producerIds = new Set<bigint>()
   readonly #topic = new WrittenTopic(TOPIC, PARTITIONS, this.#writers)
-  /** What clients threw that is no answer of a broker. */
-  readonly #surprises: string[] = []
-  /** With what sends failed although they were retried. */
-  readonly errorsOfPatient: string[] = []
+  /** Client exceptions that were not broker errors. */
+  readonly #unexpectedErrors: string[] = []
+  /** The errors of sends that failed despite retries. */
+  readonly errorsAfterRetries: string[] = []
   #topicsTried = 0
 
   readonly #replicas: number
 
   private constructor(bootstrap: string, replicas: number, requestTimeoutMs: number) {
     this.#replicas = replicas
-    this.#patient = connectTo(bootstrap, 120_000, requestTimeoutMs)
-    this.#hasty = connectTo(bootstrap, 0, requestTimeoutMs)
+    this.#retrying = connectTo(bootstrap, 120_000, requestTimeoutMs)
+    this.#nonRetrying = connectTo(bootstrap, 0, requestTimeoutMs)
   }
 
   /**
-   * Makes the topic, with as many replicas of everything, and starts the load.
-   *
-   * @param requestTimeoutMs after which a client gives a connection up: short where the network loses packets.
+   * Creates the topic and starts the workload. Use a short `requestTimeoutMs` if the network drops packets.
    */
   static async open(bootstrap: string, replicas = 1, requestTimeoutMs = 60_000): Promise<ClusterLedger> {
     const ledger = new ClusterLedger(bootstrap, replicas, requestTimeoutMs)
-    await createTopic(ledger.#patient, {
+    await createTopic(ledger.#retrying, {
       name: TOPIC,
       partitions: PARTITIONS,
       replicationFactor: replicas,
@@ -72,14 +70,14 @@ export class ClusterLedger {
     })
     for (let index = 0; index < WRITERS; index++) {
       const idempotent = index % 2 === 0
-      // A writer that is not idempotent does not retry either: then nothing may stand twice.
-      const producer = new Producer(idempotent ? ledger.#patient : ledger.#hasty, { idempotent })
+      // A non-idempotent producer does not retry, so it must not cause duplicates either.
+      const producer = new Producer(idempotent ? ledger.#retrying : ledger.#nonRetrying, { idempotent })
       const writer = new NumberedWriter(`w${index}`, (index >> 1) % PARTITIONS, senderTo(TOPIC, producer))
       ledger.#writers.push(writer)
       ledger.#loops.push(
         ledger.#loop(async () => {
           const isSent = await writer.sendNext()
-          if (idempotent && !isSent) ledger.errorsOfPatient.push(`${writer.lastOutcome} at ${writer.name}`)
+          if (idempotent && !isSent) ledger.errorsAfterRetries.push(`${writer.lastOutcome} at ${writer.name}`)
           return isSent
         }),
       )
@@ -99,15 +97,15 @@ export class ClusterLedger {
     return `${records} records, ${commits} commits, ${this.#topicsMade.size} topics and ${this.#topicsGone.size} deletions acknowledged`
   }
 
-  /** Stops the load and compares, once all is `settled`; it stays stopped until `resume`. */
+  /** Pauses the workload until `resume`, and compares after `settled` resolves. */
   async compare(
     violations: string[],
     settled: () => Promise<unknown> = () => Promise.resolve(),
   ): Promise<void> {
     await this.#gate.close()
     await settled()
-    violations.push(...this.#surprises.splice(0))
-    await this.#topic.compare(this.#patient, violations)
+    violations.push(...this.#unexpectedErrors.splice(0))
+    await this.#topic.compare(this.#retrying, violations)
     await this.#compareGroups(violations)
     await this.#compareTopics(violations)
     await this.#compareProducerIds(violations)
@@ -117,14 +115,14 @@ export class ClusterLedger {
     this.#gate.open()
   }
 
-  /** Ends the load, and compares once more, this time with all that was ever read. */
+  /** Ends the workload and compares again, including everything read earlier. */
   async close(violations: string[]): Promise<void> {
     await this.compare(violations)
     this.#gate.end()
     await Promise.all(this.#loops)
-    await this.#topic.readAgain(this.#patient, violations)
-    await this.#patient.close()
-    await this.#hasty.close()
+    await this.#topic.readAgain(this.#retrying, violations)
+    await this.#retrying.close()
+    await this.#nonRetrying.close()
   }
 
   async #loop(round: () => Promise<boolean>): Promise<void> {
@@ -132,7 +130,7 @@ export class ClusterLedger {
       try {
         if (!(await round())) await pause(20)
       } catch (error) {
-        this.#surprises.push(error instanceof Error ? (error.stack ?? error.message) : String(error))
+        this.#unexpectedErrors.push(error instanceof Error ? (error.stack ?? error.message) : String(error))
         await pause(20)
       }
     }
@@ -141,21 +139,22 @@ export class ClusterLedger {
   async #commit(group: CommittingGroup): Promise<boolean> {
     const offset = group.sent++
     const done =
-      (await outcomeOf(resetOffsets(this.#hasty, group.name, [{ topic: TOPIC, partition: 0, offset }]))) ===
-      'OK'
+      (await outcomeOf(
+        resetOffsets(this.#nonRetrying, group.name, [{ topic: TOPIC, partition: 0, offset }]),
+      )) === 'OK'
     if (done) group.acknowledged = offset
-    else this.#hasty.forgetCoordinator(group.name)
+    else this.#nonRetrying.forgetCoordinator(group.name)
     return done
   }
 
-  /** Makes a topic; deletes an older one every third time, and whenever there are many. */
+  /** Creates a topic. Deletes an older one every third time, or when there are too many. */
   async #changeTopics(): Promise<boolean> {
     const number = this.#topicsTried++
     const name = `made-${number}`
     const config = { 'retention.ms': String(86_400_000 + number) }
     const isMade =
       (await outcomeOf(
-        createTopic(this.#hasty, {
+        createTopic(this.#nonRetrying, {
           name,
           partitions: 2,
           replicationFactor: this.#replicas,
@@ -166,7 +165,7 @@ export class ClusterLedger {
     const [oldest] = this.#topicsMade
     if (oldest !== undefined && (number % 3 === 0 || this.#topicsMade.size > TOPICS_MAX)) {
       this.#topicsMade.delete(oldest)
-      if ((await outcomeOf(deleteTopic(this.#hasty, oldest))) === 'OK') this.#topicsGone.add(oldest)
+      if ((await outcomeOf(deleteTopic(this.#nonRetrying, oldest))) === 'OK') this.#topicsGone.add(oldest)
     }
     await pause(20)
     return isMade
@@ -174,7 +173,7 @@ export class ClusterLedger {
 
   async #compareGroups(violations: string[]): Promise<void> {
     for (const group of this.#groups) {
-      const [committed] = await committedOffsets(this.#patient, group.name, [{ topic: TOPIC, partition: 0 }])
+      const [committed] = await committedOffsets(this.#retrying, group.name, [{ topic: TOPIC, partition: 0 }])
       const offset = committed?.offset ?? -1
       if (offset < group.acknowledged || offset >= group.sent)
         violations.push(
@@ -184,26 +183,26 @@ export class ClusterLedger {
   }
 
   async #compareTopics(violations: string[]): Promise<void> {
-    const present = new Map((await describeTopics(this.#patient, null)).map((topic) => [topic.name, topic]))
+    const present = new Map((await describeTopics(this.#retrying, null)).map((topic) => [topic.name, topic]))
     for (const name of this.#topicsMade) {
       const topic = present.get(name)
-      if (topic === undefined) violations.push(`topic ${name} is gone`)
+      if (topic === undefined) violations.push(`topic ${name} is missing`)
       else if (topic.partitions.length !== 2 || topic.partitions.some((one) => one.leaderId < 0))
-        violations.push(`topic ${name} is not whole: ${JSON.stringify(topic.partitions)}`)
+        violations.push(`topic ${name} is incomplete: ${JSON.stringify(topic.partitions)}`)
     }
     for (const name of this.#topicsGone)
-      if (present.has(name)) violations.push(`topic ${name} is back after its deletion`)
+      if (present.has(name)) violations.push(`topic ${name} reappeared after its deletion`)
     const newest = [...this.#topicsMade].at(-1)
     if (newest !== undefined)
-      await new Producer(this.#patient).send(newest, [{ partition: 1, value: Buffer.from('served') }])
+      await new Producer(this.#retrying).send(newest, [{ partition: 1, value: Buffer.from('served') }])
   }
 
   async #compareProducerIds(violations: string[]): Promise<void> {
-    const answer = await this.#patient.retrying(() =>
-      this.#patient.request(null, initProducerId, { transactionalId: null, transactionTimeoutMs: 0 }),
+    const response = await this.#retrying.retrying(() =>
+      this.#retrying.request(null, initProducerId, { transactionalId: null, transactionTimeoutMs: 0 }),
     )
-    if (answer.errorCode !== 0 || this.#producerIds.has(answer.producerId))
-      violations.push(`producer id ${answer.producerId} (error ${answer.errorCode}) was handed out before`)
-    this.#producerIds.add(answer.producerId)
+    if (response.errorCode !== 0 || this.#producerIds.has(response.producerId))
+      violations.push(`producer id ${response.producerId} (error ${response.errorCode}) was allocated twice`)
+    this.#producerIds.add(response.producerId)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Everything that keeps three brokers busy while faults strike, and holds them to their promises: our own client
- * (`ClusterLedger`), stock kafkajs (`StockLoad`), and a look at who leads (`LeaderWatch`).
+ * The combined workload for three brokers under faults: Sluice's client (`ClusterLedger`), kafkajs
+ * (`StockLoad`) and a leader check (`LeaderWatch`).
  */
 import type { BrokerCluster } from '../cluster/broker-cluster.ts'
 import { ClusterLedger, LEDGER_PARTITIONS, LEDGER_TOPIC } from './cluster-ledger.ts'
@@ -9,7 +9,7 @@ import { STOCK_PARTITIONS, STOCK_TOPIC, StockLoad } from './stock-load.ts'
 
 const REPLICAS = 3
 
-/** The topics whose replicas can be compared byte by byte once the load has ended, with their partitions. */
+/** The topics, with partition counts, whose replicas must be byte-identical after the workload ends. */
 export const LOADED_TOPICS: ReadonlyMap<string, number> = new Map([
   [LEDGER_TOPIC, LEDGER_PARTITIONS],
   [STOCK_TOPIC, STOCK_PARTITIONS],
@@ -26,7 +26,6 @@ export class ClusterLoad {
     this.#watch = watch
   }
 
-  /** @param requestTimeoutMs after which a client gives a connection up. */
   static async open(cluster: BrokerCluster, requestTimeoutMs: number): Promise<ClusterLoad> {
     const ledger = await ClusterLedger.open(cluster.bootstrap, REPLICAS, requestTimeoutMs)
     const stock = await StockLoad.open(cluster.bootstrap, requestTimeoutMs)
@@ -34,21 +33,21 @@ export class ClusterLoad {
     return new ClusterLoad(ledger, stock, watch)
   }
 
-  /** The counts of everything that was judged, a line each. */
+  /** One line of counts per workload. */
   get summary(): readonly string[] {
     return [
       `our client: ${this.#ledger.summary()}`,
       ...this.#stock.summary().split('; '),
-      `${this.#watch.leaderships} leaderships seen`,
+      `${this.#watch.leaderships} leader epochs seen`,
     ]
   }
 
-  /** What the clients logged last, for whoever has to find out why one stands still. */
+  /** The clients' latest log lines, for debugging a stall. */
   get logged(): readonly string[] {
     return this.#stock.logged
   }
 
-  /** Stops the load and compares, once all is `settled`; it stays stopped until `resume`. */
+  /** Pauses the workload until `resume`, and compares after `settled` resolves. */
   async compare(
     violations: string[],
     settled: () => Promise<unknown> = () => Promise.resolve(),
@@ -64,7 +63,7 @@ export class ClusterLoad {
     this.#stock.resume()
   }
 
-  /** Ends the load, and compares once more, this time with all that was ever read. */
+  /** Ends the workload and compares again, including everything read earlier. */
   async close(violations: string[]): Promise<void> {
     await this.#stock.stop()
     await this.#ledger.close(violations)

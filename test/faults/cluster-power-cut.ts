@@ -1,12 +1,12 @@
 /**
- * Cuts the power of three brokers at the same moment, again and again, and checks what came back with their disks.
+ * Repeatedly cuts the power of three brokers at once and checks what they recover.
  *
- *   node test/faults/cluster-power-cut.ts --rounds 20 [--relaxed]     (root, Linux: three ext4 on loop devices)
+ *   node test/faults/cluster-power-cut.ts --rounds 20 [--relaxed]     (root, Linux: ext4 on loop devices)
  *
- * Each node has a disk of its own. Under the load of the ledger, replicated three times, all disks stop at once, all
- * processes are killed, the disks are mounted again and the nodes started. Nothing that was acknowledged may be lost,
- * doubled, reordered or undone. `--relaxed` has the brokers acknowledge before a sync, as Kafka does: then records are lost,
- * which shows that this script would see it.
+ * Each node has its own disk. Under a replicated workload all disks stop at once, the processes are killed,
+ * and the nodes restart on the remounted disks. No acknowledged write may be lost, duplicated, reordered or
+ * rolled back. With `--relaxed` the brokers acknowledge before syncing, as Kafka does. Records are then lost,
+ * which shows that the script detects loss.
  */
 import { join } from 'node:path'
 import { BrokerCluster } from '../cluster/broker-cluster.ts'
@@ -31,11 +31,11 @@ function between(least: number, most: number): number {
   return least + Math.random() * (most - least)
 }
 
-/** All lights go out, and come on again. */
+/** Cuts the power of all nodes and restarts them. */
 async function blackout(cluster: BrokerCluster, disks: readonly LoopDisk[]): Promise<void> {
   const [first, ...others] = disks
   first?.cutPower(Math.random() < 0.75 ? 'drop' : 'keep', others)
-  // Sometimes the brokers have time to notice, and to answer somebody wrongly.
+  // Sometimes give the brokers time to notice, and to send a wrong response.
   if (Math.random() < 0.5) await pause(between(0, 300))
   await Promise.all(cluster.runningNodes.map((node) => cluster.kill(node)))
   for (const disk of disks) {
@@ -45,10 +45,10 @@ async function blackout(cluster: BrokerCluster, disks: readonly LoopDisk[]): Pro
   await Promise.all(NODE_IDS.map((node) => cluster.startNode(node)))
 }
 
-/** Runs the rounds on disks of its own, which are removed afterwards. */
+/** Runs the rounds on temporary disks. */
 export async function runClusterPowerCuts(
   options: { readonly rounds: number; readonly relaxed: boolean },
-  tell: (line: string) => void = () => {},
+  log: (line: string) => void = () => {},
 ): Promise<ClusterPowerCutReport> {
   const disks: LoopDisk[] = []
   const violations: string[] = []
@@ -68,7 +68,7 @@ export async function runClusterPowerCuts(
       await blackout(cluster, disks)
       await healed(cluster)
       await ledger.compare(violations, () => agreed(running))
-      tell(`round ${round}: ${ledger.summary()}; ${violations.length} violations`)
+      log(`round ${round}: ${ledger.summary()}; ${violations.length} violations`)
       ledger.resume()
     }
     if (violations.length === 0) {
@@ -79,7 +79,7 @@ export async function runClusterPowerCuts(
     return { rounds: round, summary: ledger.summary(), violations }
   } catch (error) {
     for (const node of cluster?.runningNodes ?? [])
-      tell(`node ${node}: ${cluster?.node(node).errors().split('\n').slice(-12).join('\n')}`)
+      log(`node ${node}: ${cluster?.node(node).errors().split('\n').slice(-12).join('\n')}`)
     throw error
   } finally {
     await cluster?.close()
@@ -90,7 +90,7 @@ export async function runClusterPowerCuts(
 if (isProgram(import.meta.url)) {
   const problem = whyNoDisks()
   if (problem !== null) {
-    console.log(`power cuts cannot be tried here: ${problem}`)
+    console.log(`Cannot test power cuts on this machine: ${problem}`)
     process.exit(2)
   }
   const options = { rounds: numberArgument('rounds', 20), relaxed: process.argv.includes('--relaxed') }
@@ -98,6 +98,6 @@ if (isProgram(import.meta.url)) {
   console.log(`${report.rounds} power cuts of all three nodes at once; ${report.summary}`)
   conclude(
     report.violations,
-    'nothing acknowledged was lost, doubled, reordered or undone, and replicas are equal',
+    'no acknowledged write was lost, duplicated, reordered or rolled back, and the replicas are equal',
   )
 }

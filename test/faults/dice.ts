@@ -1,11 +1,9 @@
 /**
- * Chance with a seed: the same seed strikes with the same faults in the same order, at its own moments.
- *
- * Never for anything that a product would draw.
+ * A seeded random generator for fault scripts. A seed fixes the order of the faults, but not their timing.
  */
 
-/** Draws numbers from 0 to below 1 (mulberry32). */
-export function dice(seed: number): () => number {
+/** Returns a generator of numbers in [0, 1) (mulberry32). */
+export function seededRandom(seed: number): () => number {
   let state = seed >>> 0
   return () => {
     state = (state + 0x6d2b79f5) >>> 0

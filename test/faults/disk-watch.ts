@@ -1,6 +1,4 @@
-/**
- * What the disk alone takes for a sync, while others are measured: nothing can be acknowledged faster than that.
- */
+/** Measures the disk's own sync latency during a test. It is a lower bound for acknowledgement latency. */
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,14 +12,14 @@ export class DiskWatch {
   #isOver = false
   #running: Promise<void> | null = null
 
-  /** Syncs a small file of its own again and again, where clusters under test keep their data. */
+  /** Repeatedly syncs a small file on the file system that holds the test clusters' data. */
   static start(): DiskWatch {
     const watch = new DiskWatch()
     watch.#running = watch.#run()
     return watch
   }
 
-  /** The longest sync of which some part was in that time. */
+  /** The longest sync that overlaps the interval. */
   longestMs(fromMs: number, toMs: number): number {
     const then = this.#syncs.filter((sync) => sync.toMs > fromMs && sync.fromMs < toMs)
     return Math.max(0, ...then.map((sync) => sync.toMs - sync.fromMs))
@@ -33,8 +31,8 @@ export class DiskWatch {
   }
 
   async #run(): Promise<void> {
-    const folder = await mkdtemp(join(tmpdir(), 'sluice-disk-watch-'))
-    const file = await open(join(folder, 'synced'), 'w')
+    const directory = await mkdtemp(join(tmpdir(), 'sluice-disk-watch-'))
+    const file = await open(join(directory, 'synced'), 'w')
     while (!this.#isOver) {
       const fromMs = performance.now()
       await file.write(RECORD)
@@ -43,6 +41,6 @@ export class DiskWatch {
       await pause(PAUSE_MS)
     }
     await file.close()
-    await rm(folder, { recursive: true })
+    await rm(directory, { recursive: true })
   }
 }

@@ -1,19 +1,19 @@
 /**
- * How long the partitions of a broker cannot be written to when it dies, freezes or stops: three real processes, every
- * partition on all of them, and on each two writers that wait for acks=all, one impatient and one of stock kafkajs.
+ * Measures how long partitions are unwritable when one of three real brokers fails.
  *
  *   node test/faults/failover.ts --rounds 30 --fault kill|freeze|stop|none
  *   node test/faults/failover.ts --rounds 30 --fault alone|deaf|mute     (root, Linux: network namespaces)
  *
- * `--clients raw` or `--clients kafkajs` runs only these writers: all of them together keep two cores busy on their own.
- * `--clients prompt-kafkajs` has the settings that the README advises to those who cannot wait; `busy-kafkajs` none at all, but
- * does not wait for one record before it sends the next.
- * `none` does nothing: it tells what the machine itself does to the writers. The last three cut a node off, from nodes and
- * clients: wholly, only what comes to it, only what leaves it.
- * For each round it prints the longest gap between two acknowledgements on the partitions that the broker led, and on those
- * that it followed, for each kind of writer and for anybody's records; on partitions that it has no copy of; how long the broker, started again, took
- * until it was in every ISR; and the longest that the disk took for one sync of a small file, which no cluster can better.
- * The script fails when the raw writers' median gap misses its target: 0.5 s after a kill, 3 s after a freeze.
+ * `none` measures the machine's own noise. `alone`, `deaf` and `mute` drop all, inbound or outbound traffic
+ * of a node, including that of clients.
+ *
+ * Each partition has two acks=all producers: a raw one with minimal back-off, and kafkajs. Together they
+ * saturate two cores, so `--clients raw` or `--clients kafkajs` runs only one kind. `prompt-kafkajs` uses the
+ * options recommended for fast failover. `busy-kafkajs` uses the defaults and sends without waiting.
+ *
+ * Each round prints the longest gap between acknowledgements on partitions that the broker led, followed or
+ * did not host. It also prints the time to rejoin every ISR and the longest disk sync, which is a lower
+ * bound. The script fails if the raw producers' median gap exceeds 0.5 s after a kill or 3 s after a freeze.
  */
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
@@ -29,19 +29,19 @@ import { busySettings, promptSettings, StockGapWriter, type StockSettings } from
 
 const TOPIC = 'failover'
 const PARTITIONS = 6
-/** Its partitions leave out one node each. */
+/** Each partition of this topic omits one node. */
 const TOPIC_OF_TWO = 'failover-of-two'
 const PAIRS = [
   [2, 3],
   [3, 1],
   [1, 2],
 ] as const
-/** For kafkajs where a node falls silent: it would wait for an answer for longer than anybody looks on. */
-const settingsInSilence: StockSettings = { client: { requestTimeout: 1_000 } }
+/** With its default request timeout, kafkajs would wait on a silent node for longer than a round lasts. */
+const shortTimeoutSettings: StockSettings = { client: { requestTimeout: 1_000 } }
 function stockSettings(kind: Exclude<ClientKind, 'raw'>, staysSilent: boolean): StockSettings {
   switch (kind) {
     case 'kafkajs':
-      return staysSilent ? settingsInSilence : {}
+      return staysSilent ? shortTimeoutSettings : {}
     case 'prompt-kafkajs':
       return promptSettings
     case 'busy-kafkajs':
@@ -49,7 +49,7 @@ function stockSettings(kind: Exclude<ClientKind, 'raw'>, staysSilent: boolean): 
   }
 }
 
-/** A disk that takes longer for one sync has stalled. */
+/** A longer sync counts as a disk stall. */
 const STALL_MS = 50
 
 const CUT_FAULTS = ['alone', 'deaf', 'mute'] as const
@@ -60,7 +60,6 @@ export type Fault = (typeof FAULTS)[number]
 /** Longest acceptable median write gap on the partitions that the failed broker led. */
 const TARGET_MS: Partial<Record<Fault, number>> = { kill: 500, freeze: 3_000 }
 
-/** Impatient ones of our own, and stock kafkajs. */
 const USUAL_CLIENTS = ['raw', 'kafkajs'] as const
 const CLIENT_KINDS = [...USUAL_CLIENTS, 'prompt-kafkajs', 'busy-kafkajs'] as const
 export type ClientKind = (typeof CLIENT_KINDS)[number]
@@ -75,7 +74,7 @@ function isCut(fault: Fault): fault is CutFault {
   return fault in CUTS
 }
 
-/** A cluster, its networks where they are to be cut, and who writes. */
+/** A cluster, its network namespaces if the fault needs them, and its producers. */
 interface Scene {
   readonly clients: readonly ClientKind[]
   readonly cluster: BrokerCluster
@@ -83,7 +82,7 @@ interface Scene {
   readonly disk: DiskWatch
 }
 
-/** `anybody`: the records of all of them together. */
+/** `anybody` combines the records of all producers. */
 type Writers = ClientKind | 'anybody'
 
 /** Longest gap between two acknowledgements of a partition, in milliseconds. */
@@ -96,11 +95,11 @@ export interface Round {
   readonly node: number
   readonly wasController: boolean
   readonly gaps: ReadonlyMap<Writers, Gaps>
-  /** On the partition that the broker has no copy of. */
+  /** The gap on the partition without a replica on the failed broker. */
   readonly elsewhereMs: number
-  /** From its start until it was in every ISR. */
+  /** The time from the broker's restart until it was in every ISR. */
   readonly backMs: number
-  /** The longest sync of a small file while acknowledgements were watched. */
+  /** The longest sync of a small file during the measurement. */
   readonly syncMs: number
 }
 
@@ -108,12 +107,12 @@ async function controllerOf(cluster: BrokerCluster): Promise<number> {
   const asked = cluster.runningNodes[0] ?? 1
   const connection = await RawConnection.open(cluster.portOf(asked), cluster.hostOf(asked))
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await connection.request(describeQuorum, 0, { topics })
+  const response = await connection.request(describeQuorum, 0, { topics })
   connection.close()
-  return answer.topics[0]?.partitions[0]?.leaderId ?? -1
+  return response.topics[0]?.partitions[0]?.leaderId ?? -1
 }
 
-async function strike({ cluster, networks }: Scene, fault: Fault, node: number): Promise<void> {
+async function inject({ cluster, networks }: Scene, fault: Fault, node: number): Promise<void> {
   if (isCut(fault)) {
     const others = [1, 2, 3].filter((other) => other !== node)
     networks?.cut(node, others, CUTS[fault])
@@ -122,7 +121,7 @@ async function strike({ cluster, networks }: Scene, fault: Fault, node: number):
   else if (fault !== 'none') await cluster.kill(node, fault === 'kill' ? 'SIGKILL' : 'SIGTERM')
 }
 
-/** Every node says so: one that was cut off still believes what was before. */
+/** Checks every node, because one that was partitioned has stale metadata. */
 async function allBack(cluster: BrokerCluster): Promise<void> {
   await until('every replica in sync', 60_000, async () => {
     const views = await Promise.all(cluster.runningNodes.map((node) => leadersBy(cluster, TOPIC, node)))
@@ -148,17 +147,20 @@ async function oneRound(scene: Scene, fault: Fault, node: number): Promise<Round
   await pause(1_500)
   const before = await leadersOf(cluster, TOPIC)
   const wasController = (await controllerOf(cluster)) === node
-  const struckMs = performance.now()
-  // A silent node would be asked again and again; a client that was told by others asks them.
+  const injectedMs = performance.now()
+  // Avoid the silent node, as a client with fresh metadata from the other nodes would.
   if (staysSilent) avoided = node
-  await strike(scene, fault, node)
+  await inject(scene, fault, node)
   await pause(staysSilent ? 5_000 : 2_000)
   const endMs = performance.now()
   for (const writer of all) writer.stop()
   const gapsOf = (some: readonly (GapWriter | StockGapWriter)[]): Gaps => {
     const gapMs = (index: number): number => {
       const ofPartition = some.filter(({ partition }) => partition === index)
-      return new AcknowledgedTimes(ofPartition.map(({ acknowledged }) => acknowledged)).gapMs(struckMs, endMs)
+      return new AcknowledgedTimes(ofPartition.map(({ acknowledged }) => acknowledged)).gapMs(
+        injectedMs,
+        endMs,
+      )
     }
     const longest = (led: boolean): number =>
       Math.max(0, ...indexes.filter((index) => (before?.get(index)?.leader === node) === led).map(gapMs))
@@ -166,8 +168,8 @@ async function oneRound(scene: Scene, fault: Fault, node: number): Promise<Round
   }
   const gaps = new Map<Writers, Gaps>([...writers].map(([kind, ofKind]) => [kind, gapsOf(ofKind)]))
   if (clients.length > 1) gaps.set('anybody', gapsOf([...writers.values()].flat()))
-  const elsewhereMs = elsewhere.acknowledged.gapMs(struckMs, endMs)
-  const syncMs = disk.longestMs(struckMs, endMs)
+  const elsewhereMs = elsewhere.acknowledged.gapMs(injectedMs, endMs)
+  const syncMs = disk.longestMs(injectedMs, endMs)
   const restartedMs = performance.now()
   if (isCut(fault)) networks?.heal()
   else if (fault === 'freeze') cluster.signal(node, 'SIGCONT')
@@ -178,7 +180,7 @@ async function oneRound(scene: Scene, fault: Fault, node: number): Promise<Round
   return { node, wasController, gaps, elsewhereMs, backMs, syncMs }
 }
 
-/** Asks for preferred leaders again, so that every node leads two partitions at the start of a round. */
+/** Elects the preferred leaders, so that each node leads two partitions when a round starts. */
 async function balance(cluster: BrokerCluster): Promise<void> {
   const { electLeaders } = await import('../../src/protocol/messages/elect-leaders.ts')
   const connection = await RawConnection.open(cluster.portOf(1), cluster.hostOf(1))
@@ -186,11 +188,11 @@ async function balance(cluster: BrokerCluster): Promise<void> {
   connection.close()
 }
 
-/** Runs rounds of one fault, each on the next node. */
+/** Injects one kind of fault into each node in turn. */
 export async function measureFailover(
   fault: Fault,
   rounds: number,
-  told: (round: Round) => void,
+  report: (round: Round) => void,
   clients: readonly ClientKind[] = USUAL_CLIENTS,
 ): Promise<Round[]> {
   const networks = isCut(fault) ? new NodeNetworks(3) : null
@@ -216,7 +218,7 @@ export async function measureFailover(
       await balance(cluster)
       const result = await oneRound({ cluster, networks, clients, disk }, fault, (round % 3) + 1)
       results.push(result)
-      told(result)
+      report(result)
     }
   } finally {
     await cluster.close()
@@ -237,36 +239,36 @@ function lineOf(fault: Fault, round: Round): string {
     ([kind, { ledMs, othersMs }]) => `${kind} ${ledMs.toFixed(0)} ms, others ${othersMs.toFixed(0)} ms`,
   )
   const rest = [
-    `without a copy there ${elsewhereMs.toFixed(0)} ms`,
+    `without a replica there ${elsewhereMs.toFixed(0)} ms`,
     `back in every ISR after ${backMs.toFixed(0)} ms`,
-    `longest sync of the disk ${syncMs.toFixed(0)} ms`,
+    `longest disk sync ${syncMs.toFixed(0)} ms`,
   ]
   return `${fault} node ${node}${wasController ? ' (controller)' : ''}: ${[...ofClients, ...rest].join('; ')}`
 }
 
 function tellAll(results: readonly Round[]): void {
-  const told = (name: string, measured: (round: Round) => number, rounds = results): void => {
+  const report = (name: string, measured: (round: Round) => number, rounds = results): void => {
     const values = rounds.map(measured)
     console.log(
       `${name}: p50 ${percentile(values, 0.5).toFixed(0)} p99 ${percentile(values, 0.99).toFixed(0)} worst ${Math.max(...values).toFixed(0)} ms over ${values.length}`,
     )
   }
   const ofController = results.filter((round) => round.wasController)
-  const onSoundDisk = results.filter(({ syncMs }) => syncMs < STALL_MS)
+  const onHealthyDisk = results.filter(({ syncMs }) => syncMs < STALL_MS)
   for (const kind of results[0]?.gaps.keys() ?? []) {
     const led = (round: Round): number => round.gaps.get(kind)?.ledMs ?? Number.NaN
-    told(`${kind}: gap`, led)
-    told(`${kind}: gap, it was the controller`, led, ofController)
+    report(`${kind}: gap`, led)
+    report(`${kind}: gap, it was the controller`, led, ofController)
     const others = (round: Round): number => round.gaps.get(kind)?.othersMs ?? Number.NaN
-    told(`${kind}: gap of others`, others)
-    if (onSoundDisk.length === results.length) continue
-    told(`${kind}: gap, while no sync took ${STALL_MS} ms`, led, onSoundDisk)
-    told(`${kind}: gap of others, while no sync took ${STALL_MS} ms`, others, onSoundDisk)
+    report(`${kind}: gap of others`, others)
+    if (onHealthyDisk.length === results.length) continue
+    report(`${kind}: gap, while no sync took ${STALL_MS} ms`, led, onHealthyDisk)
+    report(`${kind}: gap of others, while no sync took ${STALL_MS} ms`, others, onHealthyDisk)
   }
-  told('gap without a copy there', (round) => round.elsewhereMs)
-  told('gap without a copy there, it was the controller', (round) => round.elsewhereMs, ofController)
-  told('back in every ISR', (round) => round.backMs)
-  told('longest sync of the disk', (round) => round.syncMs)
+  report('gap without a replica there', (round) => round.elsewhereMs)
+  report('gap without a replica there, it was the controller', (round) => round.elsewhereMs, ofController)
+  report('back in every ISR', (round) => round.backMs)
+  report('longest disk sync', (round) => round.syncMs)
 }
 
 if (isProgram(import.meta.url)) {

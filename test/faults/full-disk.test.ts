@@ -1,8 +1,11 @@
-/** A full disk without root: files may not grow for a while. `full-disk.ts` alone fills a real one. */
+/**
+ * Simulates a full disk with a file size limit, which needs no root. The `full-disk.ts` script fills a real
+ * disk.
+ */
 import { expect, it } from 'vitest'
 import { runFullDisk } from './full-disk.ts'
 
-it('trap 1: refuses what a full disk cannot take, loses nothing, and goes on when there is room', async () => {
+it('rejects writes on a full disk, loses nothing, and resumes when space is freed', async () => {
   const report = await runFullDisk('limit')
   expect(report.violations).toEqual([])
   expect(report.lines.join('\n')).toContain('without a restart')

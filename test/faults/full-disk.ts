@@ -1,11 +1,11 @@
 /**
- * Fills the disk under a broker, looks at what still works, frees it again, and checks that nothing was lost.
+ * Fills a broker's disk, frees it again, and checks that nothing was lost.
  *
- *   node test/faults/full-disk.ts            (root: a small tmpfs, filled up)
- *   node test/faults/full-disk.ts --limit    (anyone on Linux: a limit on the size of files, with prlimit)
+ *   node test/faults/full-disk.ts            (root: fills a small tmpfs)
+ *   node test/faults/full-disk.ts --limit    (Linux: limits the file size with prlimit)
  *
- * While there is no room, producers are answered KAFKA_STORAGE_ERROR, commits and new topics an error; reads and
- * metadata go on. When there is room again all of it works, without a restart.
+ * While the disk is full, producers get KAFKA_STORAGE_ERROR, and commits and topic creation fail. Fetch and
+ * Metadata keep working. Once space is freed, everything works again without a restart.
  */
 import { spawnSync } from 'node:child_process'
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
@@ -27,8 +27,8 @@ export interface FullDiskReport {
   readonly violations: readonly string[]
 }
 
-/** How room is taken from a broker, and given back. */
-interface Shortage {
+/** Takes disk space away from a broker and gives it back. */
+interface DiskSpaceFault {
   readonly dataDirectory: string | null
   begin(broker: BrokerProcess): void
   end(broker: BrokerProcess): void
@@ -42,7 +42,7 @@ const DISK_MIB = 64
 const WAIT_MS = 20_000
 const FULL = 'KAFKA_STORAGE_ERROR'
 
-function smallDisk(): Shortage {
+function smallDisk(): DiskSpaceFault {
   const disk = new SmallDisk(DISK_MIB)
   const filler = join(disk.mountPoint, 'filler')
   return {
@@ -60,7 +60,7 @@ function smallDisk(): Shortage {
   }
 }
 
-/** Writes until there is no room for that much any more. */
+/** Writes `bytes` repeatedly until the disk is full. */
 function fillWith(file: number, bytes: Buffer): void {
   try {
     for (;;) if (writeSync(file, bytes) < bytes.length) return
@@ -69,7 +69,7 @@ function fillWith(file: number, bytes: Buffer): void {
   }
 }
 
-function fileSizeLimit(): Shortage {
+function fileSizeLimit(): DiskSpaceFault {
   const set = (broker: BrokerProcess, soft: string): void => {
     const values = ['--pid', String(broker.process.pid), `--fsize=${soft}:unlimited`]
     const result = spawnSync('prlimit', values, { encoding: 'utf8' })
@@ -87,62 +87,64 @@ class FullDiskRun {
   readonly lines: string[] = []
   readonly violations: string[] = []
   readonly #broker: BrokerProcess
-  readonly #hasty: Cluster
-  readonly #patient: Cluster
+  readonly #nonRetrying: Cluster
+  readonly #retrying: Cluster
   readonly #writers: NumberedWriter[]
-  /** Idempotent: it goes on trying through the whole shortage. */
-  readonly #stubborn: NumberedWriter
+  /** An idempotent producer that keeps retrying while the disk is full. */
+  readonly #retryingWriter: NumberedWriter
   readonly #read = new Map<number, number>()
 
   constructor(broker: BrokerProcess) {
     this.#broker = broker
-    this.#hasty = connectTo(broker.bootstrap, 0)
-    this.#patient = connectTo(broker.bootstrap, 60_000)
-    const producer = new Producer(this.#hasty)
+    this.#nonRetrying = connectTo(broker.bootstrap, 0)
+    this.#retrying = connectTo(broker.bootstrap, 60_000)
+    const producer = new Producer(this.#nonRetrying)
     this.#writers = Array.from(
       { length: PARTITIONS },
       (_, partition) => new NumberedWriter(`w${partition}`, partition, senderTo(TOPIC, producer)),
     )
-    this.#stubborn = new NumberedWriter(
+    this.#retryingWriter = new NumberedWriter(
       'stubborn',
       0,
-      senderTo(TOPIC, new Producer(this.#patient, { idempotent: true })),
+      senderTo(TOPIC, new Producer(this.#retrying, { idempotent: true })),
     )
   }
 
-  async run(shortage: Shortage): Promise<void> {
+  async run(spaceFault: DiskSpaceFault): Promise<void> {
     await this.#make(TOPIC, PARTITIONS)
     await this.#write(100)
     await this.#committed(1)
-    await this.#judge('before')
-    shortage.begin(this.#broker)
+    await this.#check('before')
+    spaceFault.begin(this.#broker)
     const pending = await this.#whileFull()
-    shortage.end(this.#broker)
+    spaceFault.end(this.#broker)
     await this.#whenFreed(pending.sent)
   }
 
   async #whileFull(): Promise<{ readonly sent: Promise<boolean> }> {
     for (const writer of this.#writers) {
-      await until(`${writer.name} is refused`, WAIT_MS, async () => ((await writer.sendNext()) ? null : true))
-      this.#expect(`produce to partition ${writer.partition} without room`, FULL, writer.lastOutcome)
+      await until(`${writer.name} is rejected`, WAIT_MS, async () =>
+        (await writer.sendNext()) ? null : true,
+      )
+      this.#expect(`produce to partition ${writer.partition} on a full disk`, FULL, writer.lastOutcome)
     }
-    await this.#judge('while the disk is full')
-    const sent = this.#stubborn.sendNext()
-    const commit = await until('a commit is refused', WAIT_MS, async () => {
+    await this.#check('while the disk is full')
+    const sent = this.#retryingWriter.sendNext()
+    const commit = await until('a commit is rejected', WAIT_MS, async () => {
       const outcome = await this.#commit(2)
       return outcome === 'OK' ? null : outcome
     })
-    const creation = await until('a topic is refused', WAIT_MS, async () => {
+    const creation = await until('a topic creation is rejected', WAIT_MS, async () => {
       const outcome = await this.#create(`refused-${Math.random()}`, 1)
       return outcome === 'OK' ? null : outcome
     })
-    const topics = await describeTopics(this.#hasty, null)
-    this.#expect('topics listed without room', 'true', String(topics.some(({ name }) => name === TOPIC)))
+    const topics = await describeTopics(this.#nonRetrying, null)
+    this.#expect('topics listed on a full disk', 'true', String(topics.some(({ name }) => name === TOPIC)))
     this.lines.push(
-      `without room: produce ${FULL}, commit ${commit}, new topic ${creation}, reads and metadata fine`,
+      `disk full: produce ${FULL}, commit ${commit}, new topic ${creation}, reads and metadata work`,
     )
     if (this.#broker.process.exitCode !== null)
-      this.violations.push('the broker ended when the disk was full')
+      this.violations.push('the broker exited when the disk was full')
     return { sent }
   }
 
@@ -151,50 +153,50 @@ class FullDiskRun {
       await until(`${writer.name} is served again`, WAIT_MS, async () =>
         (await writer.sendNext()) ? true : null,
       )
-    this.#expect('the idempotent send that began without room', 'true', String(await sent))
+    this.#expect('the idempotent send that began on the full disk', 'true', String(await sent))
     await this.#committed(3)
-    await until('topics are made again', WAIT_MS, async () =>
+    await until('topics can be created again', WAIT_MS, async () =>
       (await this.#create(`made-${Math.random()}`, 1)) === 'OK' ? true : null,
     )
     await this.#write(50)
-    await this.#judge('after the disk was freed')
-    this.lines.push('with room again: produce, commits and new topics work, without a restart')
+    await this.#check('after the disk was freed')
+    this.lines.push('disk freed: produce, commits and new topics work without a restart')
   }
 
-  /** What a broker that was killed and started again has. */
+  /** Checks the broker's state after a kill and a restart. */
   async restarted(): Promise<void> {
     for (const partition of this.#read.keys()) this.#read.set(partition, 0)
-    const [committed] = await committedOffsets(this.#patient, GROUP, [{ topic: TOPIC, partition: 0 }])
+    const [committed] = await committedOffsets(this.#retrying, GROUP, [{ topic: TOPIC, partition: 0 }])
     this.#expect('the committed offset after a restart', '3', String(committed?.offset))
     const counts = await Promise.all(
       Array.from({ length: PARTITIONS }, (_, partition) =>
-        readPartition(this.#patient, TOPIC, partition, 0, () => {}),
+        readPartition(this.#retrying, TOPIC, partition, 0, () => {}),
       ),
     )
     await this.#write(10)
-    this.lines.push(`after a restart: ${counts.join(', ')} records, and more are taken`)
-    await this.#hasty.close()
-    await this.#patient.close()
+    this.lines.push(`after a restart: ${counts.join(', ')} records, and new writes succeed`)
+    await this.#nonRetrying.close()
+    await this.#retrying.close()
   }
 
   async #write(batches: number): Promise<void> {
     for (let batch = 0; batch < batches; batch++)
-      for (const writer of [...this.#writers, this.#stubborn])
+      for (const writer of [...this.#writers, this.#retryingWriter])
         if (!(await writer.sendNext()))
-          this.violations.push(`${writer.name}: ${writer.lastOutcome} with room`)
+          this.violations.push(`${writer.name}: ${writer.lastOutcome} with free space`)
   }
 
   #create(name: string, partitions: number): Promise<string> {
-    return outcomeOf(createTopic(this.#hasty, { name, partitions, replicationFactor: 1, configs: {} }))
+    return outcomeOf(createTopic(this.#nonRetrying, { name, partitions, replicationFactor: 1, configs: {} }))
   }
 
   async #make(name: string, partitions: number): Promise<void> {
-    this.#expect(`making ${name}`, 'OK', await this.#create(name, partitions))
+    this.#expect(`creating ${name}`, 'OK', await this.#create(name, partitions))
   }
 
-  /** A coordinator whose log cannot be written answers NOT_COORDINATOR, as Kafka's does. */
+  /** A coordinator that cannot write its log returns NOT_COORDINATOR, as in Kafka. */
   #commit(offset: number): Promise<string> {
-    return outcomeOf(resetOffsets(this.#hasty, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
+    return outcomeOf(resetOffsets(this.#nonRetrying, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
   }
 
   #committed(offset: number): Promise<true> {
@@ -203,13 +205,13 @@ class FullDiskRun {
     )
   }
 
-  /** Reads on, and holds the log to what was acknowledged. */
-  async #judge(when: string): Promise<void> {
-    const writers = [...this.#writers, this.#stubborn]
+  /** Reads the new records and checks them against the acknowledgements. */
+  async #check(when: string): Promise<void> {
+    const writers = [...this.#writers, this.#retryingWriter]
     const found: string[] = []
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const from = this.#read.get(partition) ?? 0
-      const end = await readPartition(this.#patient, TOPIC, partition, from, (value) => {
+      const end = await readPartition(this.#retrying, TOPIC, partition, from, (value) => {
         const parsed = parseNumbered(value)
         const writer = writers.find(({ name }) => name === parsed?.name)
         if (parsed === null || writer === undefined) found.push(`partition ${partition} holds a torn record`)
@@ -217,7 +219,7 @@ class FullDiskRun {
       })
       this.#read.set(partition, end)
     }
-    for (const writer of writers) writer.judge(found)
+    for (const writer of writers) writer.check(found)
     this.violations.push(...found.map((violation) => `${when}: ${violation}`))
   }
 
@@ -226,27 +228,27 @@ class FullDiskRun {
   }
 }
 
-/** @param kind a real small disk, which needs root, or a limit on the size of files. */
+/** `kind` selects a small real disk, which needs root, or a file size limit. */
 export async function runFullDisk(kind: 'disk' | 'limit'): Promise<FullDiskReport> {
-  const shortage = kind === 'disk' ? smallDisk() : fileSizeLimit()
+  const spaceFault = kind === 'disk' ? smallDisk() : fileSizeLimit()
   const settings = { 'offsets.topic.num.partitions': '2' }
-  const place = shortage.dataDirectory === null ? {} : { dataDirectory: shortage.dataDirectory }
+  const place = spaceFault.dataDirectory === null ? {} : { dataDirectory: spaceFault.dataDirectory }
   let broker = await startBroker({ ...place, settings })
   const { dataDirectory, port } = broker
   try {
     const run = new FullDiskRun(broker)
-    await run.run(shortage)
+    await run.run(spaceFault)
     await broker.kill('SIGKILL')
     const first = broker.errors()
     broker = await startBroker({ dataDirectory, port, settings })
     await run.restarted()
     const bug = first.indexOf('Request failed with an internal error')
-    if (bug >= 0) run.violations.push(`a bug: ${first.slice(bug, bug + 2_000)}`)
+    if (bug >= 0) run.violations.push(`internal error: ${first.slice(bug, bug + 2_000)}`)
     run.lines.push(`${first.split('\n').length - 1} log lines`)
     return { lines: run.lines, violations: run.violations }
   } finally {
     await broker.kill('SIGKILL')
-    shortage.remove()
+    spaceFault.remove()
     rmSync(dataDirectory, { recursive: true, force: true })
   }
 }
@@ -255,10 +257,10 @@ if (isProgram(import.meta.url)) {
   const kind = process.argv.includes('--limit') ? 'limit' : 'disk'
   const problem = kind === 'disk' ? whyNoDisks() : null
   if (problem !== null) {
-    console.log(`no small disk can be made here: ${problem}`)
+    console.log(`Cannot create a small disk on this machine: ${problem}`)
     process.exit(2)
   }
   const report = await runFullDisk(kind)
   for (const line of report.lines) console.log(line)
-  conclude(report.violations, 'a full disk cost nothing that was acknowledged')
+  conclude(report.violations, 'no acknowledged write was lost on a full disk')
 }

@@ -1,7 +1,8 @@
 /**
- * Writes one record after the other to a partition, wherever it is led, and notes when each was acknowledged by all.
+ * Produces one record at a time with acks=all to a partition's current leader, and records the
+ * acknowledgement times.
  *
- * It is as impatient as a client can be: what it measures is the cluster's silence, not its own.
+ * It retries almost without back-off, so the gaps measure the cluster and not the client.
  */
 import { produce } from '../../src/protocol/messages/produce.ts'
 import type { BrokerCluster } from '../cluster/broker-cluster.ts'
@@ -23,7 +24,7 @@ export class GapWriter {
   readonly #avoided: () => number
   #stopped = false
 
-  /** @param avoided a node that is not asked; 0: all are. */
+  /** `avoided` returns a node to send no requests to, or 0. */
   constructor(cluster: BrokerCluster, topic: string, partition: number, avoided: () => number) {
     this.#cluster = cluster
     this.#topic = topic
@@ -59,12 +60,12 @@ export class GapWriter {
             { name: this.#topic, partitionData: [{ index: this.partition, records: this.#records }] },
           ],
         })
-        const answer = await within(request, ASK_MS)
-        if (answer.responses[0]?.partitionResponses[0]?.errorCode !== 0) return
+        const response = await within(request, ASK_MS)
+        if (response.responses[0]?.partitionResponses[0]?.errorCode !== 0) return
         this.acknowledged.note()
       }
     } catch {
-      // It is gone, or leads no more: look again.
+      // The node is down or no longer leads, so look the leader up again.
     } finally {
       connection?.close()
     }

@@ -1,26 +1,26 @@
 /**
- * Lets a number of loops run, and stops them all between two rounds of theirs.
+ * A barrier that pauses several loops between iterations.
  *
- * `close` answers when every loop stands at the gate: then nothing is under way, and what the cluster holds
- * can be compared with what was acknowledged.
+ * `close` resolves when every loop is waiting. No request is in flight then, so the cluster's state can be
+ * compared with the acknowledgements.
  */
 export class Gate {
   readonly #loops: number
   #isOpen = true
   #isEnded = false
-  #standing: Array<() => void> = []
-  #allStand: (() => void) | null = null
+  #describeState: Array<() => void> = []
+  #allWaiting: (() => void) | null = null
 
   constructor(loops: number) {
     this.#loops = loops
   }
 
-  /** Called by each loop before each round; false when there shall be no more rounds. */
+  /** Each loop calls this before an iteration. Returns false when the loop must end. */
   async pass(): Promise<boolean> {
     if (!this.#isOpen) {
       await new Promise<void>((resolve) => {
-        this.#standing.push(resolve)
-        if (this.#standing.length === this.#loops) this.#allStand?.()
+        this.#describeState.push(resolve)
+        if (this.#describeState.length === this.#loops) this.#allWaiting?.()
       })
     }
     return !this.#isEnded
@@ -29,14 +29,14 @@ export class Gate {
   close(): Promise<void> {
     this.#isOpen = false
     return new Promise((resolve) => {
-      this.#allStand = resolve
+      this.#allWaiting = resolve
     })
   }
 
   open(): void {
     this.#isOpen = true
-    const standing = this.#standing
-    this.#standing = []
+    const standing = this.#describeState
+    this.#describeState = []
     for (const go of standing) go()
   }
 

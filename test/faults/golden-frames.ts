@@ -1,6 +1,4 @@
-/**
- * Every request that Kafka itself wrote for the golden files, as whole frames: size, header, body.
- */
+/** The Kafka-generated golden requests as complete frames: size, header and body. */
 import { readGoldenText } from '../protocol/golden-files.ts'
 
 interface Line {

@@ -1,6 +1,4 @@
-/**
- * What every script that strikes at three brokers asks afterwards: is every replica back, and are they all equal.
- */
+/** Checks that follow a fault on three brokers: every ISR is full, and the replicas are equal. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
@@ -19,14 +17,14 @@ interface TopicSeen {
   readonly isWhole: boolean
 }
 
-/** What one node says of all topics; null when it does not answer. */
+/** One node's metadata for all topics, or null if it does not respond. */
 async function topicsOn(cluster: BrokerCluster, node: number): Promise<readonly TopicSeen[] | null> {
   let connection: RawConnection | null = null
   try {
     connection = await RawConnection.open(cluster.portOf(node), cluster.hostOf(node))
-    const answer = await connection.request(metadata, 12, { topics: null })
-    if (answer.brokers.length !== NODES) return null
-    return answer.topics
+    const response = await connection.request(metadata, 12, { topics: null })
+    if (response.brokers.length !== NODES) return null
+    return response.topics
       .map(({ name, topicId, partitions }) => ({
         name,
         topicId,
@@ -43,7 +41,7 @@ async function topicsOn(cluster: BrokerCluster, node: number): Promise<readonly 
   }
 }
 
-/** Waits until every replica of every partition is in sync, as every node sees it. */
+/** Waits until every node reports a full ISR for every partition. */
 export async function healed(cluster: BrokerCluster): Promise<void> {
   await until('every replica in sync', HEAL_MS_MAX, async () => {
     const views = await Promise.all(NODE_IDS.map((node) => topicsOn(cluster, node)))
@@ -55,11 +53,11 @@ export async function healed(cluster: BrokerCluster): Promise<void> {
 }
 
 /**
- * Waits until every node tells the same of every topic, with every replica in sync. Only while nobody makes topics: a node
- * that the network had cut off serves the past until it has caught up.
+ * Waits until all nodes return the same metadata with full ISRs. A node that was partitioned serves stale
+ * metadata until it catches up. No topics may be created meanwhile.
  */
 export async function agreed(cluster: BrokerCluster): Promise<void> {
-  await until('every node tells the same', HEAL_MS_MAX, async () => {
+  await until('all nodes return the same metadata', HEAL_MS_MAX, async () => {
     const views = await Promise.all(NODE_IDS.map((node) => topicsOn(cluster, node)))
     const [first = '', ...others] = views.map((topics) => JSON.stringify(topics))
     const isWhole = views[0]?.every((topic) => topic.isWhole) ?? false
@@ -69,12 +67,12 @@ export async function agreed(cluster: BrokerCluster): Promise<void> {
 
 /** All segment bytes of one replica. */
 function bytesOf(cluster: BrokerCluster, node: number, topic: string, partition: number): Buffer {
-  const folder = join(cluster.dataDirectory(node), `${topic}-${partition}`)
-  const segments = readdirSync(folder).filter((name) => name.endsWith('.log'))
-  return Buffer.concat(segments.sort().map((name) => readFileSync(join(folder, name))))
+  const directory = join(cluster.dataDirectory(node), `${topic}-${partition}`)
+  const segments = readdirSync(directory).filter((name) => name.endsWith('.log'))
+  return Buffer.concat(segments.sort().map((name) => readFileSync(join(directory, name))))
 }
 
-/** The replicas of those topics' partitions, whose load has ended, byte by byte. */
+/** Compares the topics' replicas byte by byte. Their workload must have ended. */
 export function compareReplicas(
   cluster: BrokerCluster,
   topics: ReadonlyMap<string, number>,

@@ -1,9 +1,9 @@
 /**
- * A hostile client as a process of its own: `hostile-load.ts KIND PORT`, as fast as one process goes, until told
- * to stop. It prints how much it has done.
+ * A misbehaving client in its own process: `hostile-load.ts KIND PORT`. It runs until stopped and prints its
+ * counts.
  *
- * Kinds: `random` frames; valid frames with bits `flipped`; `idle` connections; `deaf` readers that ask for much
- * and never read; frames that are `declared` huge and hardly sent.
+ * The kinds are `random` frames, valid frames with `flipped` bits, `idle` connections, `deaf` clients that
+ * never read their large responses, and frames with a huge `declared` size and almost no body.
  */
 import { randomBytes, randomInt } from 'node:crypto'
 import { createConnection, type Socket } from 'node:net'
@@ -27,7 +27,7 @@ const PENDING_BYTES_MAX = 256 * 1024
 const REOPEN_MS = 5
 const counts = { connections: 0, frames: 0, bytes: 0, closedByBroker: 0 }
 
-/** One connection that is opened again whenever the broker closes it. */
+/** Reconnects whenever the broker closes the connection. */
 function keepOpen(port: number, pauseMs: number, use: (socket: Socket) => void): void {
   const socket = createConnection({ port, host: '127.0.0.1' })
   socket.on('error', () => {})
@@ -47,7 +47,7 @@ function send(socket: Socket, frame: Buffer): void {
   socket.write(frame)
 }
 
-/** Sends one frame after the other, as fast as the socket takes them, and throws the answers away. */
+/** Sends frames as fast as the socket accepts them, and discards the responses. */
 function flood(socket: Socket, next: () => Buffer): void {
   socket.resume()
   const fill = (): void => {
@@ -71,7 +71,7 @@ function framed(body: Buffer): Buffer {
 
 function randomFrame(): Buffer {
   const body = randomBytes(randomInt(1, 2_000))
-  // Half of them look like a request at first.
+  // Half of the frames start like a valid request.
   if (body.length > 8 && randomInt(2) === 0) {
     body.writeInt16BE(randomInt(75), 0)
     body.writeInt16BE(randomInt(16), 2)
@@ -83,7 +83,7 @@ function randomFrame(): Buffer {
 function flippedFrame(frames: readonly Buffer[]): Buffer {
   const frame = Buffer.from(frames[randomInt(frames.length)] ?? Buffer.alloc(16))
   for (let flips = randomInt(1, 5); flips > 0; flips--) {
-    // The declared size and the API stay, so that the bits arrive where they mean something.
+    // Keep the size and the API key, so that the flipped bits reach the request decoder.
     const at = randomInt(6, frame.length)
     frame[at] = (frame[at] ?? 0) ^ (1 << randomInt(8))
   }
@@ -132,7 +132,9 @@ function beDeaf(socket: Socket): void {
   }, 20)
 }
 
-/** Too large a frame, which is closed at once; or one that is just allowed, of which little ever comes. */
+/**
+ * Declares an oversized frame, which the broker rejects, or the largest legal one, and sends little of it.
+ */
 function declare(socket: Socket, tooLarge: boolean): void {
   const head = Buffer.alloc(tooLarge ? 64 : randomInt(5, 8_192))
   head.writeInt32BE(tooLarge ? 0x7fff_ffff : 100 * 1024 * 1024)
@@ -140,7 +142,6 @@ function declare(socket: Socket, tooLarge: boolean): void {
   socket.resume()
 }
 
-/** Starts that kind of hostility. */
 export function beHostile(kind: HostileKind, port: number, scale: number): void {
   const times = (count: number, start: (index: number) => void): void => {
     for (let index = 0; index < Math.max(1, count * scale); index++) setTimeout(start, index / 2, index)
@@ -177,7 +178,7 @@ export function beHostile(kind: HostileKind, port: number, scale: number): void 
 const [, , kind, port, scale] = process.argv
 const found = KINDS.find((one) => one === kind)
 if (process.argv[1] === import.meta.filename && found !== undefined) {
-  // An attacker has a machine of its own; here it must not take the processor from those that are measured.
+  // A real client would run on another machine, so it must not take CPU from the processes being measured.
   setPriority(10)
   process.on('SIGTERM', () => {
     console.log(

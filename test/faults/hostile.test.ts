@@ -1,12 +1,15 @@
-/** A short attack of every kind; `hostile.ts` alone runs the long one and holds the broker to three times. */
+/**
+ * A short run of each kind of misbehaving client. The `hostile.ts` script runs longer, with a p99 limit of 3
+ * times.
+ */
 import { expect, it } from 'vitest'
 import { runHostile } from './hostile.ts'
 import { KINDS } from './hostile-load.ts'
 
-// A tenth of the connections, and other tests run beside this one: its clock proves only that nobody starves.
+// Other tests share the CPU, so this limit shows only that the normal client is not starved.
 const P99_FACTOR_MAX = 30
 
-it('serves a normal client through floods, idlers, deaf readers and huge declarations', async () => {
+it('serves a normal client despite floods, idle connections, unread responses and huge frame sizes', async () => {
   const report = await runHostile({ seconds: 1.5, scale: 0.1, p99FactorMax: P99_FACTOR_MAX })
   expect(report.violations).toEqual([])
   expect(report.phases.map(({ kind }) => kind)).toEqual(['quiet', ...KINDS])

@@ -1,10 +1,10 @@
 /**
- * Attacks a broker in every way that needs no password, and measures what a normal client notices.
+ * Runs misbehaving clients against a broker that it starts, and measures the effect on a normal client.
  *
- *   node test/faults/hostile.ts --seconds 60          (for each kind of attack)
+ *   node test/faults/hostile.ts --seconds 60          (per kind of client)
  *
- * The broker must stay up, grow by 256 MiB at most, keep the normal client's p99 within three times its quiet
- * value, run into no bug, and answer as before when the attack is over.
+ * The broker must stay up, grow by at most 256 MiB, log no internal error and respond normally afterwards.
+ * The normal client's p99 must stay within three times its baseline.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -53,17 +53,17 @@ function startAttack(kind: HostileKind, port: number, scale: number): ChildProce
   })
 }
 
-/** Ends the attack; the answer is what it says it did. */
+/** Stops the misbehaving client and returns its summary. */
 function endAttack(attack: ChildProcess): Promise<string> {
-  let said = ''
-  attack.stdout?.on('data', (chunk: Buffer) => (said += chunk.toString()))
+  let output = ''
+  attack.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()))
   return new Promise((resolve) => {
-    attack.once('close', (code, signal) => resolve(said.trim() || `ended with ${code ?? signal}`))
+    attack.once('close', (code, signal) => resolve(output.trim() || `exited with ${code ?? signal}`))
     attack.kill('SIGTERM')
   })
 }
 
-/** Fills a topic with what deaf readers ask for, and makes enough topics for long lists. */
+/** Creates enough records and topics to make Fetch and Metadata responses large. */
 async function prepare(broker: BrokerProcess): Promise<void> {
   const cluster = connectTo(broker.bootstrap, 15_000)
   await createTopic(cluster, {
@@ -98,7 +98,7 @@ async function measure(
 ): Promise<Phase> {
   const attack = kind === 'quiet' || kind === 'after' ? null : startAttack(kind, broker.port, scale)
   let rssMaxBytes = 0
-  let said = ''
+  let output = ''
   const sampling = setInterval(() => {
     if (broker.process.exitCode === null)
       rssMaxBytes = Math.max(rssMaxBytes, residentBytes(broker.process.pid ?? 0))
@@ -111,10 +111,10 @@ async function measure(
     latencies = await client.work(seconds * 1_000)
     await client.close()
   } catch (error) {
-    said = `the normal client failed: ${error instanceof Error ? error.message : String(error)}; `
+    output = `the normal client failed: ${error instanceof Error ? error.message : String(error)}; `
   } finally {
     clearInterval(sampling)
-    if (attack !== null) said += await endAttack(attack)
+    if (attack !== null) output += await endAttack(attack)
   }
   const sorted = latencies.sort((a, b) => a - b)
   const at = (share: number): number => sorted[Math.floor(share * (sorted.length - 1))] ?? Number.NaN
@@ -125,11 +125,11 @@ async function measure(
     p99Ms: at(0.99),
     worstMs: at(1),
     rssMaxBytes,
-    attack: said,
+    attack: output,
   }
 }
 
-function judge(phase: Phase, quiet: Phase, p99FactorMax: number, violations: string[]): void {
+function check(phase: Phase, quiet: Phase, p99FactorMax: number, violations: string[]): void {
   const grownBytes = phase.rssMaxBytes - quiet.rssMaxBytes
   if (grownBytes > RSS_GROWTH_BYTES_MAX)
     violations.push(`${phase.kind}: the broker grew by ${(grownBytes / 2 ** 20).toFixed(0)} MiB`)
@@ -147,40 +147,40 @@ function line(phase: Phase): string {
 export interface HostileOptions {
   readonly seconds: number
   readonly kinds?: readonly HostileKind[]
-  /** Share of the connections that each kind opens. */
+  /** Scales the number of connections that each kind opens. */
   readonly scale?: number
-  /** The normal client's p99 under attack against its quiet one; 3 unless told otherwise. */
+  /** The limit on the normal client's p99, as a multiple of its baseline. The default is 3. */
   readonly p99FactorMax?: number
-  readonly tell?: (line: string) => void
+  readonly log?: (line: string) => void
 }
 
-/** Runs the kinds one after the other against one broker. */
+/** Runs each kind in turn against one broker. */
 export async function runHostile(options: HostileOptions): Promise<HostileReport> {
-  const { seconds, kinds = KINDS, scale = 1, p99FactorMax = P99_FACTOR_MAX, tell = () => {} } = options
+  const { seconds, kinds = KINDS, scale = 1, p99FactorMax = P99_FACTOR_MAX, log = () => {} } = options
   const broker = await startBroker()
   const violations: string[] = []
   try {
     await prepare(broker)
     await measure(broker, 'quiet', Math.min(5, seconds), scale)
     const quiet = await measure(broker, 'quiet', seconds, scale)
-    tell(line(quiet))
+    log(line(quiet))
     const phases = [quiet]
     for (const kind of kinds) {
-      const said = broker.errors().length
+      const output = broker.errors().length
       const phase = await measure(broker, kind, seconds, scale)
       phases.push(phase)
-      const lines = broker.errors().slice(said).split('\n').length - 1
-      tell(`${line(phase)}, ${lines} log lines`)
-      judge(phase, quiet, p99FactorMax, violations)
+      const lines = broker.errors().slice(output).split('\n').length - 1
+      log(`${line(phase)}, ${lines} log lines`)
+      check(phase, quiet, p99FactorMax, violations)
       const beganMs = performance.now()
       const after = await measure(broker, 'after', Math.min(1, seconds / 4), scale)
       const promptMs = performance.now() - beganMs
       if (after.rounds === 0 || promptMs > PROMPT_MS)
-        violations.push(`${kind}: the broker did not answer as before when it was over`)
+        violations.push(`${kind}: the broker did not respond normally afterwards`)
     }
-    if (broker.process.exitCode !== null) violations.push(`the broker ended: ${broker.errors()}`)
+    if (broker.process.exitCode !== null) violations.push(`the broker exited: ${broker.errors()}`)
     const bug = broker.errors().indexOf('Request failed with an internal error')
-    if (bug >= 0) violations.push(`a bug: ${broker.errors().slice(bug, bug + 2_000)}`)
+    if (bug >= 0) violations.push(`internal error: ${broker.errors().slice(bug, bug + 2_000)}`)
     return { phases, violations }
   } finally {
     await broker.close()
@@ -191,6 +191,6 @@ if (isProgram(import.meta.url)) {
   const asked = textArgument('kinds')?.split(',')
   const kinds = KINDS.filter((kind) => asked === undefined || asked.includes(kind))
   const seconds = numberArgument('seconds', 60)
-  const report = await runHostile({ seconds, kinds, tell: (text) => console.log(text) })
-  conclude(report.violations, 'the broker stayed up, small and prompt')
+  const report = await runHostile({ seconds, kinds, log: (text) => console.log(text) })
+  conclude(report.violations, 'the broker stayed up and within its memory and latency limits')
 }

@@ -1,10 +1,11 @@
 /**
- * Kills a broker with SIGKILL again and again under load, restarts it on the same folder, and checks what it
- * kept: nothing acknowledged is lost, doubled or out of order, committed offsets never go back, groups resume.
+ * Repeatedly kills a loaded broker with SIGKILL and restarts it on the same directory.
  *
  *   node test/faults/kill-loop.ts --rounds 200
  *
- * The load: idempotent kafkajs producers, our own client with acks=all, and a kafkajs group that commits.
+ * No acknowledged record may be lost, duplicated or reordered, committed offsets must not go back, and groups
+ * must resume. The workload is idempotent kafkajs producers, Sluice's client with acks=all, and a kafkajs
+ * group.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,7 +33,7 @@ export interface KillReport {
   readonly violations: readonly string[]
 }
 
-/** What one writer has sent and what was acknowledged to it. */
+/** One producer's sent and acknowledged counts. */
 interface Writer {
   readonly name: string
   readonly partition: number
@@ -42,7 +43,7 @@ interface Writer {
 
 type Send = (partition: number, values: readonly string[]) => Promise<unknown>
 
-/** Sends numbered values until told to stop; each request waits for its acknowledgement. */
+/** Sends numbered values, one request at a time, until stopped. */
 async function write(writer: Writer, send: Send, stopped: () => boolean): Promise<void> {
   while (!stopped()) {
     const values = Array.from(
@@ -55,7 +56,7 @@ async function write(writer: Writer, send: Send, stopped: () => boolean): Promis
   }
 }
 
-/** A group of one whose commits are remembered once the broker has acknowledged them. */
+/** A single-member group that records its acknowledged commits. */
 class GroupReader {
   readonly committed = new Map<number, number>()
   readonly seen = new Set<string>()
@@ -87,8 +88,8 @@ class GroupReader {
   }
 }
 
-/** kafkajs' admin does not retry what a coordinator that is still loading answers. */
-async function patiently<T>(attempt: () => Promise<T>): Promise<T> {
+/** The kafkajs admin client does not retry COORDINATOR_LOAD_IN_PROGRESS. */
+async function withRetries<T>(attempt: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await attempt()
@@ -99,13 +100,13 @@ async function patiently<T>(attempt: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Offsets that went back are told; what was acknowledged before the kill must be there after it. */
+/** Checks that every commit acknowledged before the kill survived it. */
 async function checkCommits(
   admin: Admin,
   before: ReadonlyMap<number, number>,
   violations: string[],
 ): Promise<void> {
-  const [topic] = await patiently(() => admin.fetchOffsets({ groupId: GROUP, topics: [TOPIC] }))
+  const [topic] = await withRetries(() => admin.fetchOffsets({ groupId: GROUP, topics: [TOPIC] }))
   for (const { partition, offset } of topic?.partitions ?? []) {
     const acknowledged = before.get(partition) ?? -1
     if (Number(offset) < acknowledged)
@@ -131,14 +132,14 @@ async function readAll(cluster: Cluster): Promise<Map<number, string[]>> {
   return values
 }
 
-/** One writer's values must stand in the log once each, in order, without a gap among the acknowledged. */
+/** Checks that a producer's values are in the log once and in order, with no acknowledged one missing. */
 function checkWriter(writer: Writer, values: readonly string[], violations: string[]): void {
   let expected = 0
   for (const value of values) {
     const [name, text] = value.split(':')
     if (name !== writer.name) continue
     const number = Number(text)
-    if (number < expected) violations.push(`${value} stands in the log twice or out of order`)
+    if (number < expected) violations.push(`${value} is duplicated or out of order`)
     else if (number > expected) violations.push(`${writer.name}:${expected} to ${number - 1} are missing`)
     expected = Math.max(expected, number + 1)
   }
@@ -172,13 +173,13 @@ function ownSender(cluster: Cluster): Send {
 
 interface Rounds {
   readonly rounds: number
-  /** Milliseconds of load before each kill, at least and at most. */
+  /** The minimum and maximum duration of the load before each kill. */
   readonly loadMs: readonly [number, number]
   readonly settings?: Readonly<Record<string, string>>
-  readonly tell?: (line: string) => void
+  readonly log?: (line: string) => void
 }
 
-/** Runs the rounds and reports; the folder is removed when all is well. */
+/** Runs the rounds. The data directory is kept if there are violations. */
 export async function runKillLoop(options: Rounds): Promise<KillReport> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'sluice-kill-'))
   const violations: string[] = []
@@ -208,9 +209,7 @@ export async function runKillLoop(options: Rounds): Promise<KillReport> {
     broker = await startBroker({ dataDirectory, port, settings: options.settings ?? {} })
     await checkCommits(admin, committed, violations)
     if (round % (options.rounds > 20 ? 10 : 1) === 0)
-      options.tell?.(
-        `round ${round}: ${total(writers)} records acknowledged, ${violations.length} violations`,
-      )
+      options.log?.(`round ${round}: ${total(writers)} records acknowledged, ${violations.length} violations`)
   }
   stopping = true
   await Promise.all(writing)
@@ -227,7 +226,7 @@ function total(writers: readonly Writer[]): number {
   return writers.reduce((sum, writer) => sum + writer.acknowledged, 0)
 }
 
-/** The group must have read everything, in the end. */
+/** Waits until the group has consumed every record. */
 async function caughtUp(
   reader: GroupReader,
   writers: readonly Writer[],
@@ -243,10 +242,10 @@ if (isProgram(import.meta.url)) {
   const report = await runKillLoop({
     rounds: numberArgument('rounds', 200),
     loadMs: [100, 900],
-    tell: (line) => console.log(line),
+    log: (line) => console.log(line),
   })
   console.log(
     `${report.rounds} kills, ${report.acknowledged} records acknowledged, ${report.consumed} consumed by the group`,
   )
-  conclude(report.violations, 'nothing lost, doubled, reordered or turned back')
+  conclude(report.violations, 'nothing was lost, duplicated, reordered or rolled back')
 }

@@ -1,7 +1,7 @@
 /**
- * Asks every node again and again who leads, and holds them all to one leader for each partition and epoch.
+ * Polls every node's metadata and checks that each partition has one leader per epoch.
  *
- * A node that is down, frozen or cut off tells nothing; what it tells later, however old, must still be true of its epoch.
+ * Unreachable nodes are skipped. Stale metadata must still name the right leader for its epoch.
  */
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import type { BrokerCluster } from '../cluster/broker-cluster.ts'
@@ -9,7 +9,7 @@ import { RawConnection } from '../cluster/raw-connection.ts'
 import { pause } from './script.ts'
 
 const PERIOD_MS = 250
-const PATIENCE_MS = 4_000
+const TIMEOUT_MS = 4_000
 
 export class LeaderWatch {
   readonly #cluster: BrokerCluster
@@ -26,7 +26,7 @@ export class LeaderWatch {
     this.#loops = cluster.runningNodes.map((node) => this.#watch(node))
   }
 
-  /** How many leaderships were seen. */
+  /** The number of distinct partition and epoch pairs seen. */
   get leaderships(): number {
     return this.#leaders.size
   }
@@ -56,24 +56,24 @@ export class LeaderWatch {
   }
 
   async #look(connection: RawConnection, node: number): Promise<void> {
-    // What hangs is hung up on, which ends the request with an error.
-    const impatience = setTimeout(() => connection.close(), PATIENCE_MS)
+    // Closing the connection fails a request that hangs.
+    const timeout = setTimeout(() => connection.close(), TIMEOUT_MS)
     try {
       const topics = this.#topics.map((name) => ({ name }))
-      const answer = await connection.request(metadata, 8, { topics, allowAutoTopicCreation: false })
-      for (const topic of answer.topics)
+      const response = await connection.request(metadata, 8, { topics, allowAutoTopicCreation: false })
+      for (const topic of response.topics)
         for (const { partitionIndex, leaderId, leaderEpoch } of topic.partitions)
           if (leaderId >= 0) this.#note(`${topic.name}-${partitionIndex}`, leaderEpoch, leaderId, node)
     } finally {
-      clearTimeout(impatience)
+      clearTimeout(timeout)
     }
   }
 
-  #note(partition: string, epoch: number, leaderId: number, teller: number): void {
+  #note(partition: string, epoch: number, leaderId: number, reporter: number): void {
     const key = `${partition} in epoch ${epoch}`
     const known = this.#leaders.get(key)
     if (known === undefined) this.#leaders.set(key, leaderId)
     else if (known !== leaderId)
-      this.#violations.push(`${key} is led by ${known} and, as node ${teller} has it, by ${leaderId}`)
+      this.#violations.push(`${key} has leader ${known}, but node ${reporter} reports ${leaderId}`)
   }
 }

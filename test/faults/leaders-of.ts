@@ -1,6 +1,4 @@
-/**
- * Who leads the partitions of a topic and who is in sync, as any node tells that answers soon.
- */
+/** Fetches a topic's leaders and ISRs with a short timeout. */
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import type { BrokerCluster } from '../cluster/broker-cluster.ts'
 import { RawConnection } from '../cluster/raw-connection.ts'
@@ -15,7 +13,7 @@ export interface PartitionView {
 
 export type TopicView = ReadonlyMap<number, PartitionView>
 
-/** What one node says, by partition; null when it does not answer soon, or does not know the topic. */
+/** One node's view, by partition. Null on timeout or if the node does not know the topic. */
 export async function leadersBy(
   cluster: BrokerCluster,
   topic: string,
@@ -24,8 +22,8 @@ export async function leadersBy(
   let connection: RawConnection | null = null
   try {
     connection = await within(RawConnection.open(cluster.portOf(node), cluster.hostOf(node)), ASK_MS)
-    const answer = await within(connection.request(metadata, 9, { topics: [{ name: topic }] }), ASK_MS)
-    const partitions = answer.topics[0]?.partitions ?? []
+    const response = await within(connection.request(metadata, 9, { topics: [{ name: topic }] }), ASK_MS)
+    const partitions = response.topics[0]?.partitions ?? []
     if (partitions.length === 0) return null
     return new Map(
       partitions.map((one) => [one.partitionIndex, { leader: one.leaderId, inSync: one.isrNodes }]),
@@ -37,7 +35,7 @@ export async function leadersBy(
   }
 }
 
-/** What any node says; null when nobody knows. `except` is not asked. */
+/** The view of the first node other than `except` that responds, or null. */
 export async function leadersOf(
   cluster: BrokerCluster,
   topic: string,

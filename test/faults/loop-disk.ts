@@ -1,14 +1,14 @@
 /**
- * A file system of a test's own, which it may fill, break and unplug: ext4 on a loop device, or a tmpfs.
+ * Temporary file systems that a test can fill or power off: ext4 on a loop device, or a tmpfs.
  *
- * Needs root; `whyNoDisks` tells in a sentence what is missing. Nothing outside its own folder is touched.
+ * They need root, and touch nothing outside their own directory.
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** What becomes of the journal in a power cut: lost, or written first (metadata without its data). */
+/** Whether a power cut drops the journal or flushes it first, which persists metadata without its data. */
 export type JournalFate = 'drop' | 'keep'
 
 const UNMOUNT_ATTEMPTS = 50
@@ -24,7 +24,7 @@ function mustRun(command: string, ...values: string[]): void {
   if (problem !== null) throw new Error(problem)
 }
 
-/** null where disks can be made; else why not. */
+/** Returns why this machine cannot create disks, or null if it can. */
 export function whyNoDisks(): string | null {
   if (process.getuid?.() !== 0) return 'only root can mount file systems'
   try {
@@ -35,18 +35,18 @@ export function whyNoDisks(): string | null {
   }
 }
 
-/** An ext4 whose power can be cut. */
+/** An ext4 file system whose power can be cut. */
 export class LoopDisk {
   readonly mountPoint: string
-  readonly #folder: string
+  readonly #directory: string
   readonly #image: string
   #cutter: string | null = null
   #isMounted = false
 
   constructor(sizeMiB: number) {
-    this.#folder = mkdtempSync(join(tmpdir(), 'sluice-disk-'))
-    this.#image = join(this.#folder, 'image')
-    this.mountPoint = join(this.#folder, 'mount')
+    this.#directory = mkdtempSync(join(tmpdir(), 'sluice-disk-'))
+    this.#image = join(this.#directory, 'image')
+    this.mountPoint = join(this.#directory, 'mount')
     mkdirSync(this.mountPoint)
     mustRun('truncate', '-s', `${sizeMiB}M`, this.#image)
     mustRun('mkfs.ext4', '-q', this.#image)
@@ -58,7 +58,7 @@ export class LoopDisk {
     this.#isMounted = true
   }
 
-  /** Waits for the last handle of a killed process. */
+  /** Waits for a killed process's last file handle to close. */
   unmount(): void {
     for (let attempt = 1; ; attempt++) {
       const problem = run('umount', this.mountPoint)
@@ -69,10 +69,7 @@ export class LoopDisk {
     this.#isMounted = false
   }
 
-  /**
-   * From here on every access fails, and what was not synced is gone after the next mount. The power of others may go at
-   * the same moment.
-   */
+  /** Fails all further I/O and discards unsynced data. `others` lose power at the same moment. */
   cutPower(journal: JournalFate, others: readonly LoopDisk[] = []): void {
     this.#cutter ??= this.#compileCutter()
     mustRun(this.#cutter, journal, this.mountPoint, ...others.map((disk) => disk.mountPoint))
@@ -80,17 +77,17 @@ export class LoopDisk {
 
   remove(): void {
     if (this.#isMounted) this.unmount()
-    rmSync(this.#folder, { recursive: true, force: true })
+    rmSync(this.#directory, { recursive: true, force: true })
   }
 
   #compileCutter(): string {
-    const program = join(this.#folder, 'power-cut')
+    const program = join(this.#directory, 'power-cut')
     mustRun('cc', '-O1', '-o', program, join(import.meta.dirname, 'power-cut.c'))
     return program
   }
 }
 
-/** A file system in memory that is soon full. */
+/** A small in-memory file system. */
 export class SmallDisk {
   readonly mountPoint: string
 

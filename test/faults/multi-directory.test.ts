@@ -1,8 +1,11 @@
-/** A data directory that is moved away under the broker; `multi-directory.ts` alone takes a disk's power. */
+/**
+ * Renames a log directory under a running broker. The `multi-directory.ts` script cuts a disk's power
+ * instead.
+ */
 import { expect, it } from 'vitest'
 import { runMultiDirectory } from './multi-directory.ts'
 
-it('trap 7: loses one directory and serves the other, until both are there again', async () => {
+it('serves the remaining log directory after one fails, and both after a restart', async () => {
   const report = await runMultiDirectory('rename')
   expect(report.violations).toEqual([])
   expect(report.lines).toHaveLength(4)

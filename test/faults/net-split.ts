@@ -1,23 +1,23 @@
 /**
- * Three real brokers in networks of their own that are cut in every way, held to what they acknowledged.
+ * Partitions the network between three real brokers and checks every acknowledged write.
  *
  *   node test/faults/net-split.ts --minutes 15 [--seed N] [--log debug]    (root, Linux: network namespaces)
  *
- * Cuts: one node from the others, with or without the clients; only what comes to it, or only what leaves it; all nodes
- * from each other but not from the clients; two nodes from each other while the third sees both. During a cut a node may be
- * killed and started. Load and judgement are those of `ClusterLoad`; after each round all heals, every node must tell the same, and at
- * the end the replicas' files are compared byte by byte. With `--log` the nodes' own words are printed at the end too.
+ * A fault isolates one node in one or both directions, with or without the clients; or all nodes from each
+ * other; or two nodes while the third reaches both. A node may be restarted meanwhile. The workload is
+ * `ClusterLoad`. After each round the network heals and all nodes must return the same metadata. At the end
+ * the replicas are compared byte by byte. `--log` also prints the nodes' logs.
  */
 import { BrokerCluster } from '../cluster/broker-cluster.ts'
 import { ClusterLoad, LOADED_TOPICS } from './cluster-load.ts'
-import { dice } from './dice.ts'
+import { seededRandom } from './dice.ts'
 import { agreed, compareReplicas, healed } from './healed-cluster.ts'
 import { type Direction, NodeNetworks, whyNoNetworks } from './node-networks.ts'
 import { conclude, isProgram, numberArgument, pause, textArgument } from './script.ts'
 
 const NODE_IDS = [1, 2, 3] as const
 const SETTINGS = { 'offsets.topic.num.partitions': '4' }
-/** A client that waits for a node behind a cut asks again soon. */
+/** Short, so that clients soon give up on a partitioned node. */
 const REQUEST_TIMEOUT_MS = 4_000
 const BOTH: readonly Direction[] = ['in', 'out']
 
@@ -25,7 +25,7 @@ export interface NetSplitReport {
   readonly rounds: number
   readonly faults: ReadonlyMap<string, number>
   readonly summary: readonly string[]
-  /** Longest and mean time from the end of a fault until every replica was in sync again. */
+  /** The time from the end of a fault until every ISR was full. */
   readonly healMs: { readonly worst: number; readonly mean: number }
   readonly violations: readonly string[]
 }
@@ -39,7 +39,7 @@ class Splits {
   constructor(cluster: BrokerCluster, networks: NodeNetworks, seed: number) {
     this.#cluster = cluster
     this.#networks = networks
-    this.#random = dice(seed)
+    this.#random = seededRandom(seed)
   }
 
   #between(least: number, most: number): number {
@@ -50,19 +50,19 @@ class Splits {
     return 1 + Math.floor(this.#random() * NODE_IDS.length)
   }
 
-  /** One fault, from its beginning to its end; answers what it was. */
-  async strike(): Promise<string> {
+  /** Injects one fault, waits for it to end and returns its description. */
+  async inject(): Promise<string> {
     const node = this.#node()
     const others = NODE_IDS.filter((other) => other !== node)
     const cuts = [
       ['alone', () => this.#networks.cut(node, others, BOTH)],
-      ['alone, without clients', () => this.#alone(node, others, BOTH)],
+      ['isolated, also from clients', () => this.#alone(node, others, BOTH)],
       ['deaf', () => this.#networks.cut(node, others, ['in'])],
       ['deaf, also to clients', () => this.#alone(node, others, ['in'])],
       ['mute', () => this.#networks.cut(node, others, ['out'])],
       ['mute, also to clients', () => this.#alone(node, others, ['out'])],
-      ['each for itself', () => this.#eachForItself()],
-      ['two apart', () => this.#networks.cut(node, others.slice(0, 1), BOTH)],
+      ['all isolated', () => this.#isolateAll()],
+      ['two disconnected', () => this.#networks.cut(node, others.slice(0, 1), BOTH)],
     ] as const
     const [name, cut] = cuts[Math.floor(this.#random() * cuts.length)] ?? cuts[0]
     const kills = this.#random() < 0.3
@@ -83,7 +83,7 @@ class Splits {
     this.#networks.cutClients(node, directions)
   }
 
-  #eachForItself(): void {
+  #isolateAll(): void {
     for (const node of NODE_IDS)
       this.#networks.cut(
         node,
@@ -92,9 +92,9 @@ class Splits {
       )
   }
 
-  /** A node dies behind the cut and starts there; it may be up only when the cut has ended. */
+  /** Restarts a partitioned node. Its startup may not complete until the partition heals. */
   async #killDuring(node: number): Promise<void> {
-    this.#count('SIGKILL during a cut')
+    this.#count('SIGKILL during a partition')
     await pause(this.#between(0, 4_000))
     await this.#cluster.kill(node)
     await pause(this.#between(0, 2_000))
@@ -105,12 +105,12 @@ class Splits {
   }
 }
 
-/** Rounds until the time is over, or `rounds` of them are done, or something is wrong. */
+/** Runs until the time is up, `rounds` have completed or a violation is found. */
 async function runRounds(
   options: { readonly minutes: number; readonly rounds: number; readonly seed: number },
   cluster: BrokerCluster,
   networks: NodeNetworks,
-  told: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<NetSplitReport> {
   const violations: string[] = []
   const healMs: number[] = []
@@ -121,16 +121,16 @@ async function runRounds(
   while (round < options.rounds && performance.now() < untilMs && violations.length === 0) {
     round++
     await pause(500)
-    const struckMs = performance.now()
-    const fault = await splits.strike()
+    const injectedMs = performance.now()
+    const fault = await splits.inject()
     networks.heal()
     const healedFromMs = performance.now()
     await pause(300)
     await healed(cluster)
     healMs.push(performance.now() - healedFromMs)
     await load.compare(violations, () => agreed(cluster))
-    const cutMs = healedFromMs - struckMs
-    told(
+    const cutMs = healedFromMs - injectedMs
+    log(
       `round ${round}: ${fault}; ${cutMs.toFixed(0)} ms, healed after ${healMs.at(-1)?.toFixed(0)} ms; ${load.summary.join('; ')}`,
     )
     load.resume()
@@ -150,7 +150,7 @@ async function runRounds(
   }
 }
 
-/** Runs on networks of its own, which are removed afterwards; `told` hears of each round. */
+/** Runs in temporary network namespaces. `log` receives a line per round. */
 export async function runNetSplits(
   options: {
     readonly minutes: number
@@ -158,13 +158,13 @@ export async function runNetSplits(
     readonly seed: number
     readonly settings?: Readonly<Record<string, string>>
   },
-  told: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<NetSplitReport> {
   const networks = new NodeNetworks(NODE_IDS.length)
   let cluster: BrokerCluster | null = null
   const tellErrors = (): void => {
     for (const node of cluster?.runningNodes ?? [])
-      told(`node ${node}: ${cluster?.node(node).errors().split('\n').slice(-400).join('\n')}`)
+      log(`node ${node}: ${cluster?.node(node).errors().split('\n').slice(-400).join('\n')}`)
   }
   try {
     cluster = await BrokerCluster.start({
@@ -174,7 +174,7 @@ export async function runNetSplits(
       })),
       settings: { ...SETTINGS, ...options.settings },
     })
-    const report = await runRounds(options, cluster, networks, told)
+    const report = await runRounds(options, cluster, networks, log)
     if (report.violations.length > 0 || options.settings !== undefined) tellErrors()
     return report
   } catch (error) {
@@ -190,7 +190,7 @@ export async function runNetSplits(
 if (isProgram(import.meta.url)) {
   const problem = whyNoNetworks()
   if (problem !== null) {
-    console.log(`networks cannot be cut here: ${problem}`)
+    console.log(`Cannot partition the network on this machine: ${problem}`)
     process.exit(2)
   }
   const level = textArgument('log')
@@ -207,11 +207,11 @@ if (isProgram(import.meta.url)) {
     `${report.rounds} rounds: ${[...report.faults].map(([name, count]) => `${count} × ${name}`).join(', ')}`,
   )
   console.log(
-    `whole again after ${report.healMs.mean.toFixed(0)} ms in the mean, ${report.healMs.worst.toFixed(0)} at worst`,
+    `ISRs recovered after ${report.healMs.mean.toFixed(0)} ms on average, ${report.healMs.worst.toFixed(0)} at worst`,
   )
   for (const line of report.summary) console.log(line)
   conclude(
     report.violations,
-    'nothing acknowledged was lost, doubled, reordered or undone, and replicas are equal',
+    'no acknowledged write was lost, duplicated, reordered or rolled back, and the replicas are equal',
   )
 }

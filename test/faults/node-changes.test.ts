@@ -1,7 +1,7 @@
-/** A short run of the node changes, so that the script stays able to run and to find nothing. */
+/** A short run of the node changes script. */
 import { expect, test } from 'vitest'
 import { runNodeChanges } from './node-changes.ts'
 
-test('a fourth node joins, the first leaves, and no client that retries notices', async () => {
+test('a fourth node joins and the first leaves without errors for retrying clients', async () => {
   expect(await runNodeChanges({ partitions: 12, megabytes: 24 }, () => {})).toEqual([])
 }, 240_000)

@@ -1,11 +1,11 @@
 /**
- * Three real brokers whose partitions move, that are joined by a fourth and left by one of the first, while clients write.
+ * Reassigns partitions and replaces a node of a real cluster under load.
  *
  *   node test/faults/node-changes.ts [--megabytes 1024] [--partitions 100]
  *
- * Moves every partition of a full topic; starts a fourth node and makes it a voter; drains, stops and removes the first;
- * kills each of the others in turn. No writer that retries may see an error, and what was acknowledged is compared with
- * what the cluster holds. Prints how long each step took.
+ * The script reassigns every partition of a filled topic, adds a fourth node as a voter, and drains, stops
+ * and removes the first. It then kills each remaining node in turn. No retrying producer may see an error,
+ * and no acknowledged write may be lost. It prints the duration of each step.
  */
 import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
@@ -35,7 +35,7 @@ export interface NodeChangesOptions {
   readonly megabytes: number
 }
 
-/** Fills a topic, goes on to write to it, and knows what must be in it: numbered records, none missing, none twice. */
+/** Fills a topic with numbered records, keeps writing to it, and checks for gaps and duplicates. */
 class FilledTopic {
   readonly #cluster: Cluster
   readonly #producer: Producer
@@ -54,7 +54,7 @@ class FilledTopic {
     return this.#acknowledged.reduce((sum, count) => sum + count, 0)
   }
 
-  /** Replicas lie on two of the nodes 1, 2 and 3. */
+  /** Places each partition on two of the nodes 1, 2 and 3. */
   async fill(megabytes: number): Promise<void> {
     const partitions = this.#acknowledged.length
     // With the default min ISR of 2, a topic of two replicas refuses acks=all while one of them is down.
@@ -71,7 +71,7 @@ class FilledTopic {
     await Promise.all(Array.from({ length: WRITERS }, (_, index) => worker(index)))
   }
 
-  /** A few small records to each partition in turn, until `stop`. */
+  /** Sends a few small records to each partition in turn until `stop`. */
   begin(): void {
     const loop = async (index: number): Promise<void> => {
       for (let partition = index; !this.#isStopped; partition = (partition + WRITERS) % this.#width)
@@ -80,7 +80,7 @@ class FilledTopic {
     this.#loops = Array.from({ length: WRITERS }, (_, index) => loop(index))
   }
 
-  /** A multiple of the writers, so that no two of them write to one partition. */
+  /** A multiple of the producer count, so that no two producers share a partition. */
   get #width(): number {
     return Math.max(WRITERS, this.#acknowledged.length - (this.#acknowledged.length % WRITERS))
   }
@@ -91,7 +91,7 @@ class FilledTopic {
   }
 
   async compare(violations: string[]): Promise<void> {
-    violations.push(...this.errors.map((error) => `a writer that retries saw ${error}`))
+    violations.push(...this.errors.map((error) => `a retrying producer got ${error}`))
     for (const [partition, expected] of this.#acknowledged.entries()) {
       let next = 0
       await readPartition(this.#cluster, TOPIC, partition, 0, (value) => {
@@ -122,26 +122,26 @@ class FilledTopic {
   }
 }
 
-/** One run, step by step. */
+/** The steps of one run. */
 class NodeChanges {
   readonly #brokers: BrokerCluster
   readonly #admin: Cluster
-  readonly #told: (line: string) => void
+  readonly #report: (line: string) => void
 
-  constructor(brokers: BrokerCluster, admin: Cluster, told: (line: string) => void) {
+  constructor(brokers: BrokerCluster, admin: Cluster, report: (line: string) => void) {
     this.#brokers = brokers
     this.#admin = admin
-    this.#told = told
+    this.#report = report
   }
 
   async step(what: string, work: () => Promise<unknown>): Promise<void> {
     const beganMs = performance.now()
     const result = await work()
     const took = ((performance.now() - beganMs) / 1000).toFixed(1)
-    this.#told(`${what}: ${took} s${typeof result === 'string' ? ` (${result})` : ''}`)
+    this.#report(`${what}: ${took} s${typeof result === 'string' ? ` (${result})` : ''}`)
   }
 
-  /** Gives every partition another node in the place of its leader. */
+  /** Reassigns every partition, replacing its leader with another node. */
   async moveAll(): Promise<void> {
     const [topic] = await describeTopics(this.#admin, [TOPIC])
     const moves: PartitionMove[] = (topic?.partitions ?? []).map(({ partitionIndex, replicaNodes }) => {
@@ -153,7 +153,7 @@ class NodeChanges {
       this.#admin,
       moves.map((move) => ({ ...move, replicas: move.target })),
     )
-    await until('all moves done', STEP_MS_MAX, async () => {
+    await until('all reassignments complete', STEP_MS_MAX, async () => {
       const left = await this.#admin.retrying(() => unfinished(this.#admin, moves))
       return left.length === 0 ? true : null
     })
@@ -165,7 +165,7 @@ class NodeChanges {
         throw new Error(`${TOPIC}-${partition} is on ${after.get(partition)?.replicaNodes}, not on ${target}`)
   }
 
-  /** `sluice …` as a person runs it; throws with its words when it fails. */
+  /** Runs the CLI. Throws with its output if it fails. */
   async sluice(...words: string[]): Promise<string> {
     const bootstrap = this.#brokers.runningNodes.map((node) => `127.0.0.1:${this.#brokers.portOf(node)}`)
     const { stdout } = await promisify(execFile)(
@@ -183,17 +183,17 @@ class NodeChanges {
       .filter(({ replicaNodes }) => replicaNodes.includes(node)).length
   }
 
-  /** Moves away what a node holds now; topics that are made meanwhile may still get a replica there. */
+  /** Reassigns the node's current replicas. Topics created meanwhile may still place replicas on it. */
   async drain(node: number): Promise<string> {
     const held = await this.#replicasOn(node)
     await this.sluice('node', 'drain', String(node), '--execute')
     return `${held} replicas`
   }
 
-  /** Once it is fenced nothing new comes to it. */
+  /** Drains a fenced node, which receives no new replicas. */
   async drainAll(node: number): Promise<string> {
     let rounds = 0
-    await until(`node ${node} holds nothing`, STEP_MS_MAX, async () => {
+    await until(`node ${node} has no replicas`, STEP_MS_MAX, async () => {
       if ((await this.#replicasOn(node)) === 0) return true
       rounds++
       await this.drain(node)
@@ -202,7 +202,7 @@ class NodeChanges {
     return `${rounds} rounds`
   }
 
-  /** Every partition has a leader, every voter and broker is one of `nodes`. */
+  /** Waits until every partition has a leader and the brokers and voters are as given. */
   async holds(nodes: readonly number[], voters: readonly number[]): Promise<void> {
     await until(`a cluster of ${nodes}`, STEP_MS_MAX, async () => {
       try {
@@ -220,7 +220,7 @@ class NodeChanges {
     })
   }
 
-  /** Every replica is in sync. */
+  /** Waits until every ISR is full. */
   async healed(): Promise<void> {
     await until('every replica in sync', STEP_MS_MAX, async () => {
       const topics = await describeTopics(this.#admin, null)
@@ -242,24 +242,24 @@ async function runSteps(
     filled.fill(options.megabytes),
   )
   filled.begin()
-  await changes.step(`moved ${options.partitions} partitions`, () => changes.moveAll())
+  await changes.step(`reassigned ${options.partitions} partitions`, () => changes.moveAll())
   let fourth = 0
   await changes.step('started a fourth node', async () => {
     fourth = await brokers.addNode()
     await changes.holds([1, 2, 3, fourth], [1, 2, 3])
   })
   await changes.step('made it a voter', async () => {
-    const answer = await changes.sluice('node', 'add', String(fourth), brokers.quorumAddressOf(fourth))
+    const response = await changes.sluice('node', 'add', String(fourth), brokers.quorumAddressOf(fourth))
     await changes.holds([1, 2, 3, fourth], [1, 2, 3, fourth])
-    return answer
+    return response
   })
   await changes.step(`drained node ${LEAVING}`, () => changes.drain(LEAVING))
   await changes.step(`stopped node ${LEAVING}`, () => brokers.kill(LEAVING, 'SIGTERM'))
-  await changes.step('drained it of what came meanwhile', () => changes.drainAll(LEAVING))
+  await changes.step('drained the replicas it gained meanwhile', () => changes.drainAll(LEAVING))
   await changes.step(`removed node ${LEAVING}`, async () => {
-    const answer = await changes.sluice('node', 'remove', String(LEAVING))
+    const response = await changes.sluice('node', 'remove', String(LEAVING))
     await changes.holds([2, 3, fourth], [2, 3, fourth])
-    return answer
+    return response
   })
   for (const node of [2, 3, fourth]) {
     const others = [2, 3, fourth].filter((other) => other !== node)
@@ -271,24 +271,24 @@ async function runSteps(
         filled.recordCount > before + options.partitions * 3 ? true : null,
       )
     })
-    await changes.step(`started it again, in sync`, async () => {
+    await changes.step(`restarted it, back in sync`, async () => {
       await brokers.startNode(node)
       await changes.healed()
     })
   }
 }
 
-/** Runs all steps once; the answer is every promise that was broken. */
+/** Runs all steps once and returns the violations. */
 export async function runNodeChanges(
   options: NodeChangesOptions,
-  told: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<readonly string[]> {
   const brokers = await BrokerCluster.start({ settings: { 'offsets.topic.num.partitions': '4' } })
   const violations: string[] = []
   const admin = connectTo(brokers.bootstrap, RETRY_MS)
   const writing = connectTo(brokers.bootstrap, RETRY_MS)
   try {
-    const changes = new NodeChanges(brokers, admin, told)
+    const changes = new NodeChanges(brokers, admin, report)
     const filled = new FilledTopic(writing, options.partitions)
     const ledger = await ClusterLedger.open(brokers.bootstrap, 3)
     await runSteps(brokers, changes, filled, options)
@@ -296,14 +296,14 @@ export async function runNodeChanges(
     await filled.stop()
     await changes.step('compared', async () => {
       await ledger.close(violations)
-      violations.push(...ledger.errorsOfPatient.map((error) => `a writer that retries saw ${error}`))
+      violations.push(...ledger.errorsAfterRetries.map((error) => `a retrying producer got ${error}`))
       await filled.compare(violations)
       return `${ledger.summary()}; ${filled.recordCount} records in ${TOPIC}`
     })
     return violations
   } catch (error) {
     for (const node of brokers.runningNodes)
-      told(`node ${node}: ${brokers.node(node).errors().split('\n').slice(-12).join('\n')}`)
+      report(`node ${node}: ${brokers.node(node).errors().split('\n').slice(-12).join('\n')}`)
     throw error
   } finally {
     await admin.close()
@@ -318,5 +318,5 @@ if (isProgram(import.meta.url)) {
     megabytes: numberArgument('megabytes', 1_024),
   }
   const violations = await runNodeChanges(options, (line) => console.log(line))
-  conclude(violations, 'no error reached a client that retries, and nothing acknowledged was lost')
+  conclude(violations, 'no retrying client saw an error, and no acknowledged write was lost')
 }

@@ -1,16 +1,16 @@
 /**
- * A network for each node of a test: its own namespace, one cable each to a bridge, on which the clients stand too.
+ * Puts each test node in its own network namespace, connected to the clients by a bridge.
  *
- * Cuts drop packets inside one namespace, so they may be one-way. Needs root; everything carries this module's names, and
- * what a former run left behind is removed first. Nothing outside them is touched but one rule that lets the bridge pass
- * packets.
+ * Partitions drop packets inside one namespace, so they can be one-way. This needs root. All resources use
+ * this module's names, and leftovers of an earlier run are removed first. The only other change is one
+ * firewall rule for the bridge.
  */
 import { spawnSync } from 'node:child_process'
 
 const BRIDGE = 'sluicebr0'
 const SUBNET = '10.213.77'
 const CLIENTS = 254
-/** Where `ip netns` keeps them. */
+/** Where `ip netns` keeps namespaces. */
 const NAMESPACES = '/run/netns'
 
 export type Direction = 'in' | 'out'
@@ -40,12 +40,12 @@ function cableOf(node: number): string {
   return `sluiceve${node}`
 }
 
-/** Where a firewall sees bridged packets too, they must be let through. */
+/** Needed if the firewall also filters bridged packets. */
 const LET_BRIDGED_PASS = ['FORWARD', '-i', BRIDGE, '-o', BRIDGE, '-j', 'ACCEPT'] as const
 
-/** null where networks can be made; else why not. */
+/** Returns why this machine cannot create namespaces, or null if it can. */
 export function whyNoNetworks(): string | null {
-  if (process.getuid?.() !== 0) return 'only root can make network namespaces'
+  if (process.getuid?.() !== 0) return 'only root can create network namespaces'
   try {
     new NodeNetworks(1).remove()
     return null
@@ -73,29 +73,29 @@ export class NodeNetworks {
   }
 
   /**
-   * The command that runs another one in a node's network, as the same process. Not `ip netns exec`, which has a mount
-   * namespace of its own too: it would hold on to the file systems that another test unmounts.
+   * The command prefix that execs a program in a node's namespace. `ip netns exec` would also create a mount
+   * namespace, which would pin file systems that another test unmounts.
    */
   launcherOf(node: number): readonly string[] {
     return ['nsenter', `--net=${NAMESPACES}/${namespaceOf(node)}`]
   }
 
-  /** From now on `node` loses all packets that come from, or go to, these others. */
+  /** Drops the packets between `node` and `others` in the given directions. */
   cut(node: number, others: readonly number[], directions: readonly Direction[]): void {
     for (const other of others) this.#drop(node, this.hostOf(other), directions)
   }
 
-  /** The same, with the clients. */
+  /** Drops the packets between `node` and the clients. */
   cutClients(node: number, directions: readonly Direction[]): void {
     this.#drop(node, `${SUBNET}.${CLIENTS}`, directions)
   }
 
-  /** All packets arrive again. */
+  /** Removes all drop rules. */
   heal(): void {
     for (const node of this.#nodes) this.#inside(node, 'iptables', '-w', '-F')
   }
 
-  /** Removes everything of that name, also what a former run left: its processes too. */
+  /** Removes the namespaces, the bridge and their processes, including those of an earlier run. */
   remove(): void {
     for (const name of run('ip', 'netns', 'list')
       .output.split('\n')
@@ -137,11 +137,11 @@ export class NodeNetworks {
   }
 }
 
-/** Ends a process that may be gone already. */
+/** Kills a process that may have exited already. */
 function killed(id: number): void {
   try {
     process.kill(id, 'SIGKILL')
   } catch {
-    // It was gone.
+    // It has exited.
   }
 }

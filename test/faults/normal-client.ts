@@ -1,5 +1,6 @@
 /**
- * A well-behaved client that notes how long it waits: it writes a record, reads it back and asks for metadata.
+ * A well-behaved client that measures its latency. Each round produces a record, fetches it and requests
+ * metadata.
  */
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { ClientError } from '../../src/client/client-error.ts'
@@ -46,7 +47,7 @@ export class NormalClient {
     return client
   }
 
-  /** Works for so long; the answer is the duration of each round in milliseconds. */
+  /** Runs for `durationMs` and returns each round's latency in milliseconds. */
   async work(durationMs: number): Promise<number[]> {
     const latencies: number[] = []
     const endMs = performance.now() + durationMs

@@ -1,7 +1,7 @@
 /**
- * A producer whose records are numbered, and the judge of what a log holds of them.
+ * A producer of numbered records that checks the log against its acknowledgements.
  *
- * What was acknowledged must be there, once, in the order of sending. A send that failed may be there or not.
+ * An acknowledged record must be present once and in send order. A failed send may or may not be present.
  */
 import type { Producer } from '../../src/client/producer.ts'
 import { outcomeOf } from './test-client.ts'
@@ -11,10 +11,10 @@ export interface NumberedRecord {
   readonly value: Buffer
 }
 
-/** Sends records of one partition; `OK`, or the code with which that failed. */
+/** Sends records to one partition. Returns `OK` or the error code. */
 export type RecordSender = (records: readonly NumberedRecord[]) => Promise<string>
 
-/** Sends with a producer of our own client. */
+/** A sender that uses Sluice's own client. */
 export function senderTo(topic: string, producer: Producer): RecordSender {
   return (records) => outcomeOf(producer.send(topic, records))
 }
@@ -27,7 +27,7 @@ export class NumberedWriter {
   readonly #send: RecordSender
   #sent = 0
   #acknowledgedCount = 0
-  /** Acknowledged since the last judgement. */
+  /** The records acknowledged since the last check. */
   #acknowledged: number[] = []
   #seen = new Set<number>()
   #lastSeen = -1
@@ -43,12 +43,12 @@ export class NumberedWriter {
     return this.#acknowledgedCount
   }
 
-  /** `OK`, or the code with which the last send failed. */
+  /** `OK`, or the error code of the last send. */
   get lastOutcome(): string {
     return this.#lastOutcome
   }
 
-  /** Sends one batch of a few records; false when it is not known what became of it. */
+  /** Sends one small batch. Returns false if its outcome is unknown. */
   async sendNext(): Promise<boolean> {
     const first = this.#sent
     const count = 1 + (first % 7)
@@ -65,19 +65,19 @@ export class NumberedWriter {
     return true
   }
 
-  /** A record of this writer stands next in the log. */
+  /** Reports this producer's next record in the log. */
   saw(number: number, violations: string[]): void {
     if (number >= this.#sent) violations.push(`${this.name}:${number} is in the log but was never sent`)
     if (number <= this.#lastSeen)
       violations.push(
-        `${this.name}:${number} stands twice or out of order, after ${this.name}:${this.#lastSeen}`,
+        `${this.name}:${number} is duplicated or out of order, after ${this.name}:${this.#lastSeen}`,
       )
     this.#lastSeen = Math.max(this.#lastSeen, number)
     this.#seen.add(number)
   }
 
-  /** All of the log has been seen while nothing was under way. */
-  judge(violations: string[]): void {
+  /** Call after reading the whole log with no request in flight. */
+  check(violations: string[]): void {
     const lost = this.#acknowledged.filter((number) => !this.#seen.has(number))
     if (lost.length > 0)
       violations.push(
@@ -88,7 +88,7 @@ export class NumberedWriter {
   }
 }
 
-/** Name and number of a value that a writer sent; null for anything else. */
+/** Parses a producer's name and record number, or returns null. */
 export function parseNumbered(
   value: Buffer | null,
 ): { readonly name: string; readonly number: number } | null {
@@ -97,7 +97,7 @@ export function parseNumbered(
   return { name, number: Number(digits) }
 }
 
-/** What stands for a record in a history: its writer and number, or the beginning of what nobody sent. */
+/** A record's producer and number, or the start of an unrecognised value. */
 export function labelOf(value: Buffer | null): string {
   const parsed = parseNumbered(value)
   return parsed === null ? `?${value?.toString('latin1', 0, 40)}` : `${parsed.name}:${parsed.number}`

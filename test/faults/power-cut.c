@@ -1,8 +1,8 @@
 /*
- * Stops mounted ext4s as a power failure would: nothing that the kernel still holds reaches the disks any more.
- * Only ever for loop devices that the test made for itself.
+ * Shuts down mounted ext4 file systems as a power failure would, discarding all cached writes.
+ * Use it only on loop devices that the test created.
  *
- *   power-cut drop|keep MOUNT_POINT…     what becomes of the journal: dropped, or brought to the disk first
+ *   power-cut drop|keep MOUNT_POINT…     drop the journal, or flush it first
  */
 #include <fcntl.h>
 #include <linux/types.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-/* Of the kernel's fs/ext4/ext4.h, which no header of user space repeats. */
+/* From the kernel's fs/ext4/ext4.h. No user-space header defines these. */
 #define SHUT_DOWN _IOR('X', 125, __u32)
 enum { JOURNAL_FLUSHED = 1, JOURNAL_DROPPED = 2 };
 

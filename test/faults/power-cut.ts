@@ -1,12 +1,11 @@
 /**
- * Cuts the power of the disk under a broker again and again, and checks what came back with it.
+ * Repeatedly cuts the power of a broker's disk and checks what it recovers.
  *
- *   node test/faults/power-cut.ts --rounds 50        (root, Linux: an ext4 on a loop device)
+ *   node test/faults/power-cut.ts --rounds 50        (root, Linux: ext4 on a loop device)
  *
- * Load: producers with acks=all, idempotent and not, on several partitions whose segments roll; topics made
- * and deleted; offsets committed; producer ids taken. Each round ends with the disk stopped at a random moment
- * (in every fourth round during the next start too), SIGKILL, a new mount and a new broker. Nothing that was
- * acknowledged may be lost, doubled, reordered or undone.
+ * The workload is `ClusterLedger`, with rolling segments. Each round stops the disk at a random moment, kills
+ * the broker, remounts and restarts. Every fourth round also cuts the power during startup. No acknowledged
+ * write may be lost, duplicated, reordered or rolled back.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -36,7 +35,7 @@ function cut(disk: LoopDisk): void {
   disk.cutPower(Math.random() < 0.75 ? 'drop' : 'keep')
 }
 
-/** Cuts the power under a broker that has not finished starting, or just has. */
+/** Cuts the power during or just after a broker's startup. */
 async function cutWhileStarting(disk: LoopDisk, dataDirectory: string): Promise<void> {
   const child = spawn(
     process.execPath,
@@ -55,10 +54,10 @@ async function cutWhileStarting(disk: LoopDisk, dataDirectory: string): Promise<
   disk.mount()
 }
 
-/** Runs the rounds on a disk of its own, which is removed afterwards. */
+/** Runs the rounds on a temporary disk. */
 export async function runPowerCuts(
   rounds: number,
-  tell: (line: string) => void = () => {},
+  log: (line: string) => void = () => {},
 ): Promise<PowerCutReport> {
   const disk = new LoopDisk(DISK_MIB)
   const dataDirectory = join(disk.mountPoint, 'data')
@@ -71,7 +70,7 @@ export async function runPowerCuts(
     for (let round = 1; round <= rounds; round++) {
       await pause(between(...LOAD_MS))
       cut(disk)
-      // Sometimes the broker has time to notice, and to answer somebody wrongly.
+      // Sometimes give the broker time to notice, and to send a wrong response.
       if (Math.random() < 0.5) await pause(between(0, 300))
       await broker.kill('SIGKILL')
       broker = null
@@ -83,9 +82,9 @@ export async function runPowerCuts(
       }
       broker = await startBroker({ dataDirectory, port, settings: SETTINGS })
       await ledger.compare(violations)
-      if (violations.length > 0) tell(`round ${round}, broker said: ${broker.errors()}`)
+      if (violations.length > 0) log(`round ${round}, broker log: ${broker.errors()}`)
       if (rounds <= 10 || round % 5 === 0)
-        tell(`round ${round}: ${ledger.summary()}; ${violations.length} violations`)
+        log(`round ${round}: ${ledger.summary()}; ${violations.length} violations`)
       ledger.resume()
       if (violations.length > 20) break
     }
@@ -101,12 +100,12 @@ export async function runPowerCuts(
 if (isProgram(import.meta.url)) {
   const problem = whyNoDisks()
   if (problem !== null) {
-    console.log(`power cuts cannot be tried here: ${problem}`)
+    console.log(`Cannot test power cuts on this machine: ${problem}`)
     process.exit(2)
   }
   const report = await runPowerCuts(numberArgument('rounds', 50), (line) => console.log(line))
   console.log(
     `${report.rounds} power cuts under load, ${report.cutsWhileStarting} more while starting; ${report.summary}`,
   )
-  conclude(report.violations, 'nothing acknowledged was lost, doubled, reordered or undone')
+  conclude(report.violations, 'no acknowledged write was lost, duplicated, reordered or rolled back')
 }

@@ -1,11 +1,9 @@
-/**
- * Reads a partition from an offset to its present end, once, for those who judge what it holds.
- */
+/** Reads a partition from an offset to its current end. */
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Consumer } from '../../src/client/consumer.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
 
-/** Hands over every value in order; the answer is the end offset. */
+/** Passes each value to the callback in order, and returns the end offset. */
 export async function readPartition(
   cluster: Cluster,
   topic: string,

@@ -1,11 +1,11 @@
 /**
- * What many partitions cost: time to make them, memory and CPU of nodes that have nothing to do, how long a node that dies
- * is missed, and how long it takes to come back. At a quarter, a half and the whole count; all of it should grow linearly.
+ * Measures the cost of many partitions: creation time, idle memory and CPU, failover time and restart time.
  *
- *   node test/faults/scale.ts [--one 10000] [--three 1000] [--at-once]     (Linux: it reads /proc; 0 leaves a scene out)
+ *   node test/faults/scale.ts [--one 10000] [--three 1000] [--at-once]     (Linux: reads /proc)
  *
- * `--one`: so many partitions with one replica on one node. `--three`: so many with three replicas on three nodes.
- * `--at-once`: all are made by one request, rather than some hundreds each.
+ * Each cost is measured at a quarter, half and all of the count, and should grow linearly. `--one` is the
+ * partition count for one node, and `--three` for three nodes with three replicas; 0 skips that case.
+ * `--at-once` creates all partitions in one request instead of a few hundred at a time.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -25,7 +25,7 @@ const IDLE_MS = 15_000
 const WAIT_MS_MAX = 180_000
 const CLOCK_TICKS_PER_SECOND = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
 
-/** What was measured at one count, by name; the names end in their units. */
+/** The measurements for one partition count. Each name ends in its unit. */
 export type Costs = Readonly<Record<string, number>>
 
 const average = (values: readonly number[]): number =>
@@ -65,7 +65,7 @@ class Scene {
     return { createS, ...idle, restartS: await this.#restart(victim) }
   }
 
-  /** Until every partition has a leader, as the node tells that was asked. */
+  /** Creates the partitions and waits until the same node reports a leader for each. */
   async #create(): Promise<number> {
     const connection = await RawConnection.open(this.#cluster.portOf(1))
     const startedMs = performance.now()
@@ -83,7 +83,7 @@ class Scene {
       ),
     ]
     for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
-      const answer = await connection.request(createTopics, 7, {
+      const response = await connection.request(createTopics, 7, {
         topics: topics.slice(first, first + TOPICS_PER_REQUEST).map((topic) => ({
           ...topic,
           replicationFactor: this.#nodes,
@@ -92,11 +92,11 @@ class Scene {
         })),
         timeoutMs: WAIT_MS_MAX,
       })
-      const refused = answer.topics.find(({ errorCode }) => errorCode !== 0)
+      const refused = response.topics.find(({ errorCode }) => errorCode !== 0)
       if (refused !== undefined) throw new Error(`${refused.name}: ${refused.errorMessage}`)
     }
     connection.close()
-    await this.#until('every partition led', 1, ({ leaderId }) => leaderId > 0)
+    await this.#until('every partition has a leader', 1, ({ leaderId }) => leaderId > 0)
     return (performance.now() - startedMs) / 1_000
   }
 
@@ -118,21 +118,25 @@ class Scene {
     )
     const loops = writers.map((writer) => writer.run())
     await pause(1_000)
-    const struckMs = performance.now()
+    const injectedMs = performance.now()
     await this.#cluster.kill(victim)
-    await this.#until('every partition led again', 1, ({ leaderId }) => leaderId > 0 && leaderId !== victim)
-    const allLedMs = performance.now() - struckMs
+    await this.#until(
+      'every partition has a leader again',
+      1,
+      ({ leaderId }) => leaderId > 0 && leaderId !== victim,
+    )
+    const allLedMs = performance.now() - injectedMs
     await pause(1_000)
     const endMs = performance.now()
     for (const writer of writers) writer.stop()
     await Promise.all(loops)
     return {
-      longestGapMs: Math.max(...writers.map((writer) => writer.acknowledged.gapMs(struckMs, endMs))),
+      longestGapMs: Math.max(...writers.map((writer) => writer.acknowledged.gapMs(injectedMs, endMs))),
       allLedMs,
     }
   }
 
-  /** Until the node itself tells that every partition has every replica in sync. */
+  /** Restarts the node and waits until it reports that every ISR is full. */
   async #restart(node: number): Promise<number> {
     const startedMs = performance.now()
     await this.#cluster.startNode(node)
@@ -144,7 +148,7 @@ class Scene {
     return (performance.now() - startedMs) / 1_000
   }
 
-  /** Until that node tells this of every partition. */
+  /** Waits until the condition holds for every partition in the node's metadata. */
   async #until(
     what: string,
     node: number,
@@ -152,9 +156,9 @@ class Scene {
   ): Promise<void> {
     await until(what, WAIT_MS_MAX, async () => {
       const connection = await RawConnection.open(this.#cluster.portOf(node))
-      const answer = await connection.request(metadata, 12, { topics: null })
+      const response = await connection.request(metadata, 12, { topics: null })
       connection.close()
-      const partitions = answer.topics
+      const partitions = response.topics
         .filter(({ name }) => name === SAMPLE || name?.startsWith('many-'))
         .flatMap((topic) => topic.partitions)
       return partitions.length === this.#partitions && partitions.every(holds) ? true : null
@@ -162,11 +166,11 @@ class Scene {
   }
 }
 
-/** Measures at a quarter, a half and the whole count, each on a cluster of its own. */
+/** Measures a quarter, half and all of the count, each on a new cluster. */
 export async function measureScale(
   nodes: number,
   partitions: number,
-  tell: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<Costs[]> {
   const results: Costs[] = []
   for (const count of [partitions / 4, partitions / 2, partitions]) {
@@ -174,11 +178,11 @@ export async function measureScale(
     try {
       const costs = await new Scene(cluster, nodes, count).measure()
       const half = results.at(-1)
-      const told = Object.entries(costs).map(([name, value]) => {
+      const cells = Object.entries(costs).map(([name, value]) => {
         const ratio = half === undefined ? '' : ` (${(value / (half[name] ?? Number.NaN)).toFixed(2)} ×)`
         return `${name} ${value.toFixed(value < 10 ? 2 : 0)}${ratio}`
       })
-      tell(`${count} partitions × ${nodes} replicas: ${told.join(', ')}`)
+      log(`${count} partitions × ${nodes} replicas: ${cells.join(', ')}`)
       results.push(costs)
     } finally {
       await cluster.close()
@@ -188,10 +192,10 @@ export async function measureScale(
 }
 
 if (isProgram(import.meta.url)) {
-  const tell = (line: string): void => console.log(line)
-  tell('in brackets: the ratio to half as many partitions')
+  const log = (line: string): void => console.log(line)
+  log('in brackets: the ratio to half as many partitions')
   const one = numberArgument('one', 10_000)
   const three = numberArgument('three', 1_000)
-  if (one > 0) await measureScale(1, one, tell)
-  if (three > 0) await measureScale(3, three, tell)
+  if (one > 0) await measureScale(1, one, log)
+  if (three > 0) await measureScale(3, three, log)
 }

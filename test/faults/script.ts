@@ -1,25 +1,23 @@
-/**
- * What every fault script shares as a program: its arguments, its end, and pauses of its own.
- */
+/** Helpers for the fault scripts: arguments, waiting and the exit status. */
 import { pathToFileURL } from 'node:url'
 
-/** True when that module is the program that was started, not one that a test imports. */
+/** True if the module is the entry point, not an import. */
 export function isProgram(moduleUrl: string): boolean {
   return moduleUrl === pathToFileURL(process.argv[1] ?? '').href
 }
 
-/** What stands after `--name` on the command line; null where it is missing. */
+/** The value after `--name`, or null. */
 export function textArgument(name: string): string | null {
   const at = process.argv.indexOf(`--${name}`)
   return at < 0 ? null : (process.argv[at + 1] ?? '')
 }
 
-/** The word after `--name`, which must be one of these; null where it is missing. */
+/** The value after `--name`, which must be one of `words`, or null. */
 export function wordArgument<T extends string>(name: string, words: readonly T[]): T | null {
   const text = textArgument(name)
   if (text === null) return null
   const word = words.find((one) => one === text)
-  if (word === undefined) throw new Error(`--${name} is one of ${words.join(', ')}`)
+  if (word === undefined) throw new Error(`--${name} must be one of ${words.join(', ')}`)
   return word
 }
 
@@ -32,23 +30,23 @@ export function numberArgument(name: string, otherwise: number): number {
   return value
 }
 
-/** How long load runs before a fault; nothing waits for a result this way. */
+/** Sleeps, to pace a load or time a fault. Use `until` to wait for a result. */
 export function pause(durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, durationMs)
   })
 }
 
-/** Rejects when the answer does not come in time. */
+/** Rejects if `promise` does not settle in time. */
 export function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('no answer in time')), timeoutMs)
+    timer = setTimeout(() => reject(new Error('Timed out')), timeoutMs)
   })
   return Promise.race([promise, late]).finally(() => clearTimeout(timer))
 }
 
-/** Looks again and again until `found` answers something; fails loudly when the time is up. */
+/** Polls until `found` returns a value. Throws on timeout. */
 export async function until<T>(what: string, timeoutMs: number, found: () => Promise<T | null>): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs
   for (;;) {
@@ -59,9 +57,9 @@ export async function until<T>(what: string, timeoutMs: number, found: () => Pro
   }
 }
 
-/** Prints every violation and the verdict, and ends the process with it. */
-export function conclude(violations: readonly string[], allIsWell: string): never {
+/** Prints the violations and the verdict, and exits with the matching status. */
+export function conclude(violations: readonly string[], successMessage: string): never {
   for (const violation of violations) console.log(`VIOLATION: ${violation}`)
-  console.log(violations.length === 0 ? `OK: ${allIsWell}` : `FAILED: ${violations.length} violations`)
+  console.log(violations.length === 0 ? `OK: ${successMessage}` : `FAILED: ${violations.length} violations`)
   process.exit(violations.length === 0 ? 0 : 1)
 }

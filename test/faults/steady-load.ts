@@ -17,7 +17,7 @@ const SEND_INTERVAL_MS = 20
 const SCRAPE_INTERVAL_MS = 5_000
 const METRICS = ['kafka_server_replicamanager_isrshrinks_total', 'kafka_server_raftmetrics_current_epoch']
 
-/** The values of `METRICS` on every node, by a description of each. */
+/** The values of `METRICS` on every node, keyed by metric and node. */
 async function scrape(ports: readonly number[]): Promise<Map<string, number>> {
   const values = new Map<string, number>()
   for (const [index, port] of ports.entries()) {

@@ -1,9 +1,8 @@
 /**
- * Writes records to a partition with stock kafkajs, and notes when each was acknowledged by all: one after the other, or as a
- * busy service does, which sends whatever comes and waits for none before the next.
+ * Produces to a partition with kafkajs and acks=all, and records the acknowledgement times. It sends one
+ * record at a time, or at a fixed rate without waiting.
  *
- * Its patience is kafkajs's own, unless it is told another: it waits 0.3 s before it tries again, and 30 s for an answer,
- * whatever the cluster does meanwhile.
+ * By default kafkajs backs off for 0.3 s before a retry and has a request timeout of 30 s.
  */
 import kafkajs from 'kafkajs'
 import type { BrokerCluster } from '../cluster/broker-cluster.ts'
@@ -15,23 +14,23 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
 
 const RETRY_MS = 5
 
-/** Settings of kafkajs beside its own defaults. */
+/** Overrides of the kafkajs defaults. */
 export interface StockSettings {
   readonly client?: Pick<kafkajs.KafkaConfig, 'requestTimeout' | 'retry'>
   readonly producer?: Pick<kafkajs.ProducerConfig, 'metadataMaxAge' | 'idempotent' | 'maxInFlightRequests'>
-  /** A record is sent every so many milliseconds, whatever became of those before; left out: when the last one is settled. */
+  /** Sends at this interval without waiting. If omitted, each send waits for the previous one. */
   readonly everyMs?: number
 }
 
 const oneByOne = { idempotent: true, maxInFlightRequests: 1 } as const
 
-/** What the README advises to those who cannot wait. */
+/** The options recommended for fast failover. */
 export const promptSettings: StockSettings = {
   client: { requestTimeout: 1_000, retry: { initialRetryTime: 20, retries: 10 } },
   producer: { ...oneByOne, metadataMaxAge: 1_000 },
 }
 
-/** Nothing set at all. */
+/** The kafkajs defaults, sending at a fixed rate. */
 export const busySettings: StockSettings = { producer: {}, everyMs: RETRY_MS }
 
 export class StockGapWriter {
@@ -70,7 +69,7 @@ export class StockGapWriter {
       await this.#producer.send({ topic: this.#topic, acks: -1, messages })
       this.acknowledged.note()
     } catch {
-      // It gave up: the silence goes on.
+      // The send failed, so the gap continues.
       await pause(RETRY_MS)
     }
   }

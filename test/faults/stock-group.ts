@@ -1,16 +1,20 @@
 /**
- * A consumer group of stock kafkajs members, and the judge of what it was handed and what it committed.
+ * A kafkajs consumer group that checks the records it receives and the offsets it commits.
  *
- * Every record must be the one that the log holds at that offset in the end: one that is not was read above the high
- * watermark. A member begins where the group has committed, never before an acknowledged commit and never beyond what some
- * member was handed, and goes on without a gap. Being handed a record twice after a rebalance is no fault.
+ * Each record must match the final log at its offset; a mismatch means a read above the high watermark. A
+ * member must start at or after the last acknowledged commit, and not beyond what the group has received. It
+ * must then read without gaps. Redelivery after a rebalance is allowed.
  *
- * kafkajs looks its coordinator up only when it joins. When that one is gone it retries five times, gives up (CRASH), and
- * starts anew by itself; where it does not, whoever runs it starts a new consumer, and so does this. It may also stand
- * still for ever, without a word: a batch that comes in while its only worker ends an error is never looked at
- * (`consumer/worker.js`; seen when the leader of a fetch had just come back). Or it keeps half an answer when its connection
- * breaks, and takes all that comes over the next one for the rest of it (`network/connection.js`, `processData`): every fetch
- * from that broker times out from then on, also when the consumer has started anew. Such ones are replaced too, and counted.
+ * Consumers that hit one of these kafkajs problems are replaced and counted:
+ *
+ * 1. It looks up its coordinator only when it joins. If the coordinator is gone, it retries five times, emits
+ *    CRASH, and does not always restart itself.
+ *
+ * 2. It never processes a batch that arrives while its only worker is handling an error
+ *    (`consumer/worker.js`).
+ *
+ * 3. It keeps a partial response across a reconnect (`processData` in `network/connection.js`). Every later
+ *    fetch from that broker then times out, even after a consumer restart.
  */
 import type { Consumer, Kafka } from 'kafkajs'
 import { describeGroup } from '../../src/client/admin-groups.ts'
@@ -22,8 +26,8 @@ import { disconnected } from './stock-client.ts'
 import type { WrittenTopic } from './written-topic.ts'
 
 const CATCH_UP_MS_MAX = 120_000
-/** A consumer that fetches nothing for so long stands still: longer than its session, and than any request may take. */
-const STILL_MS_MAX = 20_000
+/** A consumer that fetches nothing for this long is stuck. It exceeds the session and request timeouts. */
+const STUCK_MS = 20_000
 const NO_COMMIT = -1
 
 export type HandOver = 'batches' | 'messages'
@@ -33,7 +37,7 @@ interface Handed {
   readonly value: Buffer | null
 }
 
-/** What an error of kafkajs comes down to, without names and numbers that differ each time. */
+/** The kind of a kafkajs error, without the details that vary. */
 function kindOf(error: Error): string {
   const cause = error.cause instanceof Error ? error.cause : error
   const type =
@@ -47,11 +51,11 @@ export class StockGroup {
   readonly #topic: WrittenTopic
   readonly #handOver: HandOver
   readonly #members = new Map<number, Consumer>()
-  /** When each was last seen to do anything, by a clock of its own. */
+  /** The time of each member's last activity. */
   readonly #seenMs = new Map<number, number>()
-  /** By partition, by offset: what was handed over first. */
+  /** The first label received, by partition and offset. */
   readonly #labels: readonly string[][]
-  /** By partition: the newest commit that was acknowledged; -1 none, as the cluster answers then. */
+  /** The latest acknowledged commit by partition, or -1 as in OffsetFetch. */
   readonly #acknowledged: number[]
   readonly #violations: string[] = []
   readonly #starting = new Set<Promise<void>>()
@@ -59,10 +63,10 @@ export class StockGroup {
   #deliveries = 0
   #commits = 0
   #joins = 0
-  /** How often kafkajs gave up, by why. */
+  /** kafkajs crash counts, by cause. */
   readonly #crashes = new Map<string, number>()
   #replacements = 0
-  #standstills = 0
+  #stuckCount = 0
 
   constructor(name: string, kafka: Kafka, topic: WrittenTopic, handOver: HandOver) {
     this.name = name
@@ -75,7 +79,7 @@ export class StockGroup {
 
   get summary(): string {
     const crashes = [...this.#crashes].map(([why, count]) => `${count} × ${why}`).join(', ') || 'none'
-    return `${this.name}: ${this.#deliveries} handed over, ${this.#commits} commits, ${this.#joins} joins, ${this.#replacements} consumers replaced (${this.#standstills} stood still), crashes of kafkajs: ${crashes}`
+    return `${this.name}: ${this.#deliveries} delivered, ${this.#commits} commits, ${this.#joins} joins, ${this.#replacements} consumers replaced (${this.#stuckCount} stuck), kafkajs crashes: ${crashes}`
   }
 
   async start(members: number): Promise<void> {
@@ -83,17 +87,16 @@ export class StockGroup {
   }
 
   /**
-   * While nobody writes: waits until the group has committed all that `topic` holds, and judges.
-   *
-   * Throws when it does not get there.
+   * Waits until the group has committed the whole topic, then checks it. Throws on timeout. Producers must be
+   * paused.
    */
   async compare(cluster: Cluster, violations: string[]): Promise<void> {
     let offsets: readonly number[] = []
     let committed = 0
     let movedMs = performance.now()
     await until(`${this.name} at the end of ${this.#topic.name}`, CATCH_UP_MS_MAX, async () => {
-      const isGroupStill = performance.now() - movedMs > STILL_MS_MAX
-      this.#replaceWhoStandsStill(isGroupStill)
+      const isGroupStill = performance.now() - movedMs > STUCK_MS
+      this.#replaceStuckMembers(isGroupStill)
       offsets = await this.#committed(cluster, violations)
       const committedNow = offsets.reduce((sum, offset) => sum + offset, 0)
       if (committedNow > committed || isGroupStill) movedMs = performance.now()
@@ -101,7 +104,7 @@ export class StockGroup {
       const isThere = offsets.every((offset, partition) => offset === this.#topic.endOf(partition))
       return isThere || violations.length > 0 ? true : null
     }).catch(async (error: unknown) => {
-      throw new Error(`${String(error)}; ${await this.#standing(cluster, offsets)}`)
+      throw new Error(`${String(error)}; ${await this.#describeState(cluster, offsets)}`)
     })
     violations.push(...this.#violations.splice(0))
     for (const [partition, labels] of this.#labels.entries())
@@ -120,24 +123,24 @@ export class StockGroup {
 
   async #committed(cluster: Cluster, violations: string[]): Promise<number[]> {
     const wanted = this.#acknowledged.map((_, partition) => ({ topic: this.#topic.name, partition }))
-    // Acknowledged before the question was put.
+    // Only commits acknowledged before the request count.
     const acknowledged = [...this.#acknowledged]
-    const answer = await committedOffsets(cluster, this.name, wanted)
+    const response = await committedOffsets(cluster, this.name, wanted)
     return acknowledged.map((least, partition) => {
-      const offset = answer.find((one) => one.partition === partition)?.offset ?? NO_COMMIT
+      const offset = response.find((one) => one.partition === partition)?.offset ?? NO_COMMIT
       if (offset < least)
         violations.push(`${this.name} has ${offset} of partition ${partition}; ${least} was acknowledged`)
       return Math.max(0, offset)
     })
   }
 
-  /** For whoever has to find out why the group does not get to the end. */
-  async #standing(cluster: Cluster, committed: readonly number[]): Promise<string> {
+  /** Describes the group's state, for debugging a stall. */
+  async #describeState(cluster: Cluster, committed: readonly number[]): Promise<string> {
     const { state, memberCount, offsets } = await describeGroup(cluster, this.name)
     const owned = offsets.map(({ partition, memberId }) => `${partition} by ${memberId ?? 'nobody'}`)
     const partitions = this.#labels.map(
       (labels, partition) =>
-        `${partition}: committed ${committed[partition]}, handed over ${labels.length}, ends at ${this.#topic.endOf(partition)}`,
+        `${partition}: committed ${committed[partition]}, delivered ${labels.length}, ends at ${this.#topic.endOf(partition)}`,
     )
     return `${partitions.join('; ')}; the group is ${state} with ${memberCount} members, ${owned.join(', ')}; ${this.summary}`
   }
@@ -149,7 +152,7 @@ export class StockGroup {
       heartbeatInterval: 500,
       sessionTimeout: 10_000,
       rebalanceTimeout: 10_000,
-      // Both bounds of what may be read are looked at: the high watermark, and the last stable offset.
+      // Cover both read limits: the high watermark and the last stable offset.
       readUncommitted: this.#handOver === 'messages',
     })
     this.#members.set(member, consumer)
@@ -159,7 +162,7 @@ export class StockGroup {
     seen()
     for (const event of [consumer.events.FETCH_START, consumer.events.HEARTBEAT, consumer.events.CRASH])
       consumer.on(event, seen)
-    /** Where this member stands since it last joined, by partition. */
+    /** This member's positions since it last joined, by partition. */
     const positions = new Map<number, number>()
     consumer.on(consumer.events.GROUP_JOIN, () => {
       this.#joins++
@@ -186,11 +189,11 @@ export class StockGroup {
     )
   }
 
-  /** `isGroupStill`: there is more to read, and none of them gets on. */
-  #replaceWhoStandsStill(isGroupStill: boolean): void {
+  /** `isGroupStill` means that records remain and no member makes progress. */
+  #replaceStuckMembers(isGroupStill: boolean): void {
     for (const [member, consumer] of this.#members) {
-      if (!isGroupStill && performance.now() - (this.#seenMs.get(member) ?? 0) < STILL_MS_MAX) continue
-      this.#standstills++
+      if (!isGroupStill && performance.now() - (this.#seenMs.get(member) ?? 0) < STUCK_MS) continue
+      this.#stuckCount++
       void disconnected(consumer)
       this.#replace(member)
     }
@@ -199,7 +202,7 @@ export class StockGroup {
   #replace(member: number): void {
     this.#replacements++
     const started = this.#startMember(member).catch((error: unknown) => {
-      this.#violations.push(`${this.name} gets no new consumer: ${String(error)}`)
+      this.#violations.push(`${this.name} could not start a new consumer: ${String(error)}`)
     })
     this.#starting.add(started)
     void started.then(() => this.#starting.delete(started))
@@ -217,16 +220,16 @@ export class StockGroup {
     const least = this.#acknowledged[partition] ?? NO_COMMIT
     if (position === undefined && (offset < least || offset > labels.length))
       this.#violations.push(
-        `${this.name} begins at ${partition}:${offset}; committed ${least}, handed over ${labels.length}`,
+        `${this.name} starts at ${partition}:${offset}; committed ${least}, delivered ${labels.length}`,
       )
     if (position !== undefined && offset !== position)
-      this.#violations.push(`${this.name} was handed ${partition}:${offset} where ${position} was due`)
+      this.#violations.push(`${this.name} received ${partition}:${offset}, expected ${position}`)
     positions.set(partition, offset + 1)
     this.#deliveries++
     const label = labelOf(value)
     const known = labels[offset]
     if (known === undefined) labels[offset] = label
     else if (known !== label)
-      this.#violations.push(`${this.name} was handed ${known} and ${label} at ${partition}:${offset}`)
+      this.#violations.push(`${this.name} received both ${known} and ${label} at ${partition}:${offset}`)
   }
 }

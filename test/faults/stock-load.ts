@@ -1,9 +1,9 @@
 /**
- * The load that stock kafkajs puts on a cluster: idempotent producers, and consumer groups that read and commit.
+ * A kafkajs workload: idempotent producers, and consumer groups that commit.
  *
- * Set up as its users do who want no duplicates: one request in flight, retries without end. Should a send fail for good
- * all the same, nobody knows what became of it, and kafkajs would give its sequence numbers to other records, which the
- * broker then has to take for the same ones: the producer is thrown away, as its users must.
+ * The producers use one request in flight and unlimited retries, to avoid duplicates. A producer is replaced
+ * if a send still fails: kafkajs would reuse the sequence numbers, and the broker would drop the new records
+ * as duplicates.
  */
 import kafkajs, { type LogEntry, type Producer } from 'kafkajs'
 import { createTopic } from '../../src/client/admin-topics.ts'
@@ -20,13 +20,15 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
 
 export const STOCK_TOPIC = 'stock'
 export const STOCK_PARTITIONS = 4
-/** Two for each partition: what is retried then stands in another order, if it was read before it counted. */
+/**
+ * Two per partition, so that retried records land in a different order and expose a read of uncommitted data.
+ */
 const WRITERS = 8
 const MEMBERS = 2
 const BETWEEN_SENDS_MS = 5
 const LOG_LINES_KEPT = 300
 
-/** One idempotent kafkajs producer, made anew when a send of it has failed. */
+/** An idempotent kafkajs producer that is recreated after a failed send. */
 class StockProducer {
   readonly #kafka: kafkajs.Kafka
   #producer: Producer | null = null
@@ -35,7 +37,7 @@ class StockProducer {
     this.#kafka = kafka
   }
 
-  /** `OK`, or the kind of the error. */
+  /** Returns `OK` or the kind of error. */
   async send(topic: string, records: readonly NumberedRecord[]): Promise<string> {
     try {
       this.#producer ??= await this.#connected()
@@ -70,9 +72,9 @@ export class StockLoad {
   readonly #loops: Promise<void>[] = []
   readonly #topic: WrittenTopic
   readonly #groups: readonly StockGroup[]
-  /** The newest lines that kafkajs logged, for whoever has to find out why it stands still. */
+  /** The latest kafkajs log lines, for debugging a stall. */
   readonly #logged: string[] = []
-  /** How often a send failed for good, by its error. */
+  /** Counts of failed sends, by error. */
   readonly failures = new Map<string, number>()
 
   private constructor(bootstrap: string, requestTimeoutMs: number) {
@@ -99,7 +101,7 @@ export class StockLoad {
     ]
   }
 
-  /** Makes the topic with three replicas, and starts producers and groups. */
+  /** Creates the topic with three replicas, and starts the producers and groups. */
   static async open(bootstrap: string, requestTimeoutMs: number): Promise<StockLoad> {
     const load = new StockLoad(bootstrap, requestTimeoutMs)
     await createTopic(load.#cluster, {
@@ -119,17 +121,17 @@ export class StockLoad {
     return `kafkajs: ${records} idempotent records acknowledged (sends that failed: ${failed}); ${this.#groups.map((group) => group.summary).join('; ')}`
   }
 
-  /** The newest of what kafkajs logged. */
+  /** The latest kafkajs log lines. */
   get logged(): readonly string[] {
     return this.#logged
   }
 
-  /** Waits until every send has ended; nothing is sent until `resume`. */
+  /** Waits for the pending sends, and pauses until `resume`. */
   stop(): Promise<void> {
     return this.#gate.close()
   }
 
-  /** While stopped: compares what producers and groups know with what the cluster holds. */
+  /** Compares the producers' and groups' state with the cluster's. Call after `stop`. */
   async compare(violations: string[]): Promise<void> {
     await this.#topic.compare(this.#cluster, violations)
     for (const group of this.#groups) await group.compare(this.#cluster, violations)
@@ -139,7 +141,7 @@ export class StockLoad {
     this.#gate.open()
   }
 
-  /** While stopped: compares once more, ends the load, and holds the topic to all that was ever read from it. */
+  /** Compares again, including everything read earlier, and ends the workload. Call after `stop`. */
   async close(violations: string[]): Promise<void> {
     await this.compare(violations)
     this.#gate.end()

@@ -1,19 +1,17 @@
-/**
- * Our own client on the real network, as patient as a test needs it, and what an attempt with it came to.
- */
+/** Helpers for using Sluice's own client against real brokers. */
 import { ClientError } from '../../src/client/client-error.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
 
-/** @param retryMs how long retriable failures are retried; 0 shows them all. */
+/** `retryMs` is how long retriable errors are retried. With 0 the caller sees them all. */
 export function connectTo(bootstrap: string, retryMs: number, requestTimeoutMs = 60_000): Cluster {
   const world = { clock: createNodeClock({ keepsAlive: true }), network: nodeNetwork, random: nodeRandom }
   return new Cluster(world, { bootstrap: bootstrap.split(','), retryMs, requestTimeoutMs })
 }
 
-/** `OK`, or the code of the failure; what is no answer and no lost connection is thrown. */
+/** Returns `OK` or the client error's code. Rethrows any other exception. */
 export async function outcomeOf(attempt: Promise<unknown>): Promise<string> {
   try {
     await attempt

@@ -1,8 +1,8 @@
 /**
- * A topic of numbered records as it was read so far, and the judge of what it holds now.
+ * Tracks and checks the contents of a topic of numbered records.
  *
- * Each look reads what came since the last one and hands it to the writers, who know what was acknowledged; `readAgain`
- * holds the topic to everything that was ever read from it. Offsets have no gaps here: nothing compacts or expires.
+ * Each comparison reads the new records and passes them to the producers, which know what was acknowledged.
+ * Offsets must have no gaps, because the topic has no compaction or retention.
  */
 import type { Cluster } from '../../src/client/cluster.ts'
 import { labelOf, type NumberedWriter, parseNumbered } from './numbered-writer.ts'
@@ -10,7 +10,7 @@ import { readPartition } from './read-partition.ts'
 
 export class WrittenTopic {
   readonly name: string
-  /** May still grow. */
+  /** The caller may add more. */
   readonly #writers: readonly NumberedWriter[]
   /** By partition, by offset. */
   readonly #labels: readonly string[][]
@@ -25,7 +25,7 @@ export class WrittenTopic {
     return this.#labels.length
   }
 
-  /** What was read there; undefined beyond what was read. */
+  /** The label read at this offset, if any. */
   labelAt(partition: number, offset: number): string | undefined {
     return this.#labels[partition]?.[offset]
   }
@@ -34,7 +34,7 @@ export class WrittenTopic {
     return this.#labels[partition]?.length ?? 0
   }
 
-  /** Reads on to the present end, while nothing is under way, and judges every writer. */
+  /** Reads to the current end and checks every producer. No request may be in flight. */
   async compare(cluster: Cluster, violations: string[]): Promise<void> {
     const writers = new Map(this.#writers.map((writer) => [writer.name, writer]))
     for (const [partition, labels] of this.#labels.entries()) {
@@ -44,17 +44,19 @@ export class WrittenTopic {
         const parsed = parseNumbered(value)
         const writer = writers.get(parsed?.name ?? '')
         if (parsed === null || writer === undefined || writer.partition !== partition)
-          violations.push(`${this.name}-${partition} holds what nobody sent to it: ${labels.at(-1)}`)
+          violations.push(
+            `${this.name}-${partition} holds a record that was never sent to it: ${labels.at(-1)}`,
+          )
         else writer.saw(parsed.number, violations)
       })
       if (end < before) violations.push(`${this.name}-${partition} ended at ${before}, now at ${end}`)
       if (end !== labels.length)
         violations.push(`${this.name}-${partition} ends at ${end} with ${labels.length} records`)
     }
-    for (const writer of this.#writers) writer.judge(violations)
+    for (const writer of this.#writers) writer.check(violations)
   }
 
-  /** Compares the whole topic with all that was ever read. */
+  /** Rereads the whole topic and compares it with the earlier reads. */
   async readAgain(cluster: Cluster, violations: string[]): Promise<void> {
     for (const [partition, labels] of this.#labels.entries()) {
       let offset = 0
@@ -63,7 +65,7 @@ export class WrittenTopic {
         if (labels[offset++] !== labelOf(value)) isSame = false
       })
       if (!isSame || offset !== labels.length)
-        violations.push(`${this.name}-${partition} does not hold any more what was read from it before`)
+        violations.push(`${this.name}-${partition} no longer holds the records read from it earlier`)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** What has rotted on the disk of a leader is never served: it steps down, fetches the range again, and is whole in the end. */
+/** A leader never serves corrupt records. It resigns, fetches the range again and ends with a valid log. */
 import { expect, it } from 'vitest'
 import { elect } from '../../src/client/admin-cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
@@ -7,7 +7,7 @@ import type { Cluster } from '../../src/client/cluster.ts'
 import { EARLIEST, Fetcher } from '../../src/client/fetcher.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
-import { provenSegments } from '../../src/simulation/nemesis/proven-segments.ts'
+import { flushedSegments } from '../../src/simulation/nemesis/proven-segments.ts'
 import type { SimulatedNode } from '../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
@@ -23,7 +23,7 @@ async function until(simulation: Simulation, what: string, holds: () => Promise<
     }
     await new Promise<void>((resolve) => simulation.clientClock().schedule(100, resolve))
   }
-  throw new Error(`it never came to this: ${what}`)
+  throw new Error(`Timed out waiting until ${what}`)
 }
 
 async function readAll(simulation: Simulation): Promise<string[]> {
@@ -37,7 +37,7 @@ async function readAll(simulation: Simulation): Promise<string[]> {
   })
   fetcher.assign([{ topic: TOPIC, partition: 0, offset: 0 }])
   const values: string[] = []
-  await until(simulation, 'all is read', async () => {
+  await until(simulation, 'all records are read', async () => {
     for (const { records } of await fetcher.poll())
       values.push(...records.map(({ value }) => value?.toString() ?? ''))
     return values.length >= RECORDS
@@ -45,16 +45,16 @@ async function readAll(simulation: Simulation): Promise<string[]> {
   return values
 }
 
-interface Rotten {
+interface CorruptedCluster {
   readonly simulation: Simulation
   readonly admin: Cluster
   readonly sent: readonly string[]
-  /** Without power, and a bit of its log is turned. */
+  /** The node is powered off, and one bit of its log is flipped. */
   readonly node: SimulatedNode
 }
 
-/** Three nodes with a topic of acknowledged records, whose preferred leader has rotted. */
-async function rotten(bit: number): Promise<Rotten> {
+/** Three nodes with acknowledged records, and a corrupt log on the preferred leader. */
+async function corrupted(bit: number): Promise<CorruptedCluster> {
   const simulation = new Simulation({ seed: 7, nodes: 3, keepsLines: true, hostTurn: promiseTurn })
   await simulation.start()
   const admin = simulation.client('admin')
@@ -64,12 +64,12 @@ async function rotten(bit: number): Promise<Rotten> {
   const sent = Array.from({ length: RECORDS }, (_, index) => `record ${index} ${'.'.repeat(1_000)}`)
   for (const value of sent)
     await simulation.settled(producer.send(TOPIC, [{ partition: 0, value: Buffer.from(value) }]))
-  // Until recovery points have moved.
+  // Wait for the recovery points to advance.
   await simulation.pass(11_000)
   const [partition] = await simulation.settled(describePartitions(admin, TOPIC))
   const node = simulation.node(partition?.replicaNodes[0] ?? 0)
   node.losePower()
-  const segment = provenSegments(node.disk).find(({ folder }) => folder === `${TOPIC}-0`)
+  const segment = flushedSegments(node.disk).find(({ directory }) => directory === `${TOPIC}-0`)
   expect(segment?.sizeBytes).toBeGreaterThan(40_000)
   node.disk.flipBit(segment?.path ?? '', bit, 5)
   return { simulation, admin, sent, node }
@@ -78,36 +78,38 @@ async function rotten(bit: number): Promise<Rotten> {
 const BITS = [3, 20_000, 30_001]
 
 it.each(BITS)(
-  'a bit that turned at byte %i',
+  'repairs a flipped bit at byte %i',
   async (bit) => {
-    const { simulation, admin, sent, node } = await rotten(bit)
-    const isWhole = async (leaderId: number | null): Promise<boolean> => {
+    const { simulation, admin, sent, node } = await corrupted(bit)
+    const isIntact = async (leaderId: number | null): Promise<boolean> => {
       const [now] = await describePartitions(admin, TOPIC)
       return now?.isrNodes.length === 3 && (leaderId === null || now.leaderId === leaderId)
     }
     void node.start()
-    await simulation.settled(until(simulation, 'all are in sync', () => isWhole(null)))
-    // One that was found rotten while it led has given that up; once it is whole it may lead again.
+    await simulation.settled(until(simulation, 'the ISR is full', () => isIntact(null)))
+    // A leader resigns when it detects corruption, and may lead again after the repair.
     const leads = async (): Promise<boolean> => {
       await elect(admin, [{ topic: TOPIC, partitions: [0] }], false)
-      return await isWhole(node.id)
+      return await isIntact(node.id)
     }
-    await simulation.settled(until(simulation, 'the rotten one leads', leads))
+    await simulation.settled(until(simulation, 'the corrupted node leads', leads))
     expect(await simulation.settled(readAll(simulation))).toEqual(sent)
     const { lines } = simulation.transcript
     expect(lines.some((line) => /Log is corrupt|Resigning as leader/.test(line))).toBe(true)
     const other = simulation.nodes.find(({ id }) => id !== node.id)
     const isGood = (): boolean =>
       node.segmentBytes(TOPIC, 0).equals(other?.segmentBytes(TOPIC, 0) ?? Buffer.alloc(0))
-    await simulation.settled(until(simulation, 'all is good', async () => (await isWhole(null)) && isGood()))
+    await simulation.settled(
+      until(simulation, 'the log is repaired', async () => (await isIntact(null)) && isGood()),
+    )
   },
   60_000,
 )
 
 it.each(BITS)(
-  'a bit that turned at byte %i of the first node that comes back',
+  'repairs a flipped bit at byte %i on the first node to restart',
   async (bit) => {
-    const { simulation, sent, node } = await rotten(bit)
+    const { simulation, sent, node } = await corrupted(bit)
     const others = simulation.nodes.filter(({ id }) => id !== node.id)
     for (const other of others) other.losePower()
     void node.start()

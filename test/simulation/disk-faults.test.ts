@@ -1,10 +1,10 @@
-/** Two faults of one disk at a time: neither ends the other, and a disk that was dead comes back without its cache. */
+/** Concurrent faults on one disk do not cancel each other, and a dead disk loses its cache. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { sizeOf } from '../../src/simulation/cluster-size.ts'
-import { Arsenal } from '../../src/simulation/nemesis/arsenal.ts'
+import { FaultContext } from '../../src/simulation/nemesis/arsenal.ts'
 import { DiskFaults } from '../../src/simulation/nemesis/disk-faults.ts'
 import { FaultAtlas } from '../../src/simulation/nemesis/fault-atlas.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
@@ -23,27 +23,27 @@ it.each(['stale read', 'failed sync'] as const)('a dead disk outlasts one %s', a
     const [node] = simulation.nodes
     if (node === undefined) throw new Error('no node')
     const faults = new DiskFaults(
-      new Arsenal(simulation, simulation.random.stream('nemesis'), new FaultAtlas(sizeOf(1))),
+      new FaultContext(simulation, simulation.random.stream('nemesis'), new FaultAtlas(sizeOf(1))),
     )
     let lostPower = false
-    let wasMended = false
+    let wasHealed = false
     const crash = node.disk.crash.bind(node.disk)
-    node.disk.crash = (dice) => {
+    node.disk.crash = (seededRandom) => {
       lostPower = true
-      crash(dice)
+      crash(seededRandom)
     }
-    const first = faults.strike(kind, node)
-    const dead = faults.strike('dead disk', node)
-    const second = faults.strike(kind, node)
+    const first = faults.inject(kind, node)
+    const dead = faults.inject('dead disk', node)
+    const second = faults.inject(kind, node)
     const look = (): void => {
-      wasMended ||= !lostPower && node.disk.fault('open', '/data') === null
+      wasHealed ||= !lostPower && node.disk.fault('open', '/data') === null
     }
     await simulation.settled(Promise.all([first.then(look), dead, second.then(look)]), 60_000)
-    expect([seed, lostPower, wasMended]).toEqual([seed, true, false])
+    expect([seed, lostPower, wasHealed]).toEqual([seed, true, false])
   }
 })
 
-it.each([false, true])('mends what rotted, and nothing that was written anew: %s', async (isWrittenAnew) => {
+it.each([false, true])('reverts corruption unless the file was rewritten: %s', async (isRewritten) => {
   const simulation = new Simulation({ seed: 3, nodes: 1, settings: {}, hostTurn: promiseTurn })
   await simulation.start()
   const [node] = simulation.nodes
@@ -55,16 +55,16 @@ it.each([false, true])('mends what rotted, and nothing that was written anew: %s
   await simulation.pass(10_000)
   const path = '/data/t-0/00000000000000000000.log'
   const content = (): Buffer => readSmallFile(node.disk, path) ?? Buffer.alloc(0)
-  const whole = content()
+  const original = content()
 
-  const atlas = new FaultAtlas({ ruinsMax: 1, wipesMax: 0 })
-  const faults = new DiskFaults(new Arsenal(simulation, simulation.random.stream('nemesis'), atlas))
-  await simulation.settled(faults.strike('bit rot', node), 60_000)
-  const rotten = content()
-  expect(rotten.equals(whole)).toBe(false)
-  // All but the byte that rotted.
-  const anew = Buffer.from(rotten.map((byte, at) => (byte === whole[at] ? byte ^ 255 : byte)))
-  if (isWrittenAnew) node.disk.corrupt(path, 0, anew)
-  faults.mend()
-  expect(content().equals(isWrittenAnew ? anew : whole)).toBe(true)
+  const atlas = new FaultAtlas({ corruptionsMax: 1, wipesMax: 0 })
+  const faults = new DiskFaults(new FaultContext(simulation, simulation.random.stream('nemesis'), atlas))
+  await simulation.settled(faults.inject('bit rot', node), 60_000)
+  const corrupted = content()
+  expect(corrupted.equals(original)).toBe(false)
+  // Change every byte except the corrupt one.
+  const rewritten = Buffer.from(corrupted.map((byte, at) => (byte === original[at] ? byte ^ 255 : byte)))
+  if (isRewritten) node.disk.corrupt(path, 0, rewritten)
+  faults.heal()
+  expect(content().equals(isRewritten ? rewritten : original)).toBe(true)
 })

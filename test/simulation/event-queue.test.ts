@@ -10,23 +10,23 @@ async function runAll(queue: EventQueue, untilMs = 1_000): Promise<void> {
   while ((await queue.step(untilMs)) !== null) {}
 }
 
-it('does what follows from an event before time passes: promises, then the end of the turn', async () => {
+it('runs promise callbacks, then end-of-turn callbacks, before advancing time', async () => {
   const queue = queueOf()
   const source = queue.source('a')
-  const told: string[] = []
+  const events: string[] = []
   source.schedule(5, () => {
-    source.endOfTurn(() => told.push(`end of turn at ${queue.nowMs}`))
+    source.endOfTurn(() => events.push(`end of turn at ${queue.nowMs}`))
     void Promise.resolve()
       .then(() => Promise.resolve())
-      .then(() => told.push(`promise at ${queue.nowMs}`))
+      .then(() => events.push(`promise at ${queue.nowMs}`))
   })
-  source.schedule(6, () => told.push(`next at ${queue.nowMs}`))
+  source.schedule(6, () => events.push(`next at ${queue.nowMs}`))
   await runAll(queue)
-  expect(told).toEqual(['promise at 5', 'end of turn at 5', 'next at 6'])
+  expect(events).toEqual(['promise at 5', 'end of turn at 5', 'next at 6'])
   expect(queue.nowMs).toBe(1_000)
 })
 
-it('keeps the order of one source, and lets the seed choose among several', async () => {
+it('keeps the order within a source, and breaks ties between sources by seed', async () => {
   const orders = new Set<string>()
   for (let seed = 1; seed <= 40; seed++) {
     const queue = queueOf(seed)
@@ -42,21 +42,21 @@ it('keeps the order of one source, and lets the seed choose among several', asyn
   expect(orders.size).toBeGreaterThan(3)
 })
 
-it('lets nothing of a source happen while it is frozen, or once it is over', async () => {
+it('runs no events of a frozen or ended source', async () => {
   const queue = queueOf()
   const [frozen, over] = [queue.source('frozen'), queue.source('over')]
-  const told: string[] = []
-  frozen.schedule(1, () => told.push(`thawed at ${queue.nowMs}`))
+  const events: string[] = []
+  frozen.schedule(1, () => events.push(`thawed at ${queue.nowMs}`))
   frozen.freeze(50)
-  over.schedule(10, () => told.push('never'))
-  over.endOfTurn(() => told.push('never'))
+  over.schedule(10, () => events.push('never'))
+  over.endOfTurn(() => events.push('never'))
   over.end()
   await queue.settle()
   await runAll(queue)
-  expect(told).toEqual(['thawed at 50'])
+  expect(events).toEqual(['thawed at 50'])
 })
 
-it('has clocks that are wrong as told, and timers that are never early by them', async () => {
+it('applies clock errors, and never fires a timer early', async () => {
   const queue = queueOf()
   const errors = { skewMs: 100, rate: 1.001, frozenMs: null }
   const clock = new VirtualClock(queue, queue.source('a'), errors)
@@ -73,7 +73,7 @@ it('has clocks that are wrong as told, and timers that are never early by them',
   }
 })
 
-it('draws the same from a stream whatever others draw', () => {
+it('keeps random streams independent', () => {
   const random = new SeededRandom(7)
   const drawn = random.stream('a').bytes(16)
   random.stream('b').bytes(100)

@@ -1,11 +1,11 @@
-/** Each class of faults strikes, is counted, and breaks no promise. */
+/** Each kind of fault is injected and counted, and violates no invariant. */
 import { expect, it } from 'vitest'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { FAULTS } from '../../src/simulation/nemesis/nemesis.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
-const RAGE_MS = 4_000
-/** A seed may have the class switched off, or find nothing to strike. */
+const FAULT_PHASE_MS = 4_000
+/** A seed may disable the fault or find no target for it. */
 const SEEDS_MAX = 12
 
 it.each(FAULTS)(
@@ -15,14 +15,14 @@ it.each(FAULTS)(
       const { faults, violations } = await runSeed({
         seed,
         nodes: 3,
-        rageMs: RAGE_MS,
+        faultPhaseMs: FAULT_PHASE_MS,
         faults: [fault],
         hostTurn: promiseTurn,
       })
       expect(violations, `seed ${seed}`).toEqual([])
       if ((faults.get(fault) ?? 0) > 0) return
     }
-    throw new Error(`${SEEDS_MAX} seeds did not strike`)
+    throw new Error(`None of ${SEEDS_MAX} seeds injected the fault`)
   },
   120_000,
 )

@@ -1,4 +1,4 @@
-/** A quorum that began with one voter, to which an operator has added others. */
+/** A quorum that started with one voter and was expanded. */
 import { expect, it } from 'vitest'
 import { quorumOf } from '../../src/client/admin-cluster.ts'
 import { addNode, removeNode } from '../../src/client/node-changes.ts'
@@ -6,7 +6,7 @@ import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { CONTROLLER_PORT } from '../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-/** Three nodes of which two were added, and what tells their voters' directories. */
+/** Three voters, two of them added later, and a function that lists their directory ids. */
 async function grownQuorum() {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn: promiseTurn })
   simulation.join()
@@ -24,7 +24,7 @@ async function grownQuorum() {
   return { simulation, client, directories, before }
 }
 
-it('votes with all of them again after one has lost its disk', async () => {
+it('restores all voters after one loses its disk', async () => {
   const { simulation, directories, before } = await grownQuorum()
   simulation.node(3).wipe()
   await simulation.start()
@@ -34,7 +34,7 @@ it('votes with all of them again after one has lost its disk', async () => {
   expect(after.filter((id) => before.includes(id))).toHaveLength(2)
 })
 
-it('votes with all of them again though its leader stops between the two changes', async () => {
+it('restores all voters if the leader stops between the removal and the addition', async () => {
   const { simulation, directories, before } = await grownQuorum()
   simulation.node(3).wipe()
   await simulation.start()
@@ -47,7 +47,7 @@ it('votes with all of them again though its leader stops between the two changes
   expect(after.filter((id) => before.includes(id))).toHaveLength(2)
 })
 
-it('does not vote with one that was taken out, though its id comes back with an empty disk', async () => {
+it('does not re-add a removed voter whose id returns with an empty disk', async () => {
   const { simulation, client, directories } = await grownQuorum()
   const node = simulation.node(3)
   await simulation.settled(node.stop())

@@ -1,4 +1,4 @@
-/** Topics that a single node made for itself, in a cluster that grows. */
+/** Topics that were created on a single node gain replicas as the cluster grows. */
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin-topics.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
@@ -8,7 +8,7 @@ import { Simulation } from '../../src/simulation/simulation.ts'
 const TOPIC = '__consumer_offsets'
 const SETTINGS = { 'offsets.topic.num.partitions': '2', 'offsets.topic.replication.factor': '3' }
 
-/** One node, which has made the topic. */
+/** A single node with the topic created. */
 async function singleNode() {
   const simulation = new Simulation({ seed: 1, nodes: 1, settings: SETTINGS, hostTurn: promiseTurn })
   await simulation.start()
@@ -22,7 +22,7 @@ async function singleNode() {
   return { simulation, inSync }
 }
 
-it('have replicas in sync on nodes that came later, though nothing else changes', async () => {
+it('gain in-sync replicas on nodes that join later', async () => {
   const { simulation, inSync } = await singleNode()
   simulation.join()
   await simulation.start()
@@ -30,7 +30,7 @@ it('have replicas in sync on nodes that came later, though nothing else changes'
   expect(await inSync()).toEqual(Array(2).fill([1, 2]))
 })
 
-it('get a third replica also where the third node came while they were being copied to the second', async () => {
+it('gain a third replica if the third node joins during the reassignment to the second', async () => {
   const { simulation, inSync } = await singleNode()
   const { disk } = simulation.join()
   disk.fault = (operation, path) => (operation === 'makeDirectory' && path.includes(TOPIC) ? 'ENOSPC' : null)

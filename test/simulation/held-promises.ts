@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
-const RAGE_MS = 2_000
+const FAULT_PHASE_MS = 2_000
 const SEEDS = 100
 
 /** Runs a hundred seeds from `from` on; among them every load must have run (`faults.test.ts` has each fault strike). */
@@ -13,7 +13,7 @@ export async function holdsItsPromises(from: number): Promise<void> {
     const { violations, acknowledged, loads } = await runSeed({
       seed,
       nodes: 3,
-      rageMs: RAGE_MS,
+      faultPhaseMs: FAULT_PHASE_MS,
       hostTurn: promiseTurn,
     })
     expect(violations, `seed ${seed}`).toEqual([])
@@ -21,22 +21,22 @@ export async function holdsItsPromises(from: number): Promise<void> {
     for (const load of loads.keys()) ran.add(load)
   }
   expect([...ran].sort()).toEqual([
-    'administrator of topics',
-    'changer of nodes',
-    'cutter of records',
+    'ListOffsets poller',
+    'consumer',
+    'group consumer',
+    'group member',
     'group without members',
-    'member of a group',
-    'mover of replicas',
-    'reader',
-    'reader of a group',
-    'watcher of ends',
-    'writer for a group',
-    'writer of keys with acks=-1',
-    'writer of keys with acks=1',
-    'writer with acks=-1',
-    'writer with acks=-1, idempotent',
-    'writer with acks=0',
-    'writer with acks=1',
-    'writer with five under way',
+    'keyed producer with acks=-1',
+    'keyed producer with acks=1',
+    'node changes',
+    'pipelined producer',
+    'producer for a group',
+    'producer with acks=-1',
+    'producer with acks=-1, idempotent',
+    'producer with acks=0',
+    'producer with acks=1',
+    'reassignments',
+    'record deletions',
+    'topic admin',
   ])
 }

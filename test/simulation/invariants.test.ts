@@ -1,33 +1,30 @@
-/** Every invariant can fail: a history that breaks it, and only it where that can be. */
+/** Shows that every invariant can fail, where possible with a history that violates no other. */
 import { describe, expect, it } from 'vitest'
 import type { History } from '../../src/simulation/history.ts'
 import { invariants } from '../../src/simulation/invariants/index.ts'
 import {
   batch,
-  broken,
   changed,
-  cutAt,
-  endedFor,
+  deletionAt,
+  failedSession,
   firstImage,
   logOf,
+  observationOf,
   partitionChange,
   proposalOf,
   read,
-  readingOf,
   segmentOn,
   sent,
-  sightOf,
+  sessionOf,
   stoppedOn,
-  whole,
+  validHistory,
+  violated,
 } from './whole-history.ts'
 
 const breaks: readonly (readonly [string, (history: History) => void])[] = [
-  ['no acknowledged record is lost', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
-  [
-    'nothing is there that nobody sent',
-    (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x'])),
-  ],
-  ['an offset names one record', (history) => history.reads.push(read(0, 'w:1', 's'))],
+  ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
+  ['no phantom records', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x']))],
+  ['offsets are consistent', (history) => history.reads.push(read(0, 'w:1', 's'))],
   [
     'offsets are contiguous',
     (history) => {
@@ -36,75 +33,75 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     },
   ],
   [
-    'records of a producer keep their order',
+    'producer order is preserved',
     (history) => {
       history.sends.reverse()
     },
   ],
+  ['no duplicates', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', 'w:2']))],
+  ['reads are monotonic and skip nothing', (history) => history.reads.push(read(1, 'w:1'))],
   [
-    'no record stands twice',
-    (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', 'w:2'])),
-  ],
-  ['readers see every offset once, in order', (history) => history.reads.push(read(1, 'w:1'))],
-  [
-    'what was read stays',
+    'no dirty reads',
     (history) => {
       history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1 }))
       history.reads.push({ ...read(3, 'w:3', 's'), atMs: 60 })
     },
   ],
   [
-    'a group misses nothing',
-    (history) => history.owed.push({ topic: 't', partition: 0, baseOffset: 2, labels: ['w:2'] }),
+    'at-least-once delivery',
+    (history) => history.expectedRecords.push({ topic: 't', partition: 0, baseOffset: 2, labels: ['w:2'] }),
   ],
   [
-    'a group never steps back',
-    (history) => history.groupReadings.push(readingOf(0, ['w:0'], { committed: new Map([['t-0', 1]]) })),
+    'groups resume at their committed offsets',
+    (history) => history.consumerSessions.push(sessionOf(0, ['w:0'], { committed: new Map([['t-0', 1]]) })),
   ],
-  ['readers of a group go on', (history) => history.groupReadings.push(endedFor(true), endedFor(false))],
+  [
+    'group consumers survive faults',
+    (history) => history.consumerSessions.push(failedSession(true), failedSession(false)),
+  ],
   ['replicas are equal', (history) => history.finalLogs[0]?.replicas.get(2)?.fill(0)],
   [
-    'what was refused is not there',
+    'no aborted reads',
     (history) => {
-      history.sends.splice(1, 1, sent(['w:2'], { outcome: 'refused', isPatient: false, baseOffset: -1 }))
+      history.sends.splice(1, 1, sent(['w:2'], { outcome: 'refused', isRetrying: false, baseOffset: -1 }))
     },
   ],
   [
-    'patient producers succeed',
+    'retrying producers succeed',
     (history) => {
       const error = { code: 'OUT_OF_ORDER_SEQUENCE_NUMBER', isRetriable: false }
       history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1, error }))
     },
   ],
   [
-    'ends never step back',
+    'high watermarks are monotonic',
     (history) =>
       history.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 28, endedMs: 29 }),
   ],
   [
-    'replicas in sync have what is committed',
-    (history) => history.sights.splice(1, 0, sightOf(30, [batch(0, 2), batch(2)], [1, 2])),
+    'ISR members have all committed records',
+    (history) => history.observations.splice(1, 0, observationOf(30, [batch(0, 2), batch(2)], [1, 2])),
   ],
   [
-    'who is proposed as in sync has what is committed',
+    'proposed ISR members have all committed records',
     (history) => {
-      const sightAt = (atMs: number) => sightOf(atMs, [batch(0, 2), batch(2)], [1, 2])
-      history.sights.splice(1, 1, sightAt(40), sightAt(41))
+      const observationAt = (atMs: number) => observationOf(atMs, [batch(0, 2), batch(2)], [1, 2])
+      history.observations.splice(1, 1, observationAt(40), observationAt(41))
       history.proposals.push(proposalOf(41, [1, 2, 3]))
     },
   ],
   [
-    'only what is committed goes',
+    'cleanup stays below the high watermark',
     (history) => {
-      const sight = sightOf(41, [batch(0, 2), batch(2)])
-      const replicas = sight.replicas.map((replica) =>
+      const observation = observationOf(41, [batch(0, 2), batch(2)])
+      const replicas = observation.replicas.map((replica) =>
         replica.topic === 't' && replica.node === 3 ? { ...replica, cleanedOffset: 4 } : replica,
       )
-      history.sights.push({ ...sight, replicas })
+      history.observations.push({ ...observation, replicas })
     },
   ],
   [
-    'newcomers to the in-sync set were proposed',
+    'ISR expansions were proposed',
     (history) => {
       const wider = (nodes: readonly number[]) =>
         changed(history.metadataStates.at(-1)?.image ?? firstImage, partitionChange({ isr: nodes }))
@@ -116,7 +113,7 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     },
   ],
   [
-    'only who is asked votes',
+    'no unsolicited votes',
     (history) =>
       history.votes.push({
         epoch: 1,
@@ -127,22 +124,22 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
       }),
   ],
   [
-    'what is derived from a log agrees with it',
+    'checkpoints and snapshots match the log',
     (history) =>
       history.stoppedReplicas.splice(1, 1, stoppedOn(2, { epochs: [{ epoch: 1, startOffset: 2 }] })),
   ],
   [
-    'indexes agree with their segments',
+    'indexes match their segments',
     (history) =>
       history.stoppedSegments.splice(1, 1, segmentOn(2, { offsetEntries: [{ offset: 5, position: 90 }] })),
   ],
   [
-    'leader epoch and offset name one batch',
+    'log matching',
     (history) =>
       history.writtenBatches.push({ ...batch(2), checksum: 1, atMs: 40, topic: 't', partition: 0, node: 3 }),
   ],
   [
-    'leader epochs grow',
+    'leader epochs are monotonic',
     (history) => {
       const [first] = history.metadataStates
       if (first !== undefined)
@@ -150,105 +147,108 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     },
   ],
   [
-    'what is acknowledged lies on enough disks',
+    'acknowledged records are on min.insync.replicas disks',
     (history) => {
-      // Nobody is in sync but node 1, and nobody was proposed, so that only the number of disks is wrong.
+      // With only node 1 in the ISR and no proposals, only the number of disks is wrong.
       history.proposals.splice(0)
       const image = changed(firstImage, partitionChange({ isr: [1] }))
       history.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image }]
-      history.sights.splice(1, 1, sightOf(40, [batch(0, 2), batch(2)], [1]))
+      history.observations.splice(1, 1, observationOf(40, [batch(0, 2), batch(2)], [1]))
     },
   ],
   [
-    'a disk keeps what is committed',
-    // Node 3 is not in sync by then, and two disks are enough.
-    (history) => history.sights.push(sightOf(41, [batch(0, 2), batch(2)], [1, 2])),
+    'no truncation of committed records',
+    // Node 3 has left the ISR by then, and two disks are enough.
+    (history) => history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [1, 2])),
   ],
-  ['elections are clean', (history) => elect(history, [1], 3)],
+  ['no unclean elections', (history) => elect(history, [1], 3)],
   [
-    'a deposed leader acknowledges nothing',
+    'no acks from stale leaders',
     (history) => {
       history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2'], [0, 1, 2], [batch(0, 2, 1), batch(2)]))
       history.sends.splice(1, 1, sent(['w:2'], { baseOffset: 2, invokedMs: 21, endedMs: 25 }))
     },
   ],
   [
-    'a node votes once in a term',
+    'one vote per epoch',
     (history) => {
-      history.votesAsked.push({ epoch: 1, voter: 'node 2', candidate: 3 })
+      history.voteRequests.push({ epoch: 1, voter: 'node 2', candidate: 3 })
       const onDisk = { epoch: 1, candidate: 3 }
       history.votes.push({ epoch: 1, voter: 'node 2 on its disk', anyDisk: 'node 2', candidate: 3, onDisk })
     },
   ],
   [
-    'votes are recorded before they are told',
+    'votes are synced before they are sent',
     (history) => {
-      history.votesAsked.push({ epoch: 2, voter: 'node 2', candidate: 3 })
+      history.voteRequests.push({ epoch: 2, voter: 'node 2', candidate: 3 })
       const onDisk = { epoch: 1, candidate: 1 }
       history.votes.push({ epoch: 2, voter: 'node 2 on its disk', anyDisk: 'node 2', candidate: 3, onDisk })
     },
   ],
   [
-    'accepted metadata is on the disk',
+    'metadata is synced before it is acknowledged',
     (history) => history.metadataAccepted.push({ node: 2, endOffset: 3, endOnDisk: 2 }),
   ],
   [
-    'leaders commit with their own epoch',
+    'quorum leaders commit in their own epoch',
     (history) =>
       history.leaders.splice(1, 1, { epoch: 2, leader: 2, follower: 1, highWatermark: 2, atMs: 36 }),
   ],
   [
-    'a term has one leader',
+    'one quorum leader per epoch',
     (history) => history.leaders.push({ epoch: 1, leader: 3, follower: 1, highWatermark: 0, atMs: 37 }),
   ],
   [
-    'the quorum keeps what it committed',
+    'committed metadata is durable',
     (history) => history.leaders.push({ epoch: 1, leader: 1, follower: 2, highWatermark: 1, atMs: 38 }),
   ],
   [
-    'a partition has one owner in a generation',
+    'one partition owner per generation',
     ({ joins }) =>
-      joins.push({ group: 'g', member: 'c', generation: 2, share: ['t-0'], invokedMs: 4, endedMs: 5 }),
+      joins.push({ group: 'g', member: 'c', generation: 2, assignment: ['t-0'], invokedMs: 4, endedMs: 5 }),
   ],
   [
-    'stale members commit nothing',
+    'no commits from stale generations',
     ({ commits }) =>
       commits.push({ group: 'g t-0', offset: 2, invokedMs: 5, acknowledgedMs: 6, generation: 1 }),
   ],
   [
-    'rebalances end',
+    'rebalances complete',
     ({ joins }) =>
-      joins.push({ group: 'g', member: 'c', generation: 3, share: [], invokedMs: 4, endedMs: 27_000 }),
+      joins.push({ group: 'g', member: 'c', generation: 3, assignment: [], invokedMs: 4, endedMs: 27_000 }),
   ],
   [
-    'all is well in time',
-    ({ milestones }) => milestones.push({ what: 'all have a leader', tookMs: 11, limitMs: 10 }),
+    'liveness',
+    ({ milestones }) => milestones.push({ what: 'every partition has a leader', tookMs: 11, limitMs: 10 }),
   ],
   [
-    'times find their records',
+    'timestamp lookups match the log',
     ({ timeLookups }) => timeLookups.push({ topic: 't', partition: 0, timestampMs: 1_002, offset: 1 }),
   ],
   [
-    'what is deleted stays deleted',
-    ({ cuts, startReads }) => {
-      cuts.push(cutAt(1_000, 2))
+    'deleted records stay deleted',
+    ({ deletions, startReads }) => {
+      deletions.push(deletionAt(1_000, 2))
       startReads.push({ topic: 't', partition: 0, startOffset: 1, invokedMs: 1_001, endedMs: 1_002 })
     },
   ],
   [
-    'compaction keeps the last of a key',
+    'compaction keeps the latest value',
     ({ keyedLogs }) =>
       keyedLogs.push({ topic: 'k', partition: 0, node: 2, records: [{ offset: 0, key: 'a', label: 'v0' }] }),
   ],
   [
-    'confirmed metadata stays',
+    'metadata changes are linearizable',
     ({ metadataChanges }) =>
       metadataChanges.push({ what: { kind: 'delete', topic: 't' }, invokedMs: 2, confirmedMs: 3 }),
   ],
-  ['committed offsets stay', (history) => history.offsetReads.push({ group: 'g', offset: 2, invokedMs: 9 })],
+  [
+    'committed offsets are durable',
+    (history) => history.offsetReads.push({ group: 'g', offset: 2, invokedMs: 9 }),
+  ],
 ]
 
-/** Node `leader` is elected when only `isr` are in sync. */
+/** Elects `leader` while the ISR is `isr`. */
 function elect(history: History, isr: readonly number[], leader: number): void {
   const before = changed(firstImage, partitionChange({ isr }))
   const after = changed(before, partitionChange({ leader, isr: [leader] }))
@@ -259,112 +259,112 @@ function elect(history: History, isr: readonly number[], leader: number): void {
 }
 
 describe('invariants', () => {
-  it('hold for a history without fault', () => {
-    expect(broken(whole())).toEqual([])
+  it('hold for a valid history', () => {
+    expect(violated(validHistory())).toEqual([])
   })
 
   it.each(breaks)('%s', (name, spoil) => {
-    const history = whole()
+    const history = validHistory()
     spoil(history)
-    expect(broken(history)).toEqual([name])
+    expect(violated(history)).toEqual([name])
   })
 
   it('are all shown to fail', () => {
     expect(breaks.map(([name]) => name).sort()).toEqual(Object.keys(invariants).sort())
   })
 
-  it('tell of an offset that nobody committed', () => {
-    const history = whole()
+  it('report a fetched offset that was never committed', () => {
+    const history = validHistory()
     history.offsetReads.push({ group: 'g', offset: 7, invokedMs: 9 })
-    expect(broken(history)).toEqual(['committed offsets stay'])
+    expect(violated(history)).toEqual(['committed offsets are durable'])
   })
 
-  it('tell of a reader that is shown what lies beyond the high watermark, or is sent away', () => {
-    const beyond = whole()
+  it('report a read beyond the high watermark, and OFFSET_OUT_OF_RANGE', () => {
+    const beyond = validHistory()
     beyond.reads.push({ ...read(2, 'w:2'), highWatermark: 2 })
-    expect(broken(beyond)).toEqual(['ends never step back'])
-    const behind = whole()
+    expect(violated(beyond)).toEqual(['high watermarks are monotonic'])
+    const behind = validHistory()
     behind.endReads.length = 0
     behind.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 28, endedMs: 29 })
-    expect(broken(behind)).toEqual([])
+    expect(violated(behind)).toEqual([])
     behind.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 11_001, endedMs: 11_002 })
-    expect(broken(behind)).toEqual(['ends never step back'])
-    const away = whole()
-    away.lostPositions.push({ reader: 'r', told: 'offset 1 is out of range' })
-    expect(broken(away)).toEqual(['ends never step back'])
+    expect(violated(behind)).toEqual(['high watermarks are monotonic'])
+    const away = validHistory()
+    away.lostPositions.push({ reader: 'r', message: 'offset 1 is out of range' })
+    expect(violated(away)).toEqual(['high watermarks are monotonic'])
   })
 
-  it('tell of a replica in sync that holds another record', () => {
-    const history = whole()
-    history.sights.splice(1, 0, sightOf(30, [batch(0, 2), { ...batch(2), checksum: 1 }]))
-    expect(broken(history)).toEqual(['replicas in sync have what is committed'])
+  it('report an ISR member with a different record', () => {
+    const history = validHistory()
+    history.observations.splice(1, 0, observationOf(30, [batch(0, 2), { ...batch(2), checksum: 1 }]))
+    expect(violated(history)).toEqual(['ISR members have all committed records'])
   })
 
-  it('tell of a patient producer that fails though all is well', () => {
-    const history = whole()
+  it('report a retrying producer that fails after recovery', () => {
+    const history = validHistory()
     const error = { code: 'TIMED_OUT', isRetriable: true }
     history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1, endedMs: 30_500, error }))
-    expect(broken(history)).toEqual([])
+    expect(violated(history)).toEqual([])
     history.sends.push(sent(['w:4'], { outcome: 'unknown', baseOffset: -1, endedMs: 31_500, error }))
-    expect(broken(history)).toEqual(['patient producers succeed'])
+    expect(violated(history)).toEqual(['retrying producers succeed'])
   })
 
-  it('tell of fenced brokers in sync, and of elections that may lose records', () => {
-    const fenced = whole()
+  it('report fenced ISR members and unclean elections', () => {
+    const fenced = validHistory()
     const image = changed(firstImage, { type: 'FenceBrokerRecord', value: { id: 3, epoch: 3n } })
     fenced.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image }]
-    expect(broken(fenced)).toEqual(['elections are clean'])
-    const recovering = whole()
+    expect(violated(fenced)).toEqual(['no unclean elections'])
+    const recovering = validHistory()
     const recovered = changed(firstImage, partitionChange({ leader: 2, leaderRecoveryState: 1 }))
     recovering.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image: recovered }]
-    expect(broken(recovering)).toEqual(['elections are clean'])
+    expect(violated(recovering)).toEqual(['no unclean elections'])
   })
 
-  it('tell of metadata that was committed and is gone, or differs at the end', () => {
-    const gone = whole()
+  it('report committed metadata that is lost or diverges', () => {
+    const gone = validHistory()
     for (const node of [1, 2, 3]) gone.metadataLogs.set(node, [batch(0, 1, 1)])
-    expect(broken(gone)).toEqual(['the quorum keeps what it committed'])
-    const differing = whole()
+    expect(violated(gone)).toEqual(['committed metadata is durable'])
+    const differing = validHistory()
     differing.metadataLogs.set(3, [batch(0, 1, 1), { ...batch(1, 1, 1), checksum: 1 }])
-    expect(broken(differing)).toEqual(['the quorum keeps what it committed'])
+    expect(violated(differing)).toEqual(['committed metadata is durable'])
   })
 
-  it('excuse another batch where a disk had lost what it held', () => {
-    const rotten = whole()
+  it('exempt a corrupted replica from log matching', () => {
+    const corrupted = validHistory()
     const stray = { ...batch(2), checksum: 1, atMs: 40, topic: 't', partition: 0, node: 3 }
-    rotten.writtenBatches.push(stray)
-    rotten.ruins = [{ atMs: 39, node: 3, place: 't-0' }]
-    expect(broken(rotten)).toEqual([])
-    rotten.writtenBatches.push({ ...stray, atMs: 38 })
-    expect(broken(rotten)).toEqual(['leader epoch and offset name one batch'])
+    corrupted.writtenBatches.push(stray)
+    corrupted.corruptions = [{ atMs: 39, node: 3, topicPartition: 't-0' }]
+    expect(violated(corrupted)).toEqual([])
+    corrupted.writtenBatches.push({ ...stray, atMs: 38 })
+    expect(violated(corrupted)).toEqual(['log matching'])
   })
 
-  it('excuse a replica by another disk only where the one before held it', () => {
+  it('exempt a replaced disk only if the old one held the replica', () => {
     const batches = [batch(0, 2), batch(2)]
-    /** Node 3 on another disk, which is empty, and node 2 without the partition. */
+    /** Node 3 has a new, empty disk, and node 2 lacks the partition. */
     const onOneDisk = (atMs: number) => {
-      const { replicas } = sightOf(atMs, batches, [1])
+      const { replicas } = observationOf(atMs, batches, [1])
       return {
         atMs,
         replicas: replicas.map((one) => (one.node === 3 ? { ...one, directoryId: 'new' } : one)),
       }
     }
-    const wiped = whole()
-    wiped.sights.push(sightOf(40, batches), onOneDisk(90))
-    expect(invariants['what is acknowledged lies on enough disks']?.(wiped)).toEqual([])
-    const drained = whole()
-    drained.sights.push(sightOf(40, batches, [1, 2]), onOneDisk(90))
-    expect(invariants['what is acknowledged lies on enough disks']?.(drained)).toHaveLength(1)
+    const wiped = validHistory()
+    wiped.observations.push(observationOf(40, batches), onOneDisk(90))
+    expect(invariants['acknowledged records are on min.insync.replicas disks']?.(wiped)).toEqual([])
+    const drained = validHistory()
+    drained.observations.push(observationOf(40, batches, [1, 2]), onOneDisk(90))
+    expect(invariants['acknowledged records are on min.insync.replicas disks']?.(drained)).toHaveLength(1)
   })
 
-  it('tell of generations that step back', () => {
-    const history = whole()
-    history.joins.push({ group: 'g', member: 'c', generation: 1, share: [], invokedMs: 6, endedMs: 7 })
-    expect(broken(history)).toEqual(['a partition has one owner in a generation'])
+  it('report a decreasing generation', () => {
+    const history = validHistory()
+    history.joins.push({ group: 'g', member: 'c', generation: 1, assignment: [], invokedMs: 6, endedMs: 7 })
+    expect(violated(history)).toEqual(['one partition owner per generation'])
   })
 
-  it('tell of keys that are gone, come up again, or were never sent', () => {
-    const spoilt = [
+  it('report keys that are lost, resurrected or never sent', () => {
+    const modified = [
       [],
       [
         { offset: 1, key: 'a', label: 'v1' },
@@ -376,24 +376,24 @@ describe('invariants', () => {
       ],
       [{ offset: 1, key: 'a', label: 'v0' }],
     ]
-    for (const records of spoilt) {
-      const history = whole()
+    for (const records of modified) {
+      const history = validHistory()
       history.keyedLogs.push({ topic: 'k', partition: 0, node: 2, records })
-      expect(broken(history)).toEqual(['compaction keeps the last of a key'])
+      expect(violated(history)).toEqual(['compaction keeps the latest value'])
     }
   })
 
-  it('tell of a partition that begins behind its end', () => {
-    const history = whole()
+  it('report a log start offset above the high watermark', () => {
+    const history = validHistory()
     const place = { topic: 't', partition: 0 }
     history.startReads.push({ ...place, startOffset: 4, invokedMs: 24, endedMs: 25 })
-    expect(broken(history)).toEqual(['ends never step back'])
+    expect(violated(history)).toEqual(['high watermarks are monotonic'])
     history.endReads.splice(0, 1, { ...place, endOffset: 4, invokedMs: 26, endedMs: 27 })
-    expect(broken(history)).toEqual([])
+    expect(violated(history)).toEqual([])
   })
 
-  it('let a newcomer into the in-sync set by a proposal of that very state only', () => {
-    const history = whole()
+  it('accept an ISR expansion only with a proposal for the current partition epoch', () => {
+    const history = validHistory()
     const image = changed(
       history.metadataStates.at(-1)?.image ?? firstImage,
       partitionChange({ isr: [1, 2, 3] }),
@@ -401,49 +401,49 @@ describe('invariants', () => {
     history.metadataStates = [...history.metadataStates, { endOffset: 3, epoch: 2, seenMs: 42, image }]
     history.leaders.push({ epoch: 2, leader: 3, follower: 1, highWatermark: 2, atMs: 41 })
     history.proposals.push({ ...proposalOf(40, [1, 2, 3]), partitionEpoch: 0 })
-    expect(broken(history)).toEqual(['newcomers to the in-sync set were proposed'])
+    expect(violated(history)).toEqual(['ISR expansions were proposed'])
     history.proposals.push(proposalOf(40, [1, 2, 3]))
-    expect(broken(history)).toEqual([])
+    expect(violated(history)).toEqual([])
   })
 
-  it('let a replica of which a part rotted lack what it had', () => {
-    const history = whole()
-    history.sights.push(sightOf(41, [batch(0, 2), batch(2)], [3]))
-    expect(broken(history)).toContain('what is acknowledged lies on enough disks')
-    history.ruins = [{ atMs: 41, node: 1, place: 't-0' }]
-    expect(broken(history)).not.toContain('what is acknowledged lies on enough disks')
-    history.ruins = [{ atMs: 42, node: 1, place: 't-0' }]
-    expect(broken(history)).toContain('what is acknowledged lies on enough disks')
+  it('allow a corrupted replica to lose records', () => {
+    const history = validHistory()
+    history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [3]))
+    expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
+    history.corruptions = [{ atMs: 41, node: 1, topicPartition: 't-0' }]
+    expect(violated(history)).not.toContain('acknowledged records are on min.insync.replicas disks')
+    history.corruptions = [{ atMs: 42, node: 1, topicPartition: 't-0' }]
+    expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
   })
 
-  it('tell of changes of metadata out of order, and of brokers that do not know them', () => {
-    const unordered = whole()
+  it('report reordered metadata changes, and brokers that lack them', () => {
+    const unordered = validHistory()
     const set = { kind: 'set', topic: 't', value: '7' } as const
     const config = { resourceType: 2, resourceName: 't', name: 'retention.ms', value: '7' }
     const image = changed(firstImage, { type: 'ConfigRecord', value: config })
     unordered.metadataStates = [...unordered.metadataStates, { endOffset: 3, epoch: 1, seenMs: 40, image }]
     unordered.metadataChanges.push({ what: set, invokedMs: 2, confirmedMs: 3 })
-    expect(broken(unordered)).not.toContain('confirmed metadata stays')
+    expect(violated(unordered)).not.toContain('metadata changes are linearizable')
     unordered.metadataChanges.push({
       what: { kind: 'create', topic: 't' },
       invokedMs: 4,
       confirmedMs: 5,
     })
-    expect(broken(unordered)).toContain('confirmed metadata stays')
-    const untold = whole()
-    untold.toldTopics.set(2, [])
-    expect(broken(untold)).toEqual(['confirmed metadata stays'])
+    expect(violated(unordered)).toContain('metadata changes are linearizable')
+    const untold = validHistory()
+    untold.advertisedTopics.set(2, [])
+    expect(violated(untold)).toEqual(['metadata changes are linearizable'])
   })
 
-  it('let what retention has deleted be gone', () => {
-    const history = whole()
-    history.topics.set('t', { disksMin: 0, isBrief: true })
+  it('allow records deleted by retention to be missing', () => {
+    const history = validHistory()
+    history.topics.set('t', { disksMin: 0, hasShortRetention: true })
     const kept = logOf(['w:2'], [2], [batch(2)])
     history.finalLogs.splice(0, 1, { ...kept, startOffset: 2 })
     history.timeLookups.splice(0, 1)
     history.reads.push(read(2, 'w:2', 's'))
-    expect(broken(history)).toEqual([])
+    expect(violated(history)).toEqual([])
     history.finalLogs.splice(0, 1, { ...kept, startOffset: 1 })
-    expect(broken(history)).toEqual(['no acknowledged record is lost', 'what was read stays'])
+    expect(violated(history)).toEqual(['no lost writes', 'no dirty reads'])
   })
 })

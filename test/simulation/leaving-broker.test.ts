@@ -1,4 +1,4 @@
-/** What becomes of records that reach a broker while it hands over what it leads. */
+/** Produce requests that reach a broker during its controlled shutdown. */
 import { describe, expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
@@ -7,11 +7,14 @@ import { buildBatch } from '../../src/protocol/records/builder.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-/** Produce up to 12 names topics, which needs no look-up of ids. */
+/** The last Produce version that uses topic names instead of ids. */
 const VERSION_BY_NAME = 12
 
-/** Has the leader of a partition stop, and sends it a batch as soon as it does: the answer, and whether it has taken the batch. */
-async function sendWhileItLeaves(replicationFactor: number) {
+/**
+ * Sends a batch to a leader as it begins to shut down. Returns the response and whether the batch was
+ * appended.
+ */
+async function sendDuringShutdown(replicationFactor: number) {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn: promiseTurn })
   await simulation.start()
   const client = simulation.client('writer')
@@ -32,23 +35,23 @@ async function sendWhileItLeaves(replicationFactor: number) {
     },
     { versionMax: VERSION_BY_NAME, timeoutMs: 1_000 },
   )
-  const answer = await simulation.settled(sent)
+  const response = await simulation.settled(sent)
   await simulation.settled(stopped)
   return {
-    code: answer.responses[0]?.partitionResponses[0]?.errorCode,
+    code: response.responses[0]?.partitionResponses[0]?.errorCode,
     isInItsLog: simulation.node(leader).segmentBytes('t', 0).includes('late'),
   }
 }
 
-describe('records that reach a broker while it leaves', () => {
-  it('are not taken where another one will lead, which may lack them', async () => {
-    expect(await sendWhileItLeaves(3)).toEqual({
+describe('records sent during a controlled shutdown', () => {
+  it('are rejected if another replica will lead, since it may lack them', async () => {
+    expect(await sendDuringShutdown(3)).toEqual({
       code: errorCode.NOT_LEADER_OR_FOLLOWER,
       isInItsLog: false,
     })
   })
 
-  it('are taken where nobody else can lead', async () => {
-    expect(await sendWhileItLeaves(1)).toEqual({ code: 0, isInItsLog: true })
+  it('are appended if no other replica can lead', async () => {
+    expect(await sendDuringShutdown(1)).toEqual({ code: 0, isInItsLog: true })
   })
 })

@@ -1,12 +1,12 @@
 /**
- * Runs the real brokers in a simulated world, seed by seed.
+ * Runs the real brokers in a deterministic simulation.
  *
- *   npm run simulate -- --seed N                 one seed, with a readable transcript
+ *   npm run simulate -- --seed N                 one seed, with its transcript
  *   npm run simulate -- --seeds N [--from N]     a sweep on all cores
- *   npm run simulate -- --planted [--only NAME]  plants bugs in copies of the code, and counts the seeds that catch them
+ *   npm run simulate -- --planted [--only NAME]  plants bugs and counts the seeds needed to catch each
  *
- *   --minutes N   virtual minutes under faults (0.15)      --nodes N   brokers (3)
- *   --faults A,B  only these; "" for none                  --first     stop at the first violation
+ *   --minutes N   virtual minutes of faults (0.15)      --nodes N   brokers (3)
+ *   --faults A,B  only these faults; "" for none        --first     stop at the first violation
  */
 import { parseArgs } from 'node:util'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
@@ -16,7 +16,7 @@ import { plantAll } from './planted.ts'
 import { type SeedResult, sweep } from './sweep.ts'
 
 const SWEPT_SEEDS = 100
-/** A bug that so many seeds do not show is not seen. */
+/** A planted bug counts as missed after this many seeds. */
 const PLANTED_SEEDS = 1_000
 
 const { values: options } = parseArgs({
@@ -29,7 +29,7 @@ const { values: options } = parseArgs({
     faults: { type: 'string' },
     first: { type: 'boolean', default: false },
     planted: { type: 'boolean', default: false },
-    /** One process of a sweep: every so many seeds, results as lines of JSON. */
+    /** Runs as a sweep worker: takes every Nth seed and prints JSON lines. */
     every: { type: 'string' },
     only: { type: 'string' },
   },
@@ -42,7 +42,8 @@ function faultsOf(text: string | undefined): readonly FaultKind[] | undefined {
     .filter((name) => name !== '')
     .map((name) => {
       const found = FAULTS.find((fault) => fault === name)
-      if (found === undefined) throw new Error(`"${name}" is none of ${FAULTS.join(', ')}`)
+      if (found === undefined)
+        throw new Error(`Unknown fault "${name}". The faults are: ${FAULTS.join(', ')}`)
       return found
     })
 }
@@ -52,23 +53,23 @@ const run = (seed: number, keepsLines: boolean): Promise<RunReport> =>
   runSeed({
     seed,
     nodes: Number(options.nodes),
-    rageMs: Number(options.minutes) * 60_000,
+    faultPhaseMs: Number(options.minutes) * 60_000,
     keepsLines,
     hostTurn: promiseTurn,
     ...(faults !== undefined && { faults }),
   })
 
-/** One line for each seed, read by the sweep. */
+/** Prints one line per seed for the parent process. */
 async function worker(every: number): Promise<void> {
   const from = Number(options.from)
   const end = from + Number(options.seeds ?? SWEPT_SEEDS)
   for (let seed = from; seed < end; seed += every) {
     const before = process.cpuUsage()
-    const { lines: _, faults: struck, loads, ...report } = await run(seed, false)
+    const { lines: _, faults: injected, loads, ...report } = await run(seed, false)
     const { user, system } = process.cpuUsage(before)
     const result: SeedResult = {
       ...report,
-      faults: Object.fromEntries(struck),
+      faults: Object.fromEntries(injected),
       loads: Object.fromEntries(loads),
       busyMs: (user + system) / 1_000,
     }
@@ -80,13 +81,13 @@ async function worker(every: number): Promise<void> {
 async function one(seed: number): Promise<void> {
   const report = await run(seed, true)
   for (const line of report.lines) console.log(line)
-  const told = (counts: ReadonlyMap<string, number>): string =>
+  const format = (counts: ReadonlyMap<string, number>): string =>
     [...counts].map(([name, count]) => `${count} × ${name}`).join(', ') || 'none'
   console.log(
     `seed ${seed}: ${report.acknowledged} sends acknowledged, ${report.events} events in ${(report.simulatedMs / 1_000).toFixed(1)} virtual seconds; history ${report.hash}`,
   )
-  console.log(`faults: ${told(report.faults)}`)
-  console.log(`loads: ${told(report.loads)}`)
+  console.log(`faults: ${format(report.faults)}`)
+  console.log(`loads: ${format(report.loads)}`)
   for (const violation of report.violations) console.log(`VIOLATION ${violation}`)
   console.log(report.violations.length === 0 ? 'OK' : 'FAILED')
   process.exitCode = report.violations.length === 0 ? 0 : 1

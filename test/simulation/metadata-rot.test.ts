@@ -1,4 +1,4 @@
-/** What has rotted in a metadata log is never believed: its node halts and says why, or cuts it and is told again. */
+/** A node never applies a corrupt metadata log. It halts with the reason, or truncates and fetches again. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
@@ -10,7 +10,7 @@ const LOG = '/data/__cluster_metadata-0/00000000000000000000.log'
 const TOPICS = 12
 const ROUNDS = 24
 
-it('a bit that turned anywhere in the metadata log of a node', async () => {
+it('detects a flipped bit anywhere in the metadata log', async () => {
   const random = new SeededRandom(3).stream('rot')
   const simulation = new Simulation({ seed: 7, nodes: 3, keepsLines: true, hostTurn: promiseTurn })
   await simulation.start()
@@ -39,10 +39,10 @@ it('a bit that turned anywhere in the metadata log of a node', async () => {
     await simulation.pass(3_000)
     if (!node.isRunning) {
       halts++
-      const told = simulation.transcript.lines
+      const logged = simulation.transcript.lines
         .slice(before)
         .filter((line) => line.includes(`node-${node.id}`))
-      expect(told.join('\n'), `byte ${position}`).toMatch(/metadata/)
+      expect(logged.join('\n'), `byte ${position}`).toMatch(/metadata/)
       node.disk.flipBit(LOG, position, bit)
       void node.start()
       await simulation.pass(3_000)

@@ -1,4 +1,6 @@
-/** Every planted bug has its line in the code exactly once, so that a change of the code cannot take it out of the count. */
+/**
+ * Each planted bug must match its source file exactly once, so that a refactoring cannot silently disable it.
+ */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
@@ -6,7 +8,7 @@ import { mutations } from './mutations.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
-it.each(mutations)('$name: stands once in $file', ({ file, from, to }) => {
+it.each(mutations)('$name: matches once in $file', ({ file, from, to }) => {
   expect(readFileSync(join(ROOT, file), 'utf8').split(from).length).toBe(2)
   expect(to).not.toBe(from)
 })

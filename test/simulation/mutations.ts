@@ -1,11 +1,11 @@
 /**
- * Bugs to plant, one line each, in code that promises something: what the simulator is measured by.
+ * One-line bugs in safety-critical code. `--planted` measures how quickly the simulator catches each.
  */
 
 export interface Mutation {
   readonly name: string
   readonly file: string
-  /** Stands in the file exactly once. */
+  /** Must occur exactly once in the file. */
   readonly from: string
   readonly to: string
 }
@@ -18,13 +18,13 @@ export const mutations: readonly Mutation[] = [
     to: '    this.#state.environment.clock.endOfTurn(() => { const error: DiskError | null = null as DiskError | null',
   },
   {
-    name: 'names of new segments are not synced',
+    name: "new segments' directory entries are not synced",
     file: 'src/storage/log/log-syncer.ts',
     from: '    if (names) jobs.push(',
     to: '    if (names && folder) jobs.push(',
   },
   {
-    name: 'acks=all waits for nobody',
+    name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',
     from: '    else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)',
     to: '    else if (this.#log.writtenOffset >= ack.endOffset || ack.endOffset > 0) ack.settle(0)',
@@ -42,7 +42,7 @@ export const mutations: readonly Mutation[] = [
     to: '      if (replica >= 0) continue\n',
   },
   {
-    name: 'a follower tells as persisted what is only written',
+    name: 'a follower reports unsynced records as persisted',
     file: 'src/broker/replication/followed-partition.ts',
     from: '      persistedOffset: Math.min(log.persistedOffset, fetchOffset),',
     to: '      persistedOffset: fetchOffset,',
@@ -66,61 +66,61 @@ export const mutations: readonly Mutation[] = [
     to: '  if (batch.producerEpoch <= entry.producerEpoch) return null\n  const lastSequence',
   },
   {
-    name: 'histories that part are not told',
+    name: 'the leader does not report a diverging epoch',
     file: 'src/broker/fetch/partition-fetch.ts',
     from: '  if (wanted.lastFetchedEpoch < 0) return null\n',
     to: '  if (wanted.lastFetchedEpoch >= -1) return null\n',
   },
   {
-    name: 'an ISR change counts before the quorum has it',
+    name: 'an ISR change takes effect before it is committed',
     file: 'src/coordination/replication/partition-leader.ts',
     from: '    return this.#partition.isr.includes(replica) || this.#proposed?.has(replica) === true',
     to: '    return this.#proposed === null ? this.#partition.isr.includes(replica) : this.#proposed.has(replica)',
   },
   {
-    name: 'a follower cuts to its high watermark',
+    name: 'a follower truncates to its high watermark',
     file: 'src/coordination/replication/partition-follower.ts',
     from: '    return this.#log.damage === null ? this.#fetch() : this.#confess(this.#log.damage.offset)',
     to: '    return this.#log.damage === null && this.#log.logEndOffset <= this.#log.highWatermark ? this.#fetch() : this.#cutTo(this.#log.damage?.offset ?? this.#log.highWatermark)',
   },
   {
-    name: 'a follower cuts to the end of its own epoch only',
+    name: "a follower ignores the leader's epoch end offset",
     file: 'src/coordination/replication/partition-follower.ts',
     from: '    return Math.min(own.endOffset, diverging.endOffset, end)\n',
     to: '    return Math.min(own.endOffset, end)\n',
   },
   {
-    name: 'a follower believes its high watermark is its end',
+    name: 'a follower sets its high watermark to its log end',
     file: 'src/coordination/replication/partition-follower.ts',
     from: '    const committed = Math.min(this.#leaderHighWatermark, logEndOffset)',
     to: '    const committed = logEndOffset',
   },
   {
-    name: 'acks outlive the epoch in which they were asked',
+    name: 'pending acks survive a leader epoch change',
     file: 'src/coordination/replication/partition-leader.ts',
     from: "      return [{ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }]",
     to: '      return NOTHING',
   },
   {
-    name: 'fewer in-sync replicas than asked for are enough',
+    name: 'min.insync.replicas is ignored',
     file: 'src/coordination/replication/partition-leader.ts',
     from: '    return this.spareReplicas >= 0\n',
     to: '    return this.spareReplicas >= -9\n',
   },
   {
-    name: 'a newcomer to the ISR need not have what is committed',
+    name: 'a replica joins the ISR below the high watermark',
     file: 'src/coordination/replication/partition-leader.ts',
     from: '    if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false\n',
     to: '    if (endOffset < 0) return false\n',
   },
   {
-    name: 'a newcomer to the ISR need not reach the start of the epoch',
+    name: 'a replica joins the ISR below the epoch start offset',
     file: 'src/coordination/replication/partition-leader.ts',
     from: '    if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false\n',
     to: '    if (endOffset < this.#highWatermark) return false\n',
   },
   {
-    name: 'anybody active may lead',
+    name: 'unclean election is always enabled',
     file: 'src/coordination/metadata/election-rules.ts',
     from: "  return rules.allowsUnclean ? 'unclean' : 'online'\n",
     to: "  return rules.insyncReplicasMin >= 0 ? 'unclean' : 'online'\n",
@@ -132,49 +132,49 @@ export const mutations: readonly Mutation[] = [
     to: '  const mayLead = (id: number): boolean => facts.isActive(id)\n',
   },
   {
-    name: 'who left a sufficient ISR is eligible',
+    name: 'a replica that left a sufficient ISR stays eligible',
     file: 'src/coordination/metadata/partition-change.ts',
     from: '  return draft.isr.length >= insyncReplicasNeeded(draft, facts.insyncReplicasMin)\n',
     to: '  return false\n',
   },
   {
-    name: 'a replaced disk is taken for the old one',
+    name: 'a replaced disk is mistaken for the old one',
     file: 'src/coordination/metadata/lost-data.ts',
     from: "  if (before === undefined || hasItsDirectories !== true) return () => 'everything'\n",
     to: "  if (before === undefined || hasItsDirectories === undefined) return () => 'everything'\n",
   },
   {
-    name: 'the ISR keeps who is fenced',
+    name: 'fenced brokers stay in the ISR',
     file: 'src/coordination/metadata/elections.ts',
     from: '  const inSync = partition.isr.filter((id) => isActive(image.brokers.get(id)))\n',
     to: '  const inSync = partition.isr.filter((id) => isActive(image.brokers.get(id)) || id !== partition.leader)\n',
   },
   {
-    name: 'a block of producer ids is handed out again',
+    name: 'a producer id block is allocated twice',
     file: 'src/coordination/metadata/decide/allocate-producer-ids.ts',
     from: '  const nextProducerId = first + BigInt(size)\n',
     to: '  const nextProducerId = first + BigInt(size - size)\n',
   },
   {
-    name: 'votes are told before they are on the disk',
+    name: 'votes are sent before they are synced',
     file: 'src/coordination/raft/node-state.ts',
     from: '    if (this.isStateDurable) this.emit(effect)\n',
     to: '    if (this.isStateDurable || to >= 0) this.emit(effect)\n',
   },
   {
-    name: 'there are two votes in an epoch',
+    name: 'a voter votes twice in an epoch',
     file: 'src/coordination/raft/voting.ts',
     from: '    answer(node, request, isAsFarAsHere && isSameReplica(votedFor, request.candidate))\n',
     to: '    answer(node, request, votedFor.id >= 0)\n',
   },
   {
-    name: 'a vote goes to a log that lacks entries',
+    name: 'a vote is granted to a candidate with a stale log',
     file: 'src/coordination/raft/voting.ts',
     from: '  return log.epoch > own.epoch || (log.epoch === own.epoch && log.endOffset >= own.endOffset)\n',
     to: '  return log.epoch >= own.epoch || log.endOffset >= own.endOffset\n',
   },
   {
-    name: 'the quorum counts entries before they are on the disk',
+    name: 'the quorum counts unsynced entries',
     file: 'src/coordination/raft/log-receiver.ts',
     from: '    return Math.min(this.#agreedOffset, this.#node.persistedOffset)\n',
     to: '    return this.#agreedOffset\n',
@@ -186,37 +186,37 @@ export const mutations: readonly Mutation[] = [
     to: '    if (offset < 0) return null\n',
   },
   {
-    name: 'a minority is a majority',
+    name: 'a minority commits',
     file: 'src/coordination/raft/quorum/majority-offset.ts',
     from: '  return descending[majorityOf(offsets.length) - 1] ?? -1\n',
     to: '  return descending[majorityOf(offsets.length) - 2] ?? -1\n',
   },
   {
-    name: 'a replaced voter is taken for the old one',
+    name: 'a replaced voter is mistaken for the old one',
     file: 'src/coordination/raft/voting.ts',
     from: '  return voter.directoryId === node.self.directoryId\n',
     to: '  return voter.directoryId !== UNKNOWN_DIRECTORY\n',
   },
   {
-    name: 'an unclean stop is taken for a clean one',
+    name: 'an unclean shutdown is treated as clean',
     file: 'src/storage/recovery/recovery-policy.ts',
     from: '  if (facts.wasClean) return null\n',
     to: '  if (facts.wasClean || firstOffset >= 0) return null\n',
   },
   {
-    name: 'producers outlive the records that were cut',
+    name: 'producer state survives truncation',
     file: 'src/storage/log/log-truncation.ts',
     from: '  const isKnown = !plan.removesFiles && state.producers.cutTo(endOffset)\n',
     to: '  const isKnown = true\n',
   },
   {
-    name: 'all leader epochs go with the records that are cut',
+    name: 'truncation clears all leader epochs',
     file: 'src/storage/log/log-truncation.ts',
     from: '  state.epochs.truncateFromEnd(endOffset)\n',
     to: '  state.epochs.clear()\n',
   },
   {
-    name: 'producers are forgotten at a start',
+    name: 'producer state is not rebuilt at startup',
     file: 'src/storage/recovery/log-recovery.ts',
     from: '  const isKnown = from >= endOffset && checkedFrom === null\n',
     to: '  const isKnown = from >= 0\n',
@@ -228,7 +228,7 @@ export const mutations: readonly Mutation[] = [
     to: 'export const BATCHES_REMEMBERED = 4\n',
   },
   {
-    name: 'a sequence that leaves a gap is taken',
+    name: 'a sequence gap is accepted',
     file: 'src/storage/producers/producer-state.ts',
     from: '    if (batch.baseSequence === expected) return this.#examineTransaction(batch, entry)\n',
     to: '    if (batch.baseSequence >= expected) return this.#examineTransaction(batch, entry)\n',
@@ -252,7 +252,7 @@ export const mutations: readonly Mutation[] = [
     to: '    if (this.#offset >= 0) {\n',
   },
   {
-    name: 'commits of an earlier generation are taken',
+    name: 'commits from an earlier generation are accepted',
     file: 'src/coordination/groups/decide/offset-commit.ts',
     from: '  if (generation !== group.generation) return errorCode.ILLEGAL_GENERATION\n',
     to: '  if (generation > group.generation) return errorCode.ILLEGAL_GENERATION\n',
@@ -264,43 +264,43 @@ export const mutations: readonly Mutation[] = [
     to: '    if (segment === undefined || segment.nextOffset < highWatermark - 1e15) break\n',
   },
   {
-    name: 'compaction goes beyond what is stable',
+    name: 'compaction passes the last stable offset',
     file: 'src/storage/cleanup/compaction-plan.ts',
     from: '  let endOffset = Math.min(facts.stableOffset, activeBaseOffset)\n',
     to: '  let endOffset = activeBaseOffset\n',
   },
   {
-    name: 'a time is looked up from the entry after it',
+    name: 'a timestamp lookup skips an exact match',
     file: 'src/storage/log/timestamp-lookup.ts',
     from: '    record.timestampMs >= timestampMs && record.offset >= logStartOffset\n',
     to: '    record.timestampMs > timestampMs && record.offset >= logStartOffset\n',
   },
   {
-    name: 'the marker of a clean stop stays',
+    name: 'the clean shutdown marker is not removed',
     file: 'src/storage/directories/log-directory.ts',
     from: '    if (marker !== null) disk.remove(markerPath)\n',
     to: '',
   },
   {
-    name: 'a deposed leader goes on',
+    name: 'a deposed leader keeps serving',
     file: 'src/broker/partitions/partition.ts',
     from: '        this.#leader = null\n        this.#failAll(effect.errorCode)\n',
     to: '        this.#failAll(effect.errorCode)\n',
   },
   {
-    name: 'a cut leaves what the time index says of what is gone',
+    name: 'truncation skips the time index',
     file: 'src/storage/segment/segment.ts',
     from: '    this.timeIndex.truncateTo(offset)\n',
     to: '',
   },
   {
-    name: 'a segment ends without the last entry of its time index',
+    name: 'a sealed segment lacks its last time index entry',
     file: 'src/storage/segment/segment.ts',
     from: '  seal(): void {\n    if (this.writtenBytes === 0) return\n    this.#noteMaxTimestamp()\n',
     to: '  seal(): void {\n    if (this.writtenBytes === 0) return\n',
   },
   {
-    name: 'a controller decides before it serves what was committed',
+    name: 'a controller acts before applying committed records',
     file: 'src/broker/quorum/leadership.ts',
     from: ' || offset < this.#beginOffset)',
     to: ' || this.#beginOffset < 0)',

@@ -1,30 +1,31 @@
 /**
- * Seeds that once broke a promise, of the broker or of the simulation itself, each with what it found. One stays as long as it
- * finds the same again without its mend: when the world changes and it no longer does, the test that came with the mend remains.
+ * Seeds that once exposed a bug in the broker or in the simulator.
+ *
+ * Any change to the timing of the broker or to the list of faults changes a seed's history, so a seed may
+ * stop reaching its bug. The broker bugs below also have unit tests, which do not depend on a seed.
  */
 import { expect, it } from 'vitest'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
-/** As long as a sweep runs each seed. */
-const rageMs = 9_000
+/** The default of `npm run simulate`. */
+const FAULT_PHASE_MS = 9_000
 
 it.each([
-  [
-    647631,
-    'a cut made a cleaned segment the last one, and the next start took what the cleaner had removed for lost',
-  ],
-  [653977, 'nobody started a node again that gave up its start only after all was healed'],
+  [647631, 'a truncation made a cleaned segment active, and recovery mistook its gaps for lost records'],
+  [653977, 'the nemesis did not restart a node whose start failed after healing'],
   [
     660851,
-    'a full disk took the first batch of a producer back, and the broker took a later one for its first',
+    "a full disk rolled back a producer's first batch, and the broker accepted a later one as its first",
   ],
-  [
-    672523,
-    'a power cut took the topic id of a metadata log that had just been made, and nobody told it again',
-  ],
-  [654207, 'a late write made a deleted topic anew, and its first records were held for read before'],
+  [672523, 'a power loss removed the topic id of a new metadata log, and the broker did not restore it'],
+  [654207, 'a late write recreated a deleted topic, and its first records counted as redelivered'],
 ])('seed %i: %s', async (seed) => {
-  const { violations } = await runSeed({ seed, nodes: 3, rageMs, hostTurn: promiseTurn })
+  const { violations } = await runSeed({
+    seed,
+    nodes: 3,
+    faultPhaseMs: FAULT_PHASE_MS,
+    hostTurn: promiseTurn,
+  })
   expect(violations).toEqual([])
 })

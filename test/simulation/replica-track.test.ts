@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { setBaseOffset } from '../../src/protocol/records/batch.ts'
 import { MemoryDisk } from '../../src/runtime/memory/memory-disk.ts'
-import { ReplicaTrack } from '../../src/simulation/witness/replica-track.ts'
+import { ReplicaTracker } from '../../src/simulation/witness/replica-track.ts'
 import { testBatch } from '../storage/support/batches.ts'
 
 const FOLDER = '/data/t-0'
@@ -23,29 +23,29 @@ function diskWith(files: Readonly<Record<string, readonly number[]>>): MemoryDis
 }
 
 function seen(files: Readonly<Record<string, readonly number[]>>, isRunning = true) {
-  const { batches, startOffset, isWhole } = new ReplicaTrack(FOLDER, COMPACTED).look(
+  const { batches, startOffset, isIntact } = new ReplicaTracker(FOLDER, COMPACTED).scan(
     diskWith(files),
     isRunning,
   )
-  return { offsets: batches.map(({ baseOffset }) => baseOffset), startOffset, isWhole }
+  return { offsets: batches.map(({ baseOffset }) => baseOffset), startOffset, isIntact }
 }
 
 const FIRST = '00000000000000000000.log'
 const SECOND = '00000000000000000005.log'
 
-describe('what lies on the disk of a replica', () => {
-  it('is what its segments hold, one behind the other', () => {
+describe('the replica tracker', () => {
+  it('reads the segments in order', () => {
     expect(seen({ [FIRST]: [0, 1], [SECOND]: [5] })).toEqual({
       offsets: [0, 1, 5],
       startOffset: 0,
-      isWhole: true,
+      isIntact: true,
     })
-    expect(seen({ [FIRST]: [0, 0] })).toMatchObject({ offsets: [0], isWhole: false })
-    // Of another file: a write that went astray.
-    expect(seen({ [SECOND]: [0] })).toMatchObject({ offsets: [], isWhole: false })
+    expect(seen({ [FIRST]: [0, 0] })).toMatchObject({ offsets: [0], isIntact: false })
+    // A misdirected write from another file.
+    expect(seen({ [SECOND]: [0] })).toMatchObject({ offsets: [], isIntact: false })
   })
 
-  it('ends where an offset has rotted, which no checksum covers', () => {
+  it('stops at a corrupt base offset, which the CRC does not cover', () => {
     const plain = { ...COMPACTED, isCompacted: false }
     for (const offsets of [
       [0, 1, 3],
@@ -53,21 +53,24 @@ describe('what lies on the disk of a replica', () => {
       [0, 1, 2 ** 40 + 2],
       [0, 1, 2 ** 60 + 2],
     ]) {
-      const { batches, isWhole } = new ReplicaTrack(FOLDER, plain).look(diskWith({ [FIRST]: offsets }), true)
-      expect([batches.length, isWhole]).toEqual([2, false])
+      const { batches, isIntact } = new ReplicaTracker(FOLDER, plain).scan(
+        diskWith({ [FIRST]: offsets }),
+        true,
+      )
+      expect([batches.length, isIntact]).toEqual([2, false])
     }
-    // No single bit makes 5 of 2: that is a gap.
-    const gap = new ReplicaTrack(FOLDER, plain).look(diskWith({ [FIRST]: [0, 1, 5] }), true)
-    expect([gap.batches.length, gap.isWhole]).toEqual([3, true])
+    // 2 and 5 differ in more than one bit, so this is a gap.
+    const gap = new ReplicaTracker(FOLDER, plain).scan(diskWith({ [FIRST]: [0, 1, 5] }), true)
+    expect([gap.batches.length, gap.isIntact]).toEqual([3, true])
     const behind = diskWith({ [FIRST]: [0, 1, 2, 3, 4], [SECOND]: [517] })
-    expect(new ReplicaTrack(FOLDER, plain).look(behind, true)).toMatchObject({ isWhole: false })
+    expect(new ReplicaTracker(FOLDER, plain).scan(behind, true)).toMatchObject({ isIntact: false })
   })
 
-  it('is also what a compaction has written that a crash kept from taking its place', () => {
+  it('reads a cleaned segment whose swap was interrupted', () => {
     expect(seen({ [`${FIRST}.swap`]: [3], [SECOND]: [] })).toEqual({
       offsets: [3],
       startOffset: 0,
-      isWhole: true,
+      isIntact: true,
     })
     expect(seen({ [`${FIRST}.swap`]: [3], [FIRST]: [0, 3] })).toMatchObject({ offsets: [0, 3] })
     expect(seen({ [`${FIRST}.cleaned`]: [3], [SECOND]: [5] })).toMatchObject({
@@ -76,40 +79,40 @@ describe('what lies on the disk of a replica', () => {
     })
   })
 
-  it('ends where a power cut has taken records between two segments', () => {
+  it('stops at a gap that a power loss left between segments', () => {
     const torn = { [FIRST]: [0, 1], [SECOND]: [5] }
-    expect(seen(torn, false)).toEqual({ offsets: [0, 1], startOffset: 0, isWhole: true })
+    expect(seen(torn, false)).toEqual({ offsets: [0, 1], startOffset: 0, isIntact: true })
     expect(seen({ [FIRST]: [], [SECOND]: [5] }, false)).toMatchObject({ offsets: [] })
     expect(seen({ [FIRST]: [0, 4], [SECOND]: [5] }, false)).toMatchObject({ offsets: [0, 4, 5] })
   })
 
-  it('goes on behind a gap with which its broker ran, also when that is gone', () => {
+  it('reads past a gap that existed under a running broker, even after it stops', () => {
     const disk = diskWith({ [FIRST]: [0, 1], [SECOND]: [5] })
-    const track = new ReplicaTrack(FOLDER, COMPACTED)
-    expect(track.look(disk, true).batches).toHaveLength(3)
+    const track = new ReplicaTracker(FOLDER, COMPACTED)
+    expect(track.scan(disk, true).batches).toHaveLength(3)
     disk.open(`${FOLDER}/leader-epoch-checkpoint`, 'create')
-    expect(track.look(disk, false).batches).toHaveLength(3)
+    expect(track.scan(disk, false).batches).toHaveLength(3)
   })
 
-  it('is also a deleted segment that a power cut has brought back', () => {
+  it('reads a deleted segment that a power loss restored', () => {
     const disk = diskWith({ [`${FIRST}.deleted`]: [0, 4], [SECOND]: [5] })
-    const track = new ReplicaTrack(FOLDER, COMPACTED)
-    expect(track.look(disk, true)).toMatchObject({ startOffset: 5, batches: [{ baseOffset: 5 }] })
+    const track = new ReplicaTracker(FOLDER, COMPACTED)
+    expect(track.scan(disk, true)).toMatchObject({ startOffset: 5, batches: [{ baseOffset: 5 }] })
     disk.rename(`${FOLDER}/${FIRST}.deleted`, `${FOLDER}/${FIRST}`)
-    const { startOffset, batches } = track.look(disk, false)
+    const { startOffset, batches } = track.scan(disk, false)
     expect([startOffset, ...batches.map(({ baseOffset }) => baseOffset)]).toEqual([0, 0, 4, 5])
   })
 
-  it('is not yet what lies under a name that a power cut may take', () => {
+  it('ignores files whose directory entry is not synced', () => {
     const disk = diskWith({ [FIRST]: [0, 4], [SECOND]: [5] })
     for (const name of [FIRST, SECOND]) disk.open(`${FOLDER}/${name}`, 'read-write').syncSync()
-    const track = new ReplicaTrack(FOLDER, { isSyncedOnly: true, isCompacted: true })
-    const offsets = (): number[] => track.look(disk, true).batches.map(({ baseOffset }) => baseOffset)
+    const track = new ReplicaTracker(FOLDER, { isSyncedOnly: true, isCompacted: true })
+    const offsets = (): number[] => track.scan(disk, true).batches.map(({ baseOffset }) => baseOffset)
     disk.syncDirectorySync(FOLDER)
     expect(offsets()).toEqual([])
     disk.syncDirectorySync('/data')
     expect(offsets()).toEqual([])
-    // Nobody knows yet of which topic it is.
+    // The topic id is not synced yet.
     const topicId = disk.open(`${FOLDER}/partition.metadata`, 'create')
     disk.syncDirectorySync(FOLDER)
     topicId.writeSync([Buffer.from('version: 0')], 0)

@@ -1,10 +1,10 @@
-/** A cluster of one node, of two and of five holds what it can promise, whatever strikes. */
+/** Clusters of one, two and five nodes keep the invariants under all faults. */
 import { expect, it } from 'vitest'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
 const SEEDS = 3
-const RAGE_MS = 3_000
+const FAULT_PHASE_MS = 3_000
 
 it.each([1, 2, 5])(
   '%i nodes',
@@ -13,7 +13,7 @@ it.each([1, 2, 5])(
       const { violations, acknowledged } = await runSeed({
         seed,
         nodes,
-        rageMs: RAGE_MS,
+        faultPhaseMs: FAULT_PHASE_MS,
         hostTurn: promiseTurn,
       })
       expect(violations, `seed ${seed}`).toEqual([])

@@ -1,55 +1,55 @@
-/** What brokers leave on their disks when they stop in order: what is derived from a log, and its indexes. */
+/** The invariants on checkpoints, snapshots and indexes after a graceful shutdown. */
 import { expect, it } from 'vitest'
 import { invariants } from '../../src/simulation/invariants/index.ts'
-import { broken, segmentOn, stoppedOn, whole } from './whole-history.ts'
+import { segmentOn, stoppedOn, validHistory, violated } from './whole-history.ts'
 
-it('invariants tell of producers of whom other batches are remembered than stand in the log', () => {
-  const lacking = whole()
-  lacking.stoppedReplicas.push(stoppedOn(4, { remembered: stoppedOn(4).remembered.slice(0, 2) }))
-  expect(invariants['what is derived from a log agrees with it']?.(lacking)).toEqual([
-    't-0 on node 4 does not remember 2 of producer 7 at offset 2',
+it('reports a producer snapshot that does not match the log', () => {
+  const lacking = validHistory()
+  lacking.stoppedReplicas.push(stoppedOn(4, { snapshotBatches: stoppedOn(4).snapshotBatches.slice(0, 2) }))
+  expect(invariants['checkpoints and snapshots match the log']?.(lacking)).toEqual([
+    't-0 on node 4 lacks sequence 2 of producer 7 at offset 2 in its snapshot',
   ])
-  const strange = whole()
+  const strange = validHistory()
   const cut = { producerId: 8n, lastSequence: 3, lastOffset: 2 }
-  strange.stoppedReplicas.push(stoppedOn(4, { remembered: [...stoppedOn(4).remembered, cut] }))
-  expect(invariants['what is derived from a log agrees with it']?.(strange)).toEqual([
-    't-0 on node 4 remembers 3 of producer 8 at offset 2, which is not there',
+  strange.stoppedReplicas.push(stoppedOn(4, { snapshotBatches: [...stoppedOn(4).snapshotBatches, cut] }))
+  expect(invariants['checkpoints and snapshots match the log']?.(strange)).toEqual([
+    't-0 on node 4 has sequence 3 of producer 8 at offset 2 in its snapshot but not in its log',
   ])
-  const compacted = whole()
+  const compacted = validHistory()
   compacted.stoppedReplicas.push(stoppedOn(4, { ...strange.stoppedReplicas.at(-1), isCompacted: true }))
-  expect(invariants['what is derived from a log agrees with it']?.(compacted)).toEqual([])
+  expect(invariants['checkpoints and snapshots match the log']?.(compacted)).toEqual([])
 })
 
-it('invariants tell of indexes that know other batches than the segment, or not the youngest', () => {
-  const told = (more: Parameters<typeof segmentOn>[1]): string[] | undefined => {
-    const history = whole()
+it('reports indexes with wrong entries or without the maximum timestamp', () => {
+  const violationsOf = (more: Parameters<typeof segmentOn>[1]): string[] | undefined => {
+    const history = validHistory()
     history.stoppedSegments.push(segmentOn(3, more))
-    return invariants['indexes agree with their segments']?.(history)
+    return invariants['indexes match their segments']?.(history)
   }
   const segment = 'segment 0 of t-0 on node 3'
   const [oldest = { timestampMs: 0, offset: 0 }, youngest = oldest] = segmentOn(3).timeEntries
-  expect(told({ offsetEntries: [] })).toEqual([])
-  expect(told({ offsetEntries: [5, 2].map((offset) => ({ offset, position: 90 * (offset - 1) })) })).toEqual([
-    `${segment} says that a batch which ends with offset 5 lies at 360`,
+  expect(violationsOf({ offsetEntries: [] })).toEqual([])
+  expect(
+    violationsOf({ offsetEntries: [5, 2].map((offset) => ({ offset, position: 90 * (offset - 1) })) }),
+  ).toEqual([`${segment} indexes offset 5 at the wrong position 360`])
+  expect(violationsOf({ timeEntries: [youngest] })).toEqual([])
+  expect(violationsOf({ timeEntries: [oldest] })).toEqual([
+    `${segment} indexes maximum timestamp 1000, expected 1002`,
   ])
-  expect(told({ timeEntries: [youngest] })).toEqual([])
-  expect(told({ timeEntries: [oldest] })).toEqual([
-    `${segment} says that its largest timestamp is 1000, which is 1002`,
+  expect(violationsOf({ timeEntries: [oldest, youngest, { timestampMs: 1_003, offset: 5 }] })).toEqual([
+    `${segment} indexes the wrong maximum timestamp 1003 at offset 5`,
   ])
-  expect(told({ timeEntries: [oldest, youngest, { timestampMs: 1_003, offset: 5 }] })).toEqual([
-    `${segment} says that its largest timestamp up to offset 5 is 1003`,
-  ])
-  const rotten = whole()
-  rotten.stoppedSegments.push(segmentOn(3, { timeEntries: [] }))
-  rotten.ruins = [{ atMs: 41, node: 3, place: 't-0' }]
-  expect(invariants['indexes agree with their segments']?.(rotten)).toEqual([])
+  const corrupted = validHistory()
+  corrupted.stoppedSegments.push(segmentOn(3, { timeEntries: [] }))
+  corrupted.corruptions = [{ atMs: 41, node: 3, topicPartition: 't-0' }]
+  expect(invariants['indexes match their segments']?.(corrupted)).toEqual([])
 })
 
-it('invariants let a broker forget the epochs of what is deleted, though its segment is there still', () => {
+it('allows epochs below the log start offset to be dropped while their segment remains', () => {
   const epochs = [{ epoch: 0, startOffset: 2 }]
-  const history = whole()
+  const history = validHistory()
   history.stoppedReplicas.push(stoppedOn(4, { epochs, startOffset: 2 }))
-  expect(broken(history)).toEqual([])
+  expect(violated(history)).toEqual([])
   history.stoppedReplicas.push(stoppedOn(5, { epochs, startOffset: 1 }))
-  expect(broken(history)).toEqual(['what is derived from a log agrees with it'])
+  expect(violated(history)).toEqual(['checkpoints and snapshots match the log'])
 })

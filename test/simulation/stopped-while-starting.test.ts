@@ -1,10 +1,12 @@
-/** A node that is stopped while it waits for its cluster has lost nothing, and the controller must not think so. */
+/**
+ * A node that is stopped while waiting for its cluster has lost no data, so its shutdown must count as clean.
+ */
 import { expect, it } from 'vitest'
 import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
-it('may lead all that it held, though flushing was relaxed', async () => {
+it('stays eligible to lead its partitions with relaxed flushing', async () => {
   const simulation = new Simulation({ seed: 5, nodes: 3, hostTurn: promiseTurn })
   await simulation.start()
   const admin = simulation.client('admin', { retryMs: 60_000, requestTimeoutMs: 2_000 })
@@ -20,7 +22,7 @@ it('may lead all that it held, though flushing was relaxed', async () => {
     await simulation.pass(1_000)
     await simulation.settled(node.stop())
   }
-  // The last that led does not come back.
+  // The last leader stays down.
   await simulation.settled(Promise.all(others.map((node) => node.start())))
   const partitions = await simulation.settled(describePartitions(admin, 'loose'))
   for (const { leaderId } of partitions) expect([1, 2]).toContain(leaderId)

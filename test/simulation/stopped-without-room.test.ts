@@ -1,4 +1,4 @@
-/** A start that waits for room on the disk can be called off. */
+/** A start that is waiting for disk space can be cancelled. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
@@ -6,7 +6,7 @@ import { Simulation } from '../../src/simulation/simulation.ts'
 
 const METADATA = '/data/__cluster_metadata-0'
 
-it('a node that cannot cut its metadata log yet stops when it is told to', async () => {
+it('stops a node that cannot truncate its metadata log on a full disk', async () => {
   const settings = { 'metadata.log.max.record.bytes.between.snapshots': '1000' }
   const simulation = new Simulation({ seed: 3, nodes: 3, settings, hostTurn: promiseTurn })
   await simulation.start()
@@ -17,7 +17,7 @@ it('a node that cannot cut its metadata log yet stops when it is told to', async
   for (const name of ['a', 'b', 'c', 'd'])
     await simulation.settled(createTopic(admin, { name, partitions: 20, replicationFactor: 1, configs: {} }))
   await simulation.pass(10_000)
-  // As if it had been killed when it had the leader's snapshot, and had not cut its log for it.
+  // Simulate a kill after the node received the leader's snapshot and before it truncated its log.
   const snapshots = first.disk.list(METADATA).filter(({ name }) => name.endsWith('.checkpoint'))
   const newest = `${METADATA}/${snapshots
     .map(({ name }) => name)

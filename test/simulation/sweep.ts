@@ -1,21 +1,18 @@
-/**
- * Spreads seeds over the cores, a process each, and tells what came of them.
- */
+/** Runs a range of seeds with one process per core, and prints the results. */
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { RunReport } from '../../src/simulation/run.ts'
 
-/** A report as it comes from another process. */
+/** A report as serialised by a worker process. */
 export type SeedResult = Omit<RunReport, 'lines' | 'faults' | 'loads'> & {
   readonly faults: Readonly<Record<string, number>>
   readonly loads: Readonly<Record<string, number>>
-  /** Processor time that it took. */
+  /** CPU time. */
   readonly busyMs: number
 }
 
-/** What the seeds of a sweep came to, added up. */
 class Totals {
   readonly #faults = new Map<string, number>()
   readonly #loads = new Map<string, number>()
@@ -62,18 +59,18 @@ function counted(counts: ReadonlyMap<string, number>): string {
 }
 
 const MAIN = join(import.meta.dirname, 'main.ts')
-const TOLD_EVERY = 100
+const PROGRESS_EVERY = 100
 /**
- * A little less processor time: room for what lives as long as a turn of the world, and no stacks of the many errors that
- * are expected (a single seed prints them).
+ * Saves CPU time with a larger young generation and no stack traces for the many expected errors. Run a
+ * single seed to get stack traces.
  */
 const RUNTIME_OPTIONS = ['--max-semi-space-size=64', '--stack-trace-limit=0']
-/** A seed that takes so long in real time goes round in circles. */
+/** A seed that takes this long in real time is in an endless loop. */
 const SEED_MS_MAX = 180_000
 
 /**
- * The results of seeds `from`, `from + every`, … as they come; ends the process when the caller stops listening. Throws when
- * the process breaks, or tells nothing for too long.
+ * Yields the results of seeds `from`, `from + every`, … from a worker process, which is killed when iteration
+ * ends. Throws if the worker crashes or hangs.
  */
 export async function* resultsOf(
   main: string,
@@ -98,14 +95,14 @@ export async function* resultsOf(
       yield JSON.parse(line) as SeedResult
     }
     const code = await ended
-    if (code !== 0) throw new Error(`a process of the sweep ended with ${code}: ${errors}`)
+    if (code !== 0) throw new Error(`A sweep worker exited with ${code}: ${errors}`)
   } finally {
     clearTimeout(silence)
     child.kill()
   }
 }
 
-/** Runs the seeds and prints what came of them; false when one broke an invariant. */
+/** Runs the seeds and prints the results. Returns false if any violated an invariant. */
 export async function sweep(passed: readonly string[], from: number, seeds: number): Promise<boolean> {
   const cores = Math.min(seeds, availableParallelism())
   const beganMs = performance.now()
@@ -117,7 +114,7 @@ export async function sweep(passed: readonly string[], from: number, seeds: numb
         console.log(`seed ${result.seed}:`)
         for (const violation of result.violations.slice(0, 5)) console.log(`  VIOLATION ${violation}`)
       }
-      if (totals.seeds % TOLD_EVERY === 0)
+      if (totals.seeds % PROGRESS_EVERY === 0)
         console.log(`${totals.seeds} seeds, ${totals.failed} with violations`)
     }
   }
@@ -127,7 +124,7 @@ export async function sweep(passed: readonly string[], from: number, seeds: numb
   console.log(
     totals.failed === 0
       ? 'OK, no violations'
-      : `FAILED: ${totals.failed} seeds broke an invariant, ${totals.violations} violations`,
+      : `FAILED: ${totals.failed} seeds violated an invariant, ${totals.violations} violations`,
   )
   return totals.failed === 0
 }

@@ -4,7 +4,7 @@ import { EventQueue } from '../../src/simulation/event-queue.ts'
 import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
 
-it('lets wall time stand still and jump while monotonic time and timers go on', async () => {
+it('stops and skews the wall clock without affecting monotonic time or timers', async () => {
   const queue = new EventQueue(new SeededRandom(1), hostTurn)
   const errors = { skewMs: 0, rate: 0.95, frozenMs: null as number | null }
   const clock = new VirtualClock(queue, queue.source('a'), errors)

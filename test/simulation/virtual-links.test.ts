@@ -4,7 +4,7 @@ import { EventQueue } from '../../src/simulation/event-queue.ts'
 import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualLinks } from '../../src/simulation/virtual-links.ts'
 
-it('keeps the order of a pipe through cuts and healing, and loses nothing', async () => {
+it('delivers every packet in order across cuts and healing', async () => {
   for (let seed = 1; seed <= 100; seed++) {
     const random = new SeededRandom(seed)
     const queue = new EventQueue(random.stream('order'), hostTurn)
@@ -25,15 +25,15 @@ it('keeps the order of a pipe through cuts and healing, and loses nothing', asyn
   }
 })
 
-it('lets what gets stuck come late and in order, while another pipe of the same way overtakes it', async () => {
+it('delays a stalled pipe in order while another pipe on the same link overtakes it', async () => {
   const random = new SeededRandom(1)
   const queue = new EventQueue(random.stream('order'), hostTurn)
   const links = new VirtualLinks(queue, random.stream('links'))
   const arrived: string[] = []
   const stuck = links.pipe('a', 'b', queue.source('b'))
-  links.stick('a', 'b', 1)
+  links.stall('a', 'b', 1)
   stuck.send(() => arrived.push('stuck'))
-  links.stick('a', 'b', 0)
+  links.stall('a', 'b', 0)
   stuck.send(() => arrived.push('behind it'))
   links.pipe('a', 'b', queue.source('b')).send(() => arrived.push('beside it'))
   while ((await queue.step(10_000)) !== null) {}

@@ -8,8 +8,8 @@ import { type HostLife, VirtualNetwork } from '../../src/simulation/virtual-netw
 
 const PORT = 9092
 
-/** What one end of a connection was told. */
-class Ear implements Receiver {
+/** Records what one end of a connection receives. */
+class RecordingReceiver implements Receiver {
   readonly pieces: Buffer[] = []
   readonly #buffer = Buffer.alloc(4_096)
   ended: string | null = null
@@ -38,7 +38,7 @@ class World {
   readonly queue = new EventQueue(this.random.stream('order'), hostTurn)
   readonly links = new VirtualLinks(this.queue, this.random.stream('links'))
   readonly network = new VirtualNetwork(this.links, this.random.stream('network'))
-  readonly accepted: { readonly connection: Connection; readonly ear: Ear }[] = []
+  readonly accepted: { readonly connection: Connection; readonly receiver: RecordingReceiver }[] = []
   server = this.life('server')
   readonly client = this.life('client')
 
@@ -48,19 +48,19 @@ class World {
 
   async serve(): Promise<void> {
     await this.network.of(this.server).listen('', PORT, (connection) => {
-      const ear = new Ear()
-      connection.start(ear)
-      this.accepted.push({ connection, ear })
+      const receiver = new RecordingReceiver()
+      connection.start(receiver)
+      this.accepted.push({ connection, receiver })
     })
   }
 
-  async connect(): Promise<{ readonly connection: Connection; readonly ear: Ear }> {
+  async connect(): Promise<{ readonly connection: Connection; readonly receiver: RecordingReceiver }> {
     const connecting = this.network.of(this.client).connect('server', PORT, 1_000)
     await this.pass(50)
-    const ear = new Ear()
+    const receiver = new RecordingReceiver()
     const connection = await connecting
-    connection.start(ear)
-    return { connection, ear }
+    connection.start(receiver)
+    return { connection, receiver }
   }
 
   async pass(ms: number): Promise<void> {
@@ -70,55 +70,55 @@ class World {
   }
 }
 
-it('takes bytes apart to single ones, and brings them in order', async () => {
+it('splits writes down to single bytes and delivers them in order', async () => {
   const world = new World()
   await world.serve()
   const { connection } = await world.connect()
   world.network.splitShare = 1
   for (const text of ['hello ', 'world, ', 'how do you do']) connection.write([Buffer.from(text)])
   await world.pass(50)
-  const heard = world.accepted[0]?.ear
+  const heard = world.accepted[0]?.receiver
   expect(heard?.text).toBe('hello world, how do you do')
   expect(heard?.pieces.filter(({ length }) => length === 1).length).toBeGreaterThan(8)
 })
 
-it('breaks a connection amid what is written next, for both ends', async () => {
+it('resets both ends in the middle of the next write', async () => {
   const world = new World()
   await world.serve()
-  const { connection, ear } = await world.connect()
+  const { connection, receiver } = await world.connect()
   world.network.breakSome('client', 1)
   connection.write([Buffer.alloc(1_000, 'x')])
   await world.pass(50)
-  const heard = world.accepted[0]?.ear
+  const heard = world.accepted[0]?.receiver
   expect(heard?.text.length).toBeLessThan(1_000)
-  expect([heard?.ended, ear.ended]).toEqual(['the connection was reset', 'the connection was reset'])
+  expect([heard?.ended, receiver.ended]).toEqual(['Connection reset by peer', 'Connection reset by peer'])
 })
 
-it('tells nobody of a machine that lost its power, until it is back and is written to', async () => {
+it('hides a power loss until the machine is back and receives a write', async () => {
   const world = new World()
   await world.serve()
-  const { connection, ear } = await world.connect()
-  world.network.end(world.server, 'silently')
+  const { connection, receiver } = await world.connect()
+  world.network.end(world.server, 'silent')
   world.server.source.end()
   connection.write([Buffer.from('anybody?')])
   await world.pass(10_000)
-  expect(ear.ended).toBeNull()
+  expect(receiver.ended).toBeNull()
   world.server = world.life('server')
   await world.serve()
   await world.pass(1_000)
-  expect(ear.ended).toBeNull()
+  expect(receiver.ended).toBeNull()
   connection.write([Buffer.from('and now?')])
   await world.pass(50)
-  expect(ear.ended).toBe('the connection was reset')
+  expect(receiver.ended).toBe('Connection reset by peer')
 })
 
-it('brings a connection twice, of which one says nothing and goes', async () => {
+it('accepts a duplicate connection that stays silent and closes', async () => {
   const world = new World()
   await world.serve()
   world.network.ghostShare = 1
   const { connection } = await world.connect()
   connection.write([Buffer.from('hello')])
   await world.pass(10_000)
-  expect(world.accepted.map(({ ear }) => ear.text).sort()).toEqual(['', 'hello'])
-  expect(world.accepted.find(({ ear }) => ear.text === '')?.ear.ended).toBe('in order')
+  expect(world.accepted.map(({ receiver }) => receiver.text).sort()).toEqual(['', 'hello'])
+  expect(world.accepted.find(({ receiver }) => receiver.text === '')?.receiver.ended).toBe('in order')
 })

@@ -1,14 +1,14 @@
-/** A history without fault, for tests to spoil: two sends that stand in the log, three disks, a quorum, a group. */
+/** A valid history for tests to modify: two stored sends, three disks, a quorum and a group. */
 import { apply } from '../../src/coordination/metadata/apply.ts'
 import { emptyImage, type MetadataImage } from '../../src/coordination/metadata/image.ts'
 import type { MetadataRecord } from '../../src/coordination/metadata/record.ts'
 import {
+  type ConsumerSession,
   type FinalLog,
-  type GroupReading,
   History,
   type IsrProposal,
-  type RecordCut,
-  type SeenBatch,
+  type ObservedBatch,
+  type RecordDeletion,
   type SentRecords,
   type StoppedReplica,
   type StoppedSegment,
@@ -24,7 +24,7 @@ export function sent(labels: readonly string[], more: Partial<SentRecords> = {})
     topic: 't',
     partition: 0,
     acks: -1,
-    isPatient: true,
+    isRetrying: true,
     labels,
     invokedMs: 10,
     outcome: 'acknowledged',
@@ -39,7 +39,7 @@ export function read(offset: number, label: string, reader = 'r') {
   return { reader, topic: 't', partition: 0, offset, label, atMs: 30, highWatermark: offset + 1 }
 }
 
-export function batch(baseOffset: number, count = 1, leaderEpoch = 0): SeenBatch {
+export function batch(baseOffset: number, count = 1, leaderEpoch = 0): ObservedBatch {
   return { baseOffset, lastOffset: baseOffset + count - 1, leaderEpoch, checksum: 7_000 + baseOffset }
 }
 
@@ -66,7 +66,7 @@ export function logOf(
   }
 }
 
-/** What `records` make of an image. */
+/** Applies `records` to an image. */
 export function changed(image: MetadataImage, ...records: readonly MetadataRecord[]): MetadataImage {
   const applied = apply(image, records)
   if (!applied.ok) throw new Error(applied.problem.reason)
@@ -92,7 +92,7 @@ function brokerRecord(brokerId: number): MetadataRecord {
   }
 }
 
-/** Three brokers, and a partition that node 1 leads with all three in sync. */
+/** Three brokers and one partition, led by node 1 with a full ISR. */
 export const firstImage: MetadataImage = changed(
   emptyImage,
   ...[1, 2, 3].map(brokerRecord),
@@ -117,7 +117,7 @@ export const firstImage: MetadataImage = changed(
   },
 )
 
-/** A record that changes the partition; what is not named stays. */
+/** A partition change record. Omitted fields keep their values. */
 export function partitionChange(value: {
   readonly leader?: number
   readonly isr?: readonly number[]
@@ -142,37 +142,45 @@ export function partitionChange(value: {
   }
 }
 
-/** A reader joined a group that had committed so far, and was handed what came next. */
-export function readingOf(
+/** A consumer session that started at the given committed offset. */
+export function sessionOf(
   committed: number,
   labels: readonly string[],
-  more: Partial<GroupReading> = {},
-): GroupReading {
-  const handed = labels.map((label, index) => ({
+  more: Partial<ConsumerSession> = {},
+): ConsumerSession {
+  const delivered = labels.map((label, index) => ({
     topic: 't',
     partition: 0,
     offset: committed + index,
     label,
   }))
-  return { reader: 'r', committed: new Map([['t-0', committed]]), handed, failure: null, ...more }
+  return { reader: 'r', committed: new Map([['t-0', committed]]), delivered, failure: null, ...more }
 }
 
-/** A reader was told that its topic is missing, which it was or not. */
-export function endedFor(isTopicGone: boolean): GroupReading {
-  const failure = { code: 'UNKNOWN_TOPIC_OR_PARTITION', told: 'no such topic', isTopicGone }
-  return readingOf(2, [], { failure })
+/** A consumer session that failed with UNKNOWN_TOPIC_OR_PARTITION. */
+export function failedSession(isTopicGone: boolean): ConsumerSession {
+  const failure = { code: 'UNKNOWN_TOPIC_OR_PARTITION', message: 'no such topic', isTopicGone }
+  return sessionOf(2, [], { failure })
 }
 
 const METADATA = { topic: '__cluster_metadata', partition: 0 }
 
-function replicaOf(node: number, place: { topic: string; partition: number }, batches: readonly SeenBatch[]) {
+function replicaOf(
+  node: number,
+  place: { topic: string; partition: number },
+  batches: readonly ObservedBatch[],
+) {
   const directoryId = disks[node] ?? null
-  const held = { batches, count: batches.length, startOffset: 0, cleanedOffset: 0, isWhole: true }
+  const held = { batches, count: batches.length, startOffset: 0, cleanedOffset: 0, isIntact: true }
   return { ...place, node, directoryId, ...held }
 }
 
-/** All disks at a moment, with `batches` of the partition on the nodes that are named. */
-export function sightOf(atMs: number, batches: readonly SeenBatch[], nodes: readonly number[] = [1, 2, 3]) {
+/** An observation in which `nodes` hold `batches`. */
+export function observationOf(
+  atMs: number,
+  batches: readonly ObservedBatch[],
+  nodes: readonly number[] = [1, 2, 3],
+) {
   const place = { topic: 't', partition: 0 }
   return {
     atMs,
@@ -183,7 +191,7 @@ export function sightOf(atMs: number, batches: readonly SeenBatch[], nodes: read
   }
 }
 
-/** A replica as its broker left it: one producer sent both batches, another one what retention has deleted. */
+/** A stopped replica. One producer sent both batches, and retention has deleted those of another. */
 export function stoppedOn(node: number, more: Partial<StoppedReplica> = {}): StoppedReplica {
   const produced = [
     { producerId: 7n, lastSequence: 1, lastOffset: 1 },
@@ -198,12 +206,12 @@ export function stoppedOn(node: number, more: Partial<StoppedReplica> = {}): Sto
     batches: [batch(0, 2), batch(2)],
     produced,
     epochs: [{ epoch: 0, startOffset: 0 }],
-    remembered: [{ producerId: 6n, lastSequence: 9, lastOffset: -1 }, ...produced],
+    snapshotBatches: [{ producerId: 6n, lastSequence: 9, lastOffset: -1 }, ...produced],
     ...more,
   }
 }
 
-/** A segment as its broker left it: the second of three batches is the youngest. */
+/** A stopped segment with three batches. The second has the maximum timestamp. */
 export function segmentOn(node: number, more: Partial<StoppedSegment> = {}): StoppedSegment {
   return {
     topic: 't',
@@ -224,20 +232,20 @@ export function segmentOn(node: number, more: Partial<StoppedSegment> = {}): Sto
   }
 }
 
-/** The leader proposes that those are in sync, as things are after the last change of the whole history. */
+/** An ISR proposal for the final partition epoch of the valid history. */
 export function proposalOf(atMs: number, nodes: readonly number[]): IsrProposal {
   const isr = nodes.map((node) => ({ brokerId: node, brokerEpoch: BigInt(node) }))
   return { atMs, topicId: TOPIC_ID, partition: 0, leaderEpoch: 0, partitionEpoch: 1, isr }
 }
 
-/** All below `offset` was cut off by node 1. */
-export function cutAt(confirmedMs: number, offset = 1): RecordCut {
+/** Node 1 deleted the records below `offset`. */
+export function deletionAt(confirmedMs: number, offset = 1): RecordDeletion {
   return { topic: 't', partition: 0, offset, leader: 1, invokedMs: confirmedMs - 10, confirmedMs }
 }
 
-export function whole(): History {
+export function validHistory(): History {
   const history = new History()
-  history.topics.set('t', { disksMin: 2, isBrief: false })
+  history.topics.set('t', { disksMin: 2, hasShortRetention: false })
   history.healedMs = 1_000
   history.sends.push(sent(['w:0', 'w:1']), sent(['w:2'], { baseOffset: 2, invokedMs: 20, endedMs: 25 }))
   history.reads.push(read(0, 'w:0'), read(1, 'w:1'))
@@ -245,12 +253,12 @@ export function whole(): History {
   history.commits.push({ group: 'g', offset: 3, invokedMs: 1, acknowledgedMs: 2 })
   history.offsetReads.push({ group: 'g', offset: 3, invokedMs: 5 })
   history.joins.push(
-    { group: 'g', member: 'a', generation: 1, share: ['t-0'], invokedMs: 1, endedMs: 2 },
-    { group: 'g', member: 'b', generation: 2, share: ['t-0'], invokedMs: 3, endedMs: 4 },
+    { group: 'g', member: 'a', generation: 1, assignment: ['t-0'], invokedMs: 1, endedMs: 2 },
+    { group: 'g', member: 'b', generation: 2, assignment: ['t-0'], invokedMs: 3, endedMs: 4 },
   )
   history.commits.push({ group: 'g t-0', offset: 1, invokedMs: 3, acknowledgedMs: 5, generation: 1 })
-  history.owed.push({ topic: 't', partition: 0, baseOffset: 0, labels: ['w:0', 'w:1'] })
-  history.groupReadings.push(readingOf(0, ['w:0', 'w:1']), readingOf(1, ['w:1']))
+  history.expectedRecords.push({ topic: 't', partition: 0, baseOffset: 0, labels: ['w:0', 'w:1'] })
+  history.consumerSessions.push(sessionOf(0, ['w:0', 'w:1']), sessionOf(1, ['w:1']))
   history.startReads.push({ topic: 't', partition: 0, startOffset: 0, invokedMs: 26, endedMs: 27 })
   history.keyedSends.push(
     { topic: 'k', partition: 0, records: [{ key: 'a', label: 'v0' }], baseOffset: 0, endedMs: 3 },
@@ -272,9 +280,9 @@ export function whole(): History {
     records: [{ offset: 1, key: 'a', label: 'v1' }],
   })
   history.timeLookups.push({ topic: 't', partition: 0, timestampMs: 1_001, offset: 1 })
-  history.milestones.push({ what: 'all are in sync', tookMs: 5, limitMs: 10 })
+  history.milestones.push({ what: 'every ISR is full', tookMs: 5, limitMs: 10 })
   history.metadataChanges.push({ what: { kind: 'create', topic: 't' }, invokedMs: 0, confirmedMs: 1 })
-  for (const node of [1, 2, 3]) history.toldTopics.set(node, ['t 1'])
+  for (const node of [1, 2, 3]) history.advertisedTopics.set(node, ['t 1'])
   history.finalLogs.push(logOf(['w:0', 'w:1', 'w:2']))
   for (const node of [1, 2, 3])
     for (const one of [batch(0, 2), batch(2)])
@@ -283,21 +291,21 @@ export function whole(): History {
     history.stoppedReplicas.push(stoppedOn(node))
     history.stoppedSegments.push(segmentOn(node))
   }
-  history.sights.push(sightOf(15, []), sightOf(40, [batch(0, 2), batch(2)]))
+  history.observations.push(observationOf(15, []), observationOf(40, [batch(0, 2), batch(2)]))
   history.metadataStates = [
     { endOffset: 1, epoch: 1, seenMs: 1, image: firstImage },
     { endOffset: 2, epoch: 1, seenMs: 35, image: changed(firstImage, partitionChange({ isr: [1, 2] })) },
   ]
   for (const node of [1, 2, 3]) {
     history.metadataLogs.set(node, [batch(0, 1, 1), batch(1, 1, 1)])
-    history.brokersKnown.push({ node, atMs: 1, brokers: firstImage.brokers })
+    history.brokerViews.push({ node, atMs: 1, brokers: firstImage.brokers })
   }
   for (const [voter, anyDisk] of [
     ['node 1 on its disk', 'node 1'],
     ['node 2 on its disk', 'node 2'],
   ] as const)
     history.votes.push({ epoch: 1, voter, anyDisk, candidate: 1, onDisk: { epoch: 1, candidate: 1 } })
-  history.votesAsked.push(
+  history.voteRequests.push(
     { epoch: 1, voter: 'node 1 on its disk', candidate: 1 },
     { epoch: 1, voter: 'node 2', candidate: 1 },
   )
@@ -309,7 +317,7 @@ export function whole(): History {
   return history
 }
 
-/** The names of the invariants that the history breaks. */
-export function broken(history: History): string[] {
+/** The names of the invariants that the history violates. */
+export function violated(history: History): string[] {
   return Object.keys(invariants).filter((name) => (invariants[name]?.(history) ?? []).length > 0)
 }

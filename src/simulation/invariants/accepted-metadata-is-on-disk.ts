@@ -1,11 +1,14 @@
-/** Invariant 20: what a node tells the leader of the quorum it has is on its disk by then: the leader counts it. */
+/**
+ * A follower syncs metadata records before it acknowledges them, because the quorum leader counts them
+ * towards a commit.
+ */
 import type { History } from '../history.ts'
 
-export function acceptedMetadataIsOnDisk({ metadataAccepted }: History): string[] {
+export function metadataSyncedBeforeAck({ metadataAccepted }: History): string[] {
   return metadataAccepted
     .filter(({ endOffset, endOnDisk }) => endOnDisk < endOffset)
     .map(
       ({ node, endOffset, endOnDisk }) =>
-        `node ${node} accepted metadata up to ${endOffset} with ${endOnDisk} on its disk`,
+        `node ${node} acknowledged metadata up to ${endOffset} but had synced only up to ${endOnDisk}`,
     )
 }

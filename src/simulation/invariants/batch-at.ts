@@ -1,18 +1,18 @@
-/** The batch that holds an offset, of batches in the order of a log. */
-import type { SeenBatch } from '../history.ts'
+/** Binary search for the batch that contains an offset. */
+import type { ObservedBatch } from '../history.ts'
 
-/** Looks among the first `count`; undefined where a log does not reach, or has a gap. */
+/** Searches the first `count` batches. Returns undefined for an offset outside the log or in a gap. */
 export function batchAt(
-  batches: readonly SeenBatch[],
+  batches: readonly ObservedBatch[],
   offset: number,
   count = batches.length,
-): SeenBatch | undefined {
-  let [least, most] = [0, count]
-  while (least < most) {
-    const middle = (least + most) >> 1
-    if ((batches[middle]?.lastOffset ?? Number.POSITIVE_INFINITY) < offset) least = middle + 1
-    else most = middle
+): ObservedBatch | undefined {
+  let [low, high] = [0, count]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if ((batches[middle]?.lastOffset ?? Number.POSITIVE_INFINITY) < offset) low = middle + 1
+    else high = middle
   }
-  const found = least < count ? batches[least] : undefined
+  const found = low < count ? batches[low] : undefined
   return found !== undefined && found.baseOffset <= offset ? found : undefined
 }

@@ -1,7 +1,10 @@
-/** Liveness: once the last fault is over there are leaders, then all replicas in sync, every send is resolved, no reader lags. */
+/**
+ * Liveness: after the last fault, leaders are elected, ISRs fill, requests complete and consumers catch up
+ * within their limits.
+ */
 import type { History } from '../history.ts'
 
-export function comesAboutInTime({ milestones }: History): string[] {
+export function liveness({ milestones }: History): string[] {
   return milestones
     .filter(({ tookMs, limitMs }) => tookMs > limitMs)
     .map(({ what, tookMs, limitMs }) =>

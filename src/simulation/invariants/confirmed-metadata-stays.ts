@@ -1,7 +1,8 @@
 /**
- * Invariant 21: every change of metadata that was confirmed stands in the metadata log, where what was confirmed before it
- * was asked for stands before it (linearizability, with the log as the order); and at the end every broker tells what the
- * log says.
+ * Metadata changes are linearizable, in the order of the metadata log.
+ *
+ * Every confirmed change is in the log, after all changes that were confirmed before it was requested. At the
+ * end every broker advertises the topics in the log.
  */
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import { configsOf, emptyImage, topicByName } from '../../coordination/metadata/image.ts'
@@ -9,8 +10,8 @@ import type { History, MetadataChange } from '../history.ts'
 
 const TOPIC_CONFIG = 2
 
-export function confirmedMetadataStays(history: History): string[] {
-  return [...outOfOrder(history), ...notTold(history)]
+export function linearizableMetadata(history: History): string[] {
+  return [...outOfOrder(history), ...wronglyAdvertised(history)]
 }
 
 function outOfOrder({ metadataChanges, metadataStates }: History): string[] {
@@ -19,18 +20,22 @@ function outOfOrder({ metadataChanges, metadataStates }: History): string[] {
   for (const change of metadataChanges) {
     if (change.confirmedMs === Number.POSITIVE_INFINITY) continue
     const at = metadataStates.findIndex(({ image }, index) =>
-      happens(change.what, metadataStates[index - 1]?.image ?? emptyImage, image),
+      isAppliedBetween(change.what, metadataStates[index - 1]?.image ?? emptyImage, image),
     )
-    const told = `${change.what.kind} of ${change.what.topic}, confirmed at ${change.confirmedMs} ms,`
-    if (at < 0) violations.push(`${told} is not in the metadata log`)
+    const description = `${change.what.kind} of ${change.what.topic}, confirmed at ${change.confirmedMs} ms,`
+    if (at < 0) violations.push(`${description} is not in the metadata log`)
     else if (placed.some((one) => one.confirmedMs < change.invokedMs && one.at > at))
-      violations.push(`${told} stands before what had been confirmed before it was asked for`)
+      violations.push(`${description} precedes a change that was confirmed before it was requested`)
     placed.push({ confirmedMs: change.confirmedMs, at })
   }
   return violations
 }
 
-function happens(what: MetadataChange['what'], before: MetadataImage, after: MetadataImage): boolean {
+function isAppliedBetween(
+  what: MetadataChange['what'],
+  before: MetadataImage,
+  after: MetadataImage,
+): boolean {
   if (before.topics === after.topics && before.configs === after.configs) return false
   const [was, is] = [before, after].map((image) => topicByName(image, what.topic))
   const countOf = (topic: typeof was): number => (topic === undefined ? 0 : [...topic.partitions].length)
@@ -50,13 +55,13 @@ function happens(what: MetadataChange['what'], before: MetadataImage, after: Met
   }
 }
 
-function notTold({ toldTopics, metadataStates }: History): string[] {
+function wronglyAdvertised({ advertisedTopics, metadataStates }: History): string[] {
   const image = metadataStates.at(-1)?.image
   if (image === undefined) return []
   const wanted = [...image.topics.values()].map(({ name, partitions }) => `${name} ${[...partitions].length}`)
-  return [...toldTopics]
+  return [...advertisedTopics]
     .filter(([, topics]) => [...topics].sort().join() !== wanted.sort().join())
     .map(
-      ([node, topics]) => `node ${node} tells of ${topics.join(', ')} where the log has ${wanted.join(', ')}`,
+      ([node, topics]) => `node ${node} advertises ${topics.join(', ')} but the log has ${wanted.join(', ')}`,
     )
 }

@@ -1,71 +1,76 @@
 /**
- * Invariant 12: nothing that was cut off is told of or shown again, as long as no broker comes back from another life, and
- * the leader that cut waited for all brokers.
+ * Records removed by DeleteRecords do not reappear in fetches or in the log start offset.
  *
- * Where a log begins is written down now and then only, as Kafka does (log.flush.start.offset.checkpoint.interval.ms), so
- * a crash may bring back what was cut off since. A cut waits for nobody who is fenced as far as its leader knows (KIP-107),
- * whatever others have heard since; and one of those, which leads and has not heard of another leader, tells what it knows.
+ * There are two exceptions, as in Kafka. The log start offset is checkpointed periodically
+ * (log.flush.start.offset.checkpoint.interval.ms), so a restart may undo a deletion. The leader also does not
+ * wait for brokers that it sees as fenced (KIP-107), and such a broker may still serve its old log as a stale
+ * leader.
  */
-import type { History, RecordCut } from '../history.ts'
+import type { History, RecordDeletion } from '../history.ts'
 
-/** What was on its way to a reader as it was deleted arrives within this. */
-const UNDER_WAY_MS = 5_000
-/** So much later than it happens a new life is seen in the metadata at most. */
-const UNSEEN_MS = 100
+/** A fetch response that was in flight during the deletion arrives within this time. */
+const IN_FLIGHT_MS = 5_000
+/** The maximum delay between a broker's restart and its new epoch appearing in the metadata log. */
+const REGISTRATION_DELAY_MS = 100
 
-export function deletedStaysDeleted(history: History): string[] {
-  const lives = newLives(history)
-  return history.cuts.flatMap((cut) => {
-    const { topic, partition, offset, confirmedMs } = cut
-    const endMs = (lives.find((seenMs) => seenMs > confirmedMs) ?? Number.POSITIVE_INFINITY) - UNSEEN_MS
-    const bindsAll = waitedForAll(history, cut)
+export function deletedRecordsStayDeleted(history: History): string[] {
+  const restarts = restartTimes(history)
+  return history.deletions.flatMap((deletion) => {
+    const { topic, partition, offset, confirmedMs } = deletion
+    const endMs =
+      (restarts.find((seenMs) => seenMs > confirmedMs) ?? Number.POSITIVE_INFINITY) - REGISTRATION_DELAY_MS
+    const reachedAllBrokers = waitedForAll(history, deletion)
     const isSame = (one: { topic: string; partition: number }): boolean =>
       one.topic === topic && one.partition === partition
-    const told = history.startReads.find(
+    const staleStart = history.startReads.find(
       (one) =>
-        bindsAll &&
+        reachedAllBrokers &&
         isSame(one) &&
         one.startOffset < offset &&
         one.invokedMs > confirmedMs &&
         one.endedMs < endMs,
     )
-    const shown = history.reads.find(
+    const staleRead = history.reads.find(
       (one) =>
-        bindsAll &&
+        reachedAllBrokers &&
         isSame(one) &&
         one.offset < offset &&
-        one.atMs > confirmedMs + UNDER_WAY_MS &&
+        one.atMs > confirmedMs + IN_FLIGHT_MS &&
         one.atMs < endMs,
     )
     const log = endMs === Number.POSITIVE_INFINITY ? history.finalLogs.find(isSame) : undefined
-    const place = `${topic}-${partition}, of which all below ${offset} was deleted,`
+    const place = `${topic}-${partition}, deleted below offset ${offset},`
     return [
-      ...(told === undefined ? [] : [`${place} began at ${told.startOffset} at ${told.endedMs} ms`]),
-      ...(shown === undefined ? [] : [`${place} was read at ${shown.offset} at ${shown.atMs} ms`]),
+      ...(staleStart === undefined
+        ? []
+        : [`${place} had log start offset ${staleStart.startOffset} at ${staleStart.endedMs} ms`]),
+      ...(staleRead === undefined
+        ? []
+        : [`${place} served offset ${staleRead.offset} at ${staleRead.atMs} ms`]),
       ...(log === undefined || log.startOffset >= offset
         ? []
-        : [`${place} begins at ${log.startOffset} at the end`]),
+        : [`${place} has final log start offset ${log.startOffset}`]),
     ]
   })
 }
 
-/** Whether its leader took every broker for active all the while, each in the life in which it was as the cut was confirmed. */
-function waitedForAll({ brokersKnown, metadataStates }: History, cut: RecordCut): boolean {
-  const { leader, invokedMs, confirmedMs } = cut
-  const known = brokersKnown.filter(({ node, atMs }) => node === leader && atMs <= confirmedMs)
+/** Whether the leader saw every broker unfenced and in its current epoch for the whole request. */
+function waitedForAll({ brokerViews, metadataStates }: History, deletion: RecordDeletion): boolean {
+  const { leader, invokedMs, confirmedMs } = deletion
+  const known = brokerViews.filter(({ node, atMs }) => node === leader && atMs <= confirmedMs)
   const first = known.findLastIndex(({ atMs }) => atMs <= invokedMs)
   const seen = metadataStates.findLast(({ seenMs }) => seenMs <= confirmedMs)
-  const living = [...(seen?.image.brokers.values() ?? [])]
+  const registered = [...(seen?.image.brokers.values() ?? [])]
   return known.slice(Math.max(0, first)).every(({ brokers }) =>
-    living.every(({ id, epoch }) => {
+    registered.every(({ id, epoch }) => {
       const broker = brokers.get(id)
       return broker !== undefined && broker.epoch === epoch && !broker.fenced
     }),
   )
 }
 
-/** When a broker was first seen with another epoch than before. */
-function newLives({ metadataStates }: History): readonly number[] {
+/** The times at which a new broker epoch first appeared. */
+function restartTimes({ metadataStates }: History): readonly number[] {
   const epochs = new Map<number, bigint>()
   return metadataStates.flatMap(({ image, seenMs }) => {
     const fresh = [...image.brokers.values()].filter(({ id, epoch }) => epochs.get(id) !== epoch)

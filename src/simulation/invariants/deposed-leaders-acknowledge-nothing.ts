@@ -1,6 +1,6 @@
 /**
- * Invariant 19: once a leader of a later epoch has acknowledged a send, none of an earlier epoch acknowledges one that is
- * sent from then on.
+ * After a leader has acknowledged a write, no leader of an earlier epoch acknowledges a write that was sent
+ * later.
  */
 import type { History } from '../history.ts'
 import { batchAt } from './batch-at.ts'
@@ -12,7 +12,7 @@ interface Acknowledged {
   readonly endedMs: number
 }
 
-export function deposedLeadersAcknowledgeNothing({ sends, finalLogs }: History): string[] {
+export function noStaleLeaderAcks({ sends, finalLogs }: History): string[] {
   return finalLogs.flatMap(({ topic, partition, batches }) => {
     const acknowledged: Acknowledged[] = sends
       .filter((sent) => sent.topic === topic && sent.partition === partition)

@@ -1,67 +1,72 @@
 /**
- * Invariant 16 for each disk alone: what is committed and was synced there once stays there, whatever happens to its broker.
- * That others have it too, and that it is fetched again, hides no loss.
+ * A replica never loses a committed record that it has synced, even if it could fetch the record again.
  *
- * A replica that was moved away may go, and so may one of which a part was destroyed. Which records are committed the leader
- * epochs of the log tell, as it is at the end: what a deposed leader had in their place must go.
+ * Replicas that were reassigned or corrupted are exempt. The leader epochs of the final log identify the
+ * committed records, since a deposed leader must truncate its divergent ones.
  */
-import { endOf, type History, type ReplicaSight, type StoppedReplica } from '../history.ts'
+import { endOf, type History, type ReplicaObservation, type StoppedReplica } from '../history.ts'
 import { batchAt } from './batch-at.ts'
 import { committedAt, committedByPartition } from './committed.ts'
-import { isRuined } from './is-ruined.ts'
+import { isCorrupted } from './is-ruined.ts'
 
-export function disksKeepWhatIsCommitted(history: History): string[] {
+export function noCommittedTruncation(history: History): string[] {
   const violations: string[] = []
   const committed = committedByPartition(history.sends, history.reads, history.keyedSends)
-  const epochs = Map.groupBy(history.stoppedReplicas, placeOf)
+  const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
   const released = firstReleases(history.metadataStates)
-  /** Up to where each disk had what was committed. */
+  /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
-  for (const { atMs, replicas } of history.sights) {
+  for (const { atMs, replicas } of history.observations) {
     for (const replica of replicas) {
-      const { node, directoryId, isWhole } = replica
-      const place = placeOf(replica)
-      if (directoryId === null || !isWhole || isRuined(history, replica, atMs)) continue
-      if (atMs >= (released.get(`${place} ${node}`) ?? Number.POSITIVE_INFINITY)) continue
-      const disk = `${place} on node ${node} (${directoryId})`
+      const { node, directoryId, isIntact } = replica
+      const key = keyOf(replica)
+      if (directoryId === null || !isIntact || isCorrupted(history, replica, atMs)) continue
+      if (atMs >= (released.get(`${key} ${node}`) ?? Number.POSITIVE_INFINITY)) continue
+      const disk = `${key} on node ${node} (${directoryId})`
       const before = kept.get(disk) ?? 0
       const endOffset = endOf(replica)
       if (endOffset < before)
-        violations.push(`${disk} had offset ${before - 1}, and ended at ${endOffset} at ${atMs} ms`)
-      const known = Math.min(endOffset, committedAt(committed.get(place) ?? [], atMs))
-      if (endOffset < before || hasFinal(replica, epochs.get(place) ?? [], known - 1)) kept.set(disk, known)
+        violations.push(`${disk} held offset ${before - 1} but ended at ${endOffset} at ${atMs} ms`)
+      const known = Math.min(endOffset, committedAt(committed.get(key) ?? [], atMs))
+      if (endOffset < before || hasFinal(replica, epochs.get(key) ?? [], known - 1)) kept.set(disk, known)
     }
   }
   return violations
 }
 
-/** When a node first was no replica of a partition any more: its log may go from then on, also where it is one again. */
+/**
+ * When each node was first removed from a partition. It may delete its log from then on, even if it is added
+ * back.
+ */
 function firstReleases(states: History['metadataStates']): Map<string, number> {
   const released = new Map<string, number>()
   const had = new Map<string, readonly number[]>()
   for (const { seenMs, image } of states) {
     for (const { name, partitions } of image.topics.values()) {
       for (const [partition, { replicas }] of partitions) {
-        const place = placeOf({ topic: name, partition })
-        const before = had.get(place) ?? []
-        had.set(place, replicas)
+        const key = keyOf({ topic: name, partition })
+        const before = had.get(key) ?? []
+        had.set(key, replicas)
         if (before === replicas) continue
         for (const node of before)
-          if (!replicas.includes(node) && !released.has(`${place} ${node}`))
-            released.set(`${place} ${node}`, seenMs)
+          if (!replicas.includes(node) && !released.has(`${key} ${node}`))
+            released.set(`${key} ${node}`, seenMs)
       }
     }
   }
   return released
 }
 
-function placeOf({ topic, partition }: Pick<ReplicaSight, 'topic' | 'partition'>): string {
+function keyOf({ topic, partition }: Pick<ReplicaObservation, 'topic' | 'partition'>): string {
   return `${topic}-${partition}`
 }
 
-/** Whether the record there is the one that the log has in the end. Where an epoch began a replica may have seen compacted. */
+/**
+ * Whether the replica's record at `offset` is the one in the final log. Uses the epochs of all replicas,
+ * since compaction may have removed an epoch's first record from one.
+ */
 function hasFinal(
-  { batches, count }: ReplicaSight,
+  { batches, count }: ReplicaObservation,
   finals: readonly StoppedReplica[],
   offset: number,
 ): boolean {

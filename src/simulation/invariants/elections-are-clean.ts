@@ -1,12 +1,13 @@
 /**
- * Invariant 18: whoever is elected was in sync or eligible (KIP-966), and no fenced broker is in sync or leads.
+ * A new leader comes from the ISR or the eligible leader replicas (KIP-966), and no fenced broker is in the
+ * ISR.
  *
- * Where nobody leads, the last members stay named.
+ * A partition without a leader is exempt, because it keeps its last ISR.
  */
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image.ts'
 import type { History } from '../history.ts'
 
-export function electionsAreClean({ metadataStates }: History): string[] {
+export function cleanElections({ metadataStates }: History): string[] {
   return metadataStates.flatMap(({ image, endOffset }, index) => {
     const before = metadataStates[index - 1]?.image
     return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
@@ -30,14 +31,21 @@ function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage 
   const { leader, isr } = now
   if (leader < 0) return null
   const fenced = isr.filter((node) => image.brokers.get(node)?.fenced !== false)
-  if (fenced.length > 0) return `in sync are ${isr.join(', ')}, of whom ${fenced.join(', ')} are fenced`
-  if (!isr.includes(leader)) return `node ${leader} leads and is not in sync`
-  if (now.leaderRecoveryState !== 0) return `node ${leader} was elected though it may lack records`
+  if (fenced.length > 0) return `ISR ${isr.join(', ')} contains fenced brokers ${fenced.join(', ')}`
+  if (!isr.includes(leader)) return `leader ${leader} is not in the ISR`
+  if (now.leaderRecoveryState !== 0) return `leader ${leader} was elected uncleanly`
   if (was === undefined || was.leader === leader) return null
-  // One change may both take a replica into the in-sync set and end the move that waited for it.
-  const isMoved = was.addingReplicas.length + was.removingReplicas.length > 0
+  // One record may both add a replica to the ISR and complete the reassignment that waited for it.
+  const isReassigning = was.addingReplicas.length + was.removingReplicas.length > 0
   // A restarted leader may transfer leadership to any replica with a fuller log. Other invariants check that log.
-  const isTransfer = image.brokers.get(was.leader)?.fenced === false && was.isr.length === 1 && !isr.includes(was.leader)
-  const mayLead = [...was.isr, ...was.eligibleLeaderReplicas, ...(isMoved || isTransfer ? was.replicas : [])]
-  return mayLead.includes(leader) ? null : `node ${leader} was elected, in sync were ${mayLead.join(', ')}`
+  const isTransfer =
+    image.brokers.get(was.leader)?.fenced === false && was.isr.length === 1 && !isr.includes(was.leader)
+  const mayLead = [
+    ...was.isr,
+    ...was.eligibleLeaderReplicas,
+    ...(isReassigning || isTransfer ? was.replicas : []),
+  ]
+  return mayLead.includes(leader)
+    ? null
+    : `leader ${leader} was elected, but only ${mayLead.join(', ')} were eligible`
 }

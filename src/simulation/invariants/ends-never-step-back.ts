@@ -1,31 +1,31 @@
 /**
- * Invariant 10: where a partition ends, as a client is told, never steps back, whoever leads; nothing beyond it is read, and
- * nothing before it is out of range; nor does it begin behind its end.
+ * The high watermark that a client sees never decreases, across leader changes. No consumer reads beyond it
+ * or gets OFFSET_OUT_OF_RANGE below it, and the log start offset does not exceed it.
  *
- * A leader that was deposed while it was frozen tells what it knew, until it hears of it: so one client may hear less than
- * others know already. Once all is well it may not.
+ * A leader that was deposed while frozen reports a stale value until it learns of the new epoch. One client
+ * may therefore see less than another, but only until the cluster has recovered.
  */
 import type { History } from '../history.ts'
 import { committedAt, committedByPartition } from './committed.ts'
 
-/** So long after the last fault nobody believes to lead who does not. */
-const WELL_MS = 10_000
+/** No stale leader remains this long after the last fault. */
+const RECOVERY_MS = 10_000
 
-export function endsNeverStepBack(history: History): string[] {
+export function monotonicHighWatermark(history: History): string[] {
   const { sends, reads, startReads, endReads, lostPositions, healedMs } = history
   const committed = committedByPartition(sends, reads)
-  const told = new Map<string, { endOffset: number; endedMs: number }[]>()
+  const reported = new Map<string, { endOffset: number; endedMs: number }[]>()
   const behind = endReads.flatMap(({ topic, partition, endOffset, invokedMs, endedMs }) => {
     const key = `${topic}-${partition}`
-    const earlier = told.get(key) ?? []
-    told.set(key, earlier)
+    const earlier = reported.get(key) ?? []
+    reported.set(key, earlier)
     const least = Math.max(
-      invokedMs > healedMs + WELL_MS ? committedAt(committed.get(key) ?? [], invokedMs) : 0,
+      invokedMs > healedMs + RECOVERY_MS ? committedAt(committed.get(key) ?? [], invokedMs) : 0,
       ...earlier.filter((one) => one.endedMs <= invokedMs).map((one) => one.endOffset),
     )
     earlier.push({ endOffset, endedMs })
     return endOffset < least
-      ? [`${key} ended at ${endOffset} at ${endedMs} ms, after it had reached ${least}`]
+      ? [`${key} had high watermark ${endOffset} at ${endedMs} ms after it had reached ${least}`]
       : []
   })
   const beyond = reads
@@ -34,7 +34,7 @@ export function endsNeverStepBack(history: History): string[] {
       ({ topic, partition, offset, highWatermark }) =>
         `${topic}-${partition}@${offset} was read beyond the high watermark ${highWatermark}`,
     )
-  // Where it begins is at most where it ends: what is not committed is not deleted either.
+  // Only committed records are deleted, so the log start offset cannot pass the high watermark.
   const crossed = startReads.flatMap(({ topic, partition, startOffset, endedMs }) => {
     const end = endReads.find(
       (one) =>
@@ -47,13 +47,13 @@ export function endsNeverStepBack(history: History): string[] {
     return end === undefined
       ? []
       : [
-          `${place} began at ${startOffset} at ${endedMs} ms and ended at ${end.endOffset} at ${end.endedMs} ms`,
+          `${place} had log start offset ${startOffset} at ${endedMs} ms and high watermark ${end.endOffset} at ${end.endedMs} ms`,
         ]
   })
   return [
     ...behind,
     ...crossed,
     ...beyond,
-    ...lostPositions.map(({ reader, told: words }) => `${reader} was told: ${words}`),
+    ...lostPositions.map(({ reader, message: text }) => `${reader} lost its position: ${text}`),
   ]
 }

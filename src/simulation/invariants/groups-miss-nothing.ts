@@ -1,14 +1,16 @@
-/** What was acknowledged in a topic that lives on is handed to a group that reads it at least once. */
+/**
+ * At-least-once delivery: a consumer group receives every acknowledged record of a topic that is not deleted.
+ */
 import type { History } from '../history.ts'
 
-export function groupsMissNothing({ owed, groupReadings }: History): string[] {
-  const handed = new Set(
-    groupReadings.flatMap((reading) =>
-      reading.handed.map(({ topic, partition, label }) => `${topic}-${partition} ${label}`),
+export function atLeastOnceDelivery({ expectedRecords, consumerSessions }: History): string[] {
+  const delivered = new Set(
+    consumerSessions.flatMap((session) =>
+      session.delivered.map(({ topic, partition, label }) => `${topic}-${partition} ${label}`),
     ),
   )
-  return owed
+  return expectedRecords
     .flatMap(({ topic, partition, labels }) => labels.map((label) => `${topic}-${partition} ${label}`))
-    .filter((place) => !handed.has(place))
-    .map((place) => `${place} was acknowledged, and no reader of the group was handed it`)
+    .filter((key) => !delivered.has(key))
+    .map((key) => `${key} was acknowledged but never delivered to the group`)
 }

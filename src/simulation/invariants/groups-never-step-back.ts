@@ -1,13 +1,15 @@
-/** Invariant 31, as readers see it: nobody who joins a group is handed what it had committed before. */
+/** A consumer receives no record below the offset that its group had committed before it joined. */
 import type { History } from '../history.ts'
 
-export function groupsNeverStepBack({ groupReadings }: History): string[] {
-  return groupReadings.flatMap(({ reader, committed, handed }) =>
-    handed.flatMap(({ topic, partition, offset }) => {
+export function noGroupRewind({ consumerSessions }: History): string[] {
+  return consumerSessions.flatMap(({ reader, committed, delivered }) =>
+    delivered.flatMap(({ topic, partition, offset }) => {
       const least = committed.get(`${topic}-${partition}`) ?? -1
       return offset >= least
         ? []
-        : [`${reader} was handed ${offset} of ${topic}-${partition}, of which ${least} had been committed`]
+        : [
+            `${reader} received offset ${offset} of ${topic}-${partition}, below the committed offset ${least}`,
+          ]
     }),
   )
 }

@@ -1,23 +1,24 @@
 /**
- * Invariant 11, as disks show it: the indexes that a broker leaves when it stops in order agree with a scan of the whole
- * segment. An entry of the offset index is the last offset of a batch and where it lies; one of the time index is a batch that
- * is younger than all before it, and its last entry the youngest of all.
+ * After a graceful shutdown, each segment's indexes match a scan of the segment.
+ *
+ * An offset index entry holds a batch's last offset and position. A time index entry refers to a batch with a
+ * new maximum timestamp, and the last entry holds the segment's maximum.
  */
 import type { History, StoppedSegment } from '../history.ts'
-import { isRuined } from './is-ruined.ts'
+import { isCorrupted } from './is-ruined.ts'
 
-export function indexesAgree(history: History): string[] {
+export function indexesMatchSegments(history: History): string[] {
   return history.stoppedSegments
-    .filter((segment) => !isRuined(history, segment, Number.POSITIVE_INFINITY))
+    .filter((segment) => !isCorrupted(history, segment, Number.POSITIVE_INFINITY))
     .flatMap((segment) =>
-      [...wrongPlaces(segment), ...wrongTimes(segment)].map(
-        (told) =>
-          `segment ${segment.baseOffset} of ${segment.topic}-${segment.partition} on node ${segment.node} ${told}`,
+      [...offsetIndexViolations(segment), ...timeIndexViolations(segment)].map(
+        (violation) =>
+          `segment ${segment.baseOffset} of ${segment.topic}-${segment.partition} on node ${segment.node} ${violation}`,
       ),
     )
 }
 
-function wrongPlaces({ batches, offsetEntries }: StoppedSegment): string[] {
+function offsetIndexViolations({ batches, offsetEntries }: StoppedSegment): string[] {
   const positions = new Map(batches.map(({ lastOffset, position }) => [lastOffset, position]))
   let before = -1
   const wrong = offsetEntries.find(({ offset, position }) => {
@@ -25,27 +26,25 @@ function wrongPlaces({ batches, offsetEntries }: StoppedSegment): string[] {
     before = offset
     return !isRight
   })
-  return wrong === undefined
-    ? []
-    : [`says that a batch which ends with offset ${wrong.offset} lies at ${wrong.position}`]
+  return wrong === undefined ? [] : [`indexes offset ${wrong.offset} at the wrong position ${wrong.position}`]
 }
 
-function wrongTimes({ batches, timeEntries }: StoppedSegment): string[] {
-  let youngestMs = -1
-  const risen = new Map<number, number>()
+function timeIndexViolations({ batches, timeEntries }: StoppedSegment): string[] {
+  let maxMs = -1
+  const maxima = new Map<number, number>()
   for (const { lastOffset, maxTimestampMs } of batches) {
-    if (maxTimestampMs <= youngestMs) continue
-    youngestMs = maxTimestampMs
-    risen.set(lastOffset, maxTimestampMs)
+    if (maxTimestampMs <= maxMs) continue
+    maxMs = maxTimestampMs
+    maxima.set(lastOffset, maxTimestampMs)
   }
   let before = -1
   const wrong = timeEntries.find(({ timestampMs, offset }) => {
-    const isRight = offset > before && risen.get(offset) === timestampMs
+    const isRight = offset > before && maxima.get(offset) === timestampMs
     before = offset
     return !isRight
   })
   if (wrong !== undefined)
-    return [`says that its largest timestamp up to offset ${wrong.offset} is ${wrong.timestampMs}`]
+    return [`indexes the wrong maximum timestamp ${wrong.timestampMs} at offset ${wrong.offset}`]
   const last = timeEntries.at(-1)?.timestampMs ?? -1
-  return last === youngestMs ? [] : [`says that its largest timestamp is ${last}, which is ${youngestMs}`]
+  return last === maxMs ? [] : [`indexes maximum timestamp ${last}, expected ${maxMs}`]
 }

@@ -1,12 +1,15 @@
-/** Whether a fault had destroyed a part of that replica by then: what lies there is worth nothing until others have made it whole. */
-import type { History, ReplicaSight } from '../history.ts'
+/** Whether a fault had destroyed part of the replica by `atMs`. */
+import type { History, ReplicaObservation } from '../history.ts'
 
-export function isRuined(
-  { ruins }: History,
-  { topic, partition, node }: Pick<ReplicaSight, 'topic' | 'partition' | 'node'>,
+export function isCorrupted(
+  { corruptions }: History,
+  { topic, partition, node }: Pick<ReplicaObservation, 'topic' | 'partition' | 'node'>,
   atMs: number,
 ): boolean {
-  return ruins.some(
-    (ruin) => ruin.place === `${topic}-${partition}` && ruin.node === node && ruin.atMs <= atMs,
+  return corruptions.some(
+    (corruption) =>
+      corruption.topicPartition === `${topic}-${partition}` &&
+      corruption.node === node &&
+      corruption.atMs <= atMs,
   )
 }

@@ -1,7 +1,10 @@
-/** Invariant 15: a partition's epochs never step back, and another leader, or a new life of the same one, has a higher leader epoch. */
+/**
+ * Every change to a partition raises its partition epoch. The leader epoch never decreases, and a new leader
+ * raises it.
+ */
 import type { History } from '../history.ts'
 
-export function leaderEpochsGrow({ metadataStates }: History): string[] {
+export function monotonicLeaderEpochs({ metadataStates }: History): string[] {
   return metadataStates.flatMap(({ image, endOffset }, index) => {
     const before = metadataStates[index - 1]?.image
     if (before === undefined || before.topics === image.topics) return []

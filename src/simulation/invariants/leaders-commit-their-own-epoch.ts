@@ -1,13 +1,13 @@
 /**
- * Invariant 20: a leader of the quorum calls nothing committed that nobody called so before, but with an entry of its own epoch
- * (Raft, §5.4.2): of entries of earlier epochs that a majority has it cannot know that they stay.
+ * A quorum leader advances the high watermark only to an entry of its own epoch (Raft, §5.4.2). An entry of
+ * an earlier epoch can still be overwritten even if a majority has it.
  *
- * Who led before may know of more than it told, so nothing is asked of it.
+ * A node that led before is exempt: it may have committed more than it announced.
  */
 import type { History } from '../history.ts'
 import { longestLog } from './longest-log.ts'
 
-export function leadersCommitTheirOwnEpoch(history: History): string[] {
+export function commitInOwnEpoch(history: History): string[] {
   const longest = longestLog(history)
   const firstLed = new Map<number, number>()
   let committed = 0
@@ -16,13 +16,13 @@ export function leadersCommitTheirOwnEpoch(history: History): string[] {
     firstLed.set(leader, ledFrom)
     if (highWatermark <= committed) return []
     committed = highWatermark
-    // There is none while the nodes stop, after the logs were taken down.
+    // Undefined for entries written during the final shutdown, after the logs were recorded.
     const last = longest.findLast(
       ({ baseOffset, lastOffset }) => baseOffset < highWatermark && highWatermark <= lastOffset + 1,
     )
     if (ledFrom < epoch || last === undefined || last.leaderEpoch === epoch) return []
     return [
-      `node ${leader} of epoch ${epoch} called ${highWatermark} committed, which ends in epoch ${last.leaderEpoch}`,
+      `leader ${leader} of epoch ${epoch} advanced the high watermark to ${highWatermark}, an entry of epoch ${last.leaderEpoch}`,
     ]
   })
 }

@@ -1,6 +1,6 @@
-/** The longest of the metadata logs that nodes had at the end. */
-import type { History, SeenBatch } from '../history.ts'
+/** The longest of the nodes' final metadata logs. */
+import type { History, ObservedBatch } from '../history.ts'
 
-export function longestLog({ metadataLogs }: History): readonly SeenBatch[] {
+export function longestLog({ metadataLogs }: History): readonly ObservedBatch[] {
   return [...metadataLogs.values()].sort((one, other) => other.length - one.length)[0] ?? []
 }

@@ -1,4 +1,4 @@
-/** What of the metadata had been seen on any disk at a moment; the moments are asked for in their order. */
+/** Returns a cursor over the latest metadata observed on any disk. Call it with ascending times. */
 import type { MetadataState } from '../history.ts'
 
 export function metadataAt(states: readonly MetadataState[]): (atMs: number) => MetadataState | undefined {

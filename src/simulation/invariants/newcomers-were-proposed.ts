@@ -1,12 +1,12 @@
 /**
- * Invariant 17: within a leader epoch a replica comes into the in-sync set only because the leader proposed that very set of the
- * very state that it changes (KIP-497): what it had proposed earlier it may have thought better of.
+ * Within a leader epoch, a replica joins the ISR only if the leader proposed it for the current partition
+ * epoch (KIP-497). An older proposal may be out of date.
  *
- * A leader that is the controller too proposes to itself, which nobody overhears.
+ * A leader that is also the controller is exempt, because its proposals do not cross the network.
  */
 import type { History, IsrProposal } from '../history.ts'
 
-export function newcomersWereProposed({ metadataStates, proposals, leaders }: History): string[] {
+export function isrExpansionsProposed({ metadataStates, proposals, leaders }: History): string[] {
   const controllers = new Map(leaders.map(({ epoch, leader }) => [epoch, leader]))
   const proposed = Map.groupBy(proposals, keyOf)
   return metadataStates.flatMap(({ image, epoch, endOffset }, index) => {
@@ -17,17 +17,17 @@ export function newcomersWereProposed({ metadataStates, proposals, leaders }: Hi
       for (const [partition, now] of topic.partitions) {
         const was = before.topics.get(topic.id)?.partitions.get(partition)
         if (was === undefined || was === now || was.leaderEpoch !== now.leaderEpoch) continue
-        const newcomers = now.isr.filter((node) => !was.isr.includes(node))
+        const added = now.isr.filter((node) => !was.isr.includes(node))
         const controller = controllers.get(epoch)
-        if (newcomers.length === 0 || controller === undefined || controller === now.leader) continue
+        if (added.length === 0 || controller === undefined || controller === now.leader) continue
         const { leaderEpoch, partitionEpoch } = was
         const made = proposed.get(keyOf({ topicId: topic.id, partition, leaderEpoch, partitionEpoch })) ?? []
-        const isProposed = newcomers.every((node) =>
+        const isProposed = added.every((node) =>
           made.some(({ isr }) => isr.some(({ brokerId }) => brokerId === node)),
         )
         if (isProposed) continue
         violations.push(
-          `${topic.name}-${partition} at metadata offset ${endOffset - 1}: ${newcomers.join(', ')} came in, though node ${now.leader} had not proposed it of partition epoch ${partitionEpoch}`,
+          `${topic.name}-${partition} at metadata offset ${endOffset - 1}: ${added.join(', ')} joined the ISR without a proposal from leader ${now.leader} for partition epoch ${partitionEpoch}`,
         )
       }
     return violations

@@ -1,4 +1,6 @@
-/** Invariant 6: no record stands twice; our producers without idempotence do not retry. */
+/**
+ * No record appears twice in a log (Jepsen's `duplicate`). The non-idempotent producers here do not retry.
+ */
 import type { History } from '../history.ts'
 
 export function noDuplicate({ finalLogs }: History): string[] {

@@ -1,4 +1,4 @@
-/** Invariant 2: whatever is read or kept was sent, to that very partition. */
+/** Every record that is read or stored was sent to that partition. */
 import type { History } from '../history.ts'
 
 export function noPhantom({ sends, reads, finalLogs }: History): string[] {
@@ -11,5 +11,5 @@ export function noPhantom({ sends, reads, finalLogs }: History): string[] {
       records.map(({ label }) => `${topic}-${partition} ${label}`),
     ),
   ]
-  return [...new Set(shown)].filter((place) => !sent.has(place)).map((place) => `${place} was never sent`)
+  return [...new Set(shown)].filter((key) => !sent.has(key)).map((key) => `${key} was never sent`)
 }

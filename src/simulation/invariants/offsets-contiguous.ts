@@ -1,4 +1,4 @@
-/** Invariant 4: a log that nobody compacted has every offset from its start on, once. */
+/** The offsets of an uncompacted log have no gaps or repeats. */
 import type { History } from '../history.ts'
 
 export function offsetsContiguous({ finalLogs }: History): string[] {
@@ -7,6 +7,6 @@ export function offsetsContiguous({ finalLogs }: History): string[] {
     const wrong = records.find(({ offset }, index) => offset !== first + index)
     return wrong === undefined
       ? []
-      : [`${topic}-${partition} has ${wrong.label} at offset ${wrong.offset}, where a gap or a repetition is`]
+      : [`${topic}-${partition} has a gap or repeat before ${wrong.label} at offset ${wrong.offset}`]
   })
 }

@@ -1,7 +1,7 @@
-/** Invariant 20: the quorum has one leader in one epoch. */
+/** Election safety: the quorum has at most one leader per epoch. */
 import type { History } from '../history.ts'
 
-export function oneLeaderInATerm({ leaders }: History): string[] {
+export function oneLeaderPerEpoch({ leaders }: History): string[] {
   const known = new Map<number, number>()
   return leaders.flatMap(({ epoch, leader }) => {
     const before = known.get(epoch)

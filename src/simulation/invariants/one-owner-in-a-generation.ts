@@ -1,11 +1,11 @@
-/** Invariant 32: in one generation of a group a partition has one owner, and generations never step back (33). */
+/** A partition is assigned to one member per generation, and a group's generation never decreases. */
 import type { History } from '../history.ts'
 
-export function oneOwnerInAGeneration({ joins }: History): string[] {
+export function oneOwnerPerGeneration({ joins }: History): string[] {
   const violations: string[] = []
   const owners = new Map<string, string>()
-  for (const { group, member, generation, share } of joins)
-    for (const place of share) {
+  for (const { group, member, generation, assignment } of joins)
+    for (const place of assignment) {
       const key = `${place} in generation ${generation} of ${group}`
       const before = owners.get(key) ?? member
       owners.set(key, before)

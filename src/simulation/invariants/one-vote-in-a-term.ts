@@ -1,7 +1,7 @@
-/** Invariant 20: a node gives one vote away in one epoch of the quorum, however often it restarts. */
+/** A voter grants at most one vote per quorum epoch, across restarts. */
 import type { History } from '../history.ts'
 
-export function oneVoteInATerm({ votes }: History): string[] {
+export function oneVotePerEpoch({ votes }: History): string[] {
   const given = new Map<string, number>()
   return votes.flatMap(({ epoch, voter, candidate }) => {
     const key = `node ${voter} in epoch ${epoch}`

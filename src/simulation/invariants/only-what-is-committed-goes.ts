@@ -1,47 +1,51 @@
 /**
- * Invariants 10 and 12: retention and compaction take nothing away that is not committed: at every moment each replica that is
- * in sync has a log that reaches as far as any replica has deleted, or cleaned.
+ * Retention and compaction remove only committed records: every ISR member's log reaches the highest offset
+ * that any replica has deleted or cleaned.
  *
- * A disk that is not the one the cluster knows of has no part in it, nor has one that is damaged.
+ * Unregistered log directories and corrupt replicas are exempt.
  */
 import { topicByName } from '../../coordination/metadata/image.ts'
-import { endOf, type History, type MetadataState, type ReplicaSight } from '../history.ts'
-import { isRuined } from './is-ruined.ts'
+import { endOf, type History, type MetadataState, type ReplicaObservation } from '../history.ts'
+import { isCorrupted } from './is-ruined.ts'
 import { metadataAt } from './metadata-at.ts'
 
-export function onlyWhatIsCommittedGoes(history: History): string[] {
+export function cleanupBelowHighWatermark(history: History): string[] {
   const violations: string[] = []
   const stateAt = metadataAt(history.metadataStates)
-  for (const { atMs, replicas } of history.sights) {
+  for (const { atMs, replicas } of history.observations) {
     const state = stateAt(atMs)
     if (state === undefined) continue
-    const gone = new Map<string, ReplicaSight>()
+    const furthestCleaned = new Map<string, ReplicaObservation>()
     for (const replica of replicas) {
-      const most = gone.get(keyOf(replica))
-      if (most === undefined || goneBelow(replica) > goneBelow(most)) gone.set(keyOf(replica), replica)
+      const most = furthestCleaned.get(keyOf(replica))
+      if (most === undefined || cleanedBelow(replica) > cleanedBelow(most))
+        furthestCleaned.set(keyOf(replica), replica)
     }
     for (const replica of replicas) {
-      const most = gone.get(keyOf(replica))
-      if (most === undefined || !replica.isWhole || !isInSync(state, replica)) continue
+      const most = furthestCleaned.get(keyOf(replica))
+      if (most === undefined || !replica.isIntact || !isInSync(state, replica)) continue
       const endOffset = endOf(replica)
-      if (endOffset >= goneBelow(most) || isRuined(history, replica, atMs)) continue
+      if (endOffset >= cleanedBelow(most) || isCorrupted(history, replica, atMs)) continue
       violations.push(
-        `${keyOf(replica)} was deleted or cleaned below ${goneBelow(most)} on node ${most.node} at ${atMs} ms, where node ${replica.node}, in sync, ended at ${endOffset}`,
+        `${keyOf(replica)} was deleted or cleaned below ${cleanedBelow(most)} on node ${most.node} at ${atMs} ms, but ISR member ${replica.node} ended at ${endOffset}`,
       )
     }
   }
   return violations
 }
 
-function keyOf({ topic, partition }: ReplicaSight): string {
+function keyOf({ topic, partition }: ReplicaObservation): string {
   return `${topic}-${partition}`
 }
 
-function goneBelow({ startOffset, cleanedOffset }: ReplicaSight): number {
+function cleanedBelow({ startOffset, cleanedOffset }: ReplicaObservation): number {
   return Math.max(startOffset, cleanedOffset)
 }
 
-function isInSync({ image }: MetadataState, { topic, partition, node, directoryId }: ReplicaSight): boolean {
+function isInSync(
+  { image }: MetadataState,
+  { topic, partition, node, directoryId }: ReplicaObservation,
+): boolean {
   const assigned = topicByName(image, topic)?.partitions.get(partition)
   if (assigned === undefined || assigned.leaderRecoveryState !== 0 || directoryId === null) return false
   return assigned.isr.includes(node) && image.brokers.get(node)?.directories.includes(directoryId) === true

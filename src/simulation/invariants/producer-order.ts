@@ -1,4 +1,4 @@
-/** Invariant 5: what one producer sent to one partition stands in the order of sending. */
+/** A partition stores each producer's records in send order. */
 import type { History } from '../history.ts'
 
 export function producerOrder({ sends, finalLogs }: History): string[] {
@@ -13,7 +13,7 @@ export function producerOrder({ sends, finalLogs }: History): string[] {
       if (order === undefined) continue
       const before = lastOf.get(order.writer)
       if (before !== undefined && order.at < before.at)
-        violations.push(`${topic}-${partition} has ${label} behind ${before.label}`)
+        violations.push(`${topic}-${partition} has ${label} after ${before.label}`)
       else lastOf.set(order.writer, { at: order.at, label })
     }
     return violations

@@ -1,66 +1,72 @@
 /**
- * Invariant 20: what a leader of the quorum once called committed stays: it takes nothing back, its own log below is a
- * part of the log at the end, and all logs at the end are the same.
+ * Committed metadata is never lost. A quorum leader's high watermark does not decrease, its log below the
+ * high watermark is a prefix of the final log, and the final logs do not diverge.
  */
-import type { History, SeenBatch } from '../history.ts'
+import type { History, ObservedBatch } from '../history.ts'
 import { longestLog } from './longest-log.ts'
 
 const METADATA_TOPIC = '__cluster_metadata'
 
-export function quorumKeepsWhatItCommitted(history: History): string[] {
-  return [...stepsBack(history), ...differing(history), ...taken(history)]
+export function committedMetadataDurable(history: History): string[] {
+  return [...regressions(history), ...divergences(history), ...lostBatches(history)]
 }
 
-function stepsBack({ leaders }: History): string[] {
-  const told = new Map<string, number>()
+function regressions({ leaders }: History): string[] {
+  const announced = new Map<string, number>()
   return leaders.flatMap(({ epoch, leader, follower, highWatermark }) => {
     const key = `leader ${leader} of epoch ${epoch} to node ${follower}`
-    const before = told.get(key) ?? 0
-    told.set(key, highWatermark)
-    return highWatermark < before ? [`${key}: committed is ${before}, then ${highWatermark}`] : []
+    const before = announced.get(key) ?? 0
+    announced.set(key, highWatermark)
+    return highWatermark < before
+      ? [`${key}: the high watermark fell from ${before} to ${highWatermark}`]
+      : []
   })
 }
 
-const keyOf = ({ baseOffset, leaderEpoch, checksum }: SeenBatch): string =>
+const keyOf = ({ baseOffset, leaderEpoch, checksum }: ObservedBatch): string =>
   `${baseOffset}@${leaderEpoch} ${checksum}`
 
-function differing({ metadataLogs }: History): string[] {
+function divergences({ metadataLogs }: History): string[] {
   const [first, ...others] = [...metadataLogs]
   if (first === undefined) return []
   return others.flatMap(([node, batches]) => {
     const length = Math.min(batches.length, first[1].length)
-    const parted = batches.slice(0, length).find((batch, index) => {
+    const diverged = batches.slice(0, length).find((batch, index) => {
       const there = first[1][index]
       return there === undefined || keyOf(there) !== keyOf(batch)
     })
-    return parted === undefined
+    return diverged === undefined
       ? []
-      : [`the metadata logs of nodes ${first[0]} and ${node} part at offset ${parted.baseOffset}`]
+      : [`the metadata logs of nodes ${first[0]} and ${node} diverge at offset ${diverged.baseOffset}`]
   })
 }
 
-/** What lay in a leader's own log, below what it had called committed, and is not there at the end. */
-function taken(history: History): string[] {
-  const { sights, leaders } = history
+/** Finds batches below a leader's high watermark that are missing from the final log. */
+function lostBatches(history: History): string[] {
+  const { observations, leaders } = history
   const kept = new Set(longestLog(history).map(keyOf))
   const committed = new Map<number, number>()
   const violations = new Set<string>()
-  /** How many of a log's batches were asked already: what is committed only grows. */
-  const asked = new Map<readonly SeenBatch[], number>()
+  /** How many batches of each log were already checked. The committed prefix only grows. */
+  const checked = new Map<readonly ObservedBatch[], number>()
   let next = 0
-  for (const { atMs, replicas } of sights) {
-    for (let told = leaders[next]; told !== undefined && told.atMs <= atMs; told = leaders[++next])
-      committed.set(told.leader, Math.max(committed.get(told.leader) ?? 0, told.highWatermark))
+  for (const { atMs, replicas } of observations) {
+    for (
+      let announced = leaders[next];
+      announced !== undefined && announced.atMs <= atMs;
+      announced = leaders[++next]
+    )
+      committed.set(announced.leader, Math.max(committed.get(announced.leader) ?? 0, announced.highWatermark))
     for (const { topic, node, batches, count } of replicas) {
       if (topic !== METADATA_TOPIC) continue
       const limit = committed.get(node) ?? 0
-      let at = asked.get(batches) ?? 0
+      let at = checked.get(batches) ?? 0
       for (let batch = batches[at]; batch !== undefined && at < count; batch = batches[++at]) {
         if (batch.lastOffset >= limit) break
         if (!kept.has(keyOf(batch)))
-          violations.add(`node ${node} had metadata offset ${batch.baseOffset} committed, and it is gone`)
+          violations.add(`metadata offset ${batch.baseOffset} was committed by node ${node} and is lost`)
       }
-      asked.set(batches, at)
+      checked.set(batches, at)
     }
   }
   return [...violations]

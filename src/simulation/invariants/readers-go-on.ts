@@ -1,10 +1,12 @@
-/** A reader of a group goes on through all that passes: only that a topic of its is gone may end it. */
+/** A group consumer survives every fault. Only the deletion of a subscribed topic may end it. */
 import type { History } from '../history.ts'
 
-export function readersGoOn({ groupReadings }: History): string[] {
-  return groupReadings.flatMap(({ reader, failure }) => {
+export function consumersSurvive({ consumerSessions }: History): string[] {
+  return consumerSessions.flatMap(({ reader, failure }) => {
     if (failure === null) return []
-    const { code, told, isTopicGone } = failure
-    return code === 'UNKNOWN_TOPIC_OR_PARTITION' && isTopicGone ? [] : [`${reader} ended: ${code}, ${told}`]
+    const { code, message, isTopicGone } = failure
+    return code === 'UNKNOWN_TOPIC_OR_PARTITION' && isTopicGone
+      ? []
+      : [`${reader} failed: ${code}, ${message}`]
   })
 }

@@ -1,7 +1,7 @@
-/** Invariant 7: what was refused is nowhere, neither in the log nor in what anybody read. */
+/** A rejected record is never stored or read (Jepsen's aborted read, `G1a`). */
 import type { History } from '../history.ts'
 
-export function refusedIsNotThere({ sends, reads, finalLogs }: History): string[] {
+export function noAbortedReads({ sends, reads, finalLogs }: History): string[] {
   const shown = new Set([
     ...reads.map(({ topic, partition, label }) => `${topic}-${partition} ${label}`),
     ...finalLogs.flatMap(({ topic, partition, records }) =>
@@ -13,7 +13,7 @@ export function refusedIsNotThere({ sends, reads, finalLogs }: History): string[
     .flatMap(({ topic, partition, labels, error }) =>
       labels
         .map((label) => `${topic}-${partition} ${label}`)
-        .filter((place) => shown.has(place))
-        .map((place) => `${place} was refused (${error?.code}) and is there`),
+        .filter((key) => shown.has(key))
+        .map((key) => `${key} was rejected (${error?.code}) but is in the log`),
     )
 }

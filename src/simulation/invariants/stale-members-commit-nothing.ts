@@ -1,7 +1,7 @@
-/** Invariant 32: what a member commits after a later generation has begun is refused. */
+/** The coordinator rejects an offset commit from an earlier generation. */
 import type { History } from '../history.ts'
 
-export function staleMembersCommitNothing({ commits, joins }: History): string[] {
+export function noStaleGenerationCommits({ commits, joins }: History): string[] {
   return commits.flatMap(({ group, offset, generation, invokedMs, acknowledgedMs }) => {
     if (generation === undefined || acknowledgedMs === Number.POSITIVE_INFINITY) return []
     const later = joins.find(
@@ -10,6 +10,8 @@ export function staleMembersCommitNothing({ commits, joins }: History): string[]
     )
     return later === undefined
       ? []
-      : [`${group} took ${offset} of generation ${generation} after generation ${later.generation} had begun`]
+      : [
+          `${group} accepted offset ${offset} from generation ${generation} after generation ${later.generation} had begun`,
+        ]
   })
 }

@@ -1,7 +1,10 @@
-/** Invariant 20: who tells of a vote has it on its disk by then, or a later epoch: no power cut lets it vote again. */
+/**
+ * A voter syncs its vote, or a later epoch, before sending it. Otherwise it could vote twice after a power
+ * loss.
+ */
 import type { History } from '../history.ts'
 
-export function votesAreRecorded({ votes }: History): string[] {
+export function votesSyncedBeforeSent({ votes }: History): string[] {
   return votes
     .filter(({ epoch, candidate, onDisk }) => {
       if (onDisk === null || onDisk.epoch < epoch) return true
@@ -9,6 +12,6 @@ export function votesAreRecorded({ votes }: History): string[] {
     })
     .map(({ epoch, voter, candidate, onDisk }) => {
       const recorded = onDisk === null ? 'nothing' : `${onDisk.candidate} in epoch ${onDisk.epoch}`
-      return `${voter} voted for ${candidate} in epoch ${epoch} and had recorded ${recorded}`
+      return `${voter} voted for ${candidate} in epoch ${epoch} but had synced ${recorded}`
     })
 }

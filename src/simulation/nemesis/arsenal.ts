@@ -1,5 +1,5 @@
-/** What the faults of all families have in common: the world that they strike, its chances, and time that passes. */
-import type { Ruin } from '../history.ts'
+/** The state and helpers that all fault injectors share. */
+import type { Corruption } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
@@ -7,12 +7,12 @@ import type { FaultAtlas } from './fault-atlas.ts'
 
 const DOWN_MS_MAX = 3_000
 
-export class Arsenal {
+export class FaultContext {
   readonly simulation: Simulation
   readonly random: SeededRandom
   readonly atlas: FaultAtlas
-  /** What rotted, and when. */
-  readonly ruins: Ruin[] = []
+  /** The replicas that faults have corrupted so far. */
+  readonly corruptions: Corruption[] = []
 
   constructor(simulation: Simulation, random: SeededRandom, atlas: FaultAtlas) {
     this.simulation = simulation
@@ -20,19 +20,22 @@ export class Arsenal {
     this.atlas = atlas
   }
 
-  /** Starts them after a while. */
+  /** Starts the nodes after a random downtime. */
   async restart(nodes: readonly SimulatedNode[]): Promise<void> {
-    await this.lull()
+    await this.downtime()
     for (const node of nodes) this.start(node)
   }
 
-  /** A start that the next fault cuts short never ends, so nobody waits for it. Who left the cluster stays away. */
+  /**
+   * Does not wait for the start, which never completes if another fault kills the node. Skips nodes that have
+   * left the cluster.
+   */
   start(node: SimulatedNode): void {
     if (!node.isRunning && this.simulation.nodes.includes(node)) void node.start()
   }
 
-  /** As long as somebody may take to mend something. */
-  lull(): Promise<void> {
+  /** Waits for a random repair time. */
+  downtime(): Promise<void> {
     return this.pause(this.random.between(0, DOWN_MS_MAX))
   }
 

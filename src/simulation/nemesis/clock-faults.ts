@@ -1,25 +1,25 @@
-/** What goes wrong with clocks: wall time jumps and stands still, and monotonic time runs fast or slow. */
+/** Clock faults: the wall clock jumps or stops, and the monotonic clock drifts. */
 import type { SimulatedNode } from '../simulated-node.ts'
-import type { Arsenal } from './arsenal.ts'
+import type { FaultContext } from './arsenal.ts'
 
 export const CLOCK_FAULTS = ['clock jump', 'clock freeze', 'clock drift'] as const
 
 export type ClockFaultKind = (typeof CLOCK_FAULTS)[number]
 
 const JUMP_MS = 3_600_000
-/** Far beyond what a quartz does; a virtual machine may. */
+/** Far more than a hardware clock drifts, but possible on a virtual machine. */
 const DRIFT = 0.05
 
 export class ClockFaults {
-  readonly #arsenal: Arsenal
+  readonly #context: FaultContext
 
-  constructor(arsenal: Arsenal) {
-    this.#arsenal = arsenal
+  constructor(context: FaultContext) {
+    this.#context = context
   }
 
-  /** Resolves when it is over; a clock that jumped or drifts stays wrong. */
-  async strike(kind: ClockFaultKind, node: SimulatedNode): Promise<void> {
-    const { random } = this.#arsenal
+  /** Resolves when the fault has ended. Skew and drift remain. */
+  async inject(kind: ClockFaultKind, node: SimulatedNode): Promise<void> {
+    const { random } = this.#context
     const { clockErrors } = node
     switch (kind) {
       case 'clock jump':
@@ -27,19 +27,19 @@ export class ClockFaults {
         return
       case 'clock freeze':
         node.freezeWallTime()
-        await this.#arsenal.lull()
+        await this.#context.downtime()
         clockErrors.frozenMs = null
         return
       case 'clock drift':
-        // The rate is that of a life.
+        // The rate must stay constant within an incarnation.
         node.kill()
         clockErrors.rate = random.between(1 - DRIFT, 1 + DRIFT)
-        return await this.#arsenal.restart([node])
+        return await this.#context.restart([node])
     }
   }
 
-  /** Wall time goes on everywhere; it stays wrong. */
-  mend(): void {
-    for (const { clockErrors } of this.#arsenal.simulation.nodes) clockErrors.frozenMs = null
+  /** Restarts stopped wall clocks. Their skew remains. */
+  heal(): void {
+    for (const { clockErrors } of this.#context.simulation.nodes) clockErrors.frozenMs = null
   }
 }

@@ -1,17 +1,18 @@
 /**
- * What goes wrong with disks: no room, errors, slowness, and bytes that are not what was written.
+ * Disk faults: a full disk, I/O errors, latency and corruption.
  *
- * A node that halts because of it is started again with a disk that works. Bytes rot only while a machine is off, for what
- * is in its memory does not, and only in segments, whose batches have checksums, below the recovery point; what nobody has
- * noticed by the end is made good as a scrub of the disk would, so that replicas can be compared.
+ * A node that halts on a fault is restarted with a working disk. Corruption is injected only while the
+ * machine is off, because the page cache would hide it, and only into segments below the recovery point,
+ * where CRCs detect it. `heal` reverts undetected corruption, as a disk scrub would, so that replicas can be
+ * compared.
  */
 import type { DiskErrorCode } from '../../runtime/disk.ts'
 import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
-import { unharmed } from '../witness/replica-track.ts'
-import type { Arsenal } from './arsenal.ts'
+import { withoutFaults } from '../witness/replica-track.ts'
+import type { FaultContext } from './arsenal.ts'
 import { patrolRead } from './patrol-read.ts'
-import { provenSegments } from './proven-segments.ts'
+import { flushedSegments } from './proven-segments.ts'
 
 export const DISK_FAULTS = [
   'full disk',
@@ -29,7 +30,7 @@ export const DISK_FAULTS = [
 ] as const
 
 export type DiskFaultKind = (typeof DISK_FAULTS)[number]
-type RotKind = Extract<DiskFaultKind, 'bit rot' | 'zeroed page' | 'misdirected write'>
+type CorruptionKind = Extract<DiskFaultKind, 'bit rot' | 'zeroed page' | 'misdirected write'>
 
 const OPERATIONS: readonly DiskOperation[] = [
   'open',
@@ -43,8 +44,11 @@ const OPERATIONS: readonly DiskOperation[] = [
   'list',
 ]
 const DEAD: MemoryDisk['fault'] = () => 'EIO'
-/** A directory that is full needs another block for a longer list of names, and a process one descriptor for each file. */
-const WITHOUT: Readonly<Record<'no room for names' | 'no descriptors', MemoryDisk['fault']>> = {
+/**
+ * On a full disk, a directory cannot grow to take a new entry. Without descriptors, a process cannot open
+ * anything.
+ */
+const EXHAUSTION_FAULTS: Readonly<Record<'no room for names' | 'no descriptors', MemoryDisk['fault']>> = {
   'no room for names': (operation) =>
     operation === 'rename' || operation === 'makeDirectory' ? 'ENOSPC' : null,
   'no descriptors': (operation) =>
@@ -52,166 +56,170 @@ const WITHOUT: Readonly<Record<'no room for names' | 'no descriptors', MemoryDis
 }
 const PATROL = { retryMs: 0, requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const PATROL_PAUSE_MS = 300
-const ROOM_BYTES_MAX = 20_000
+const FREE_BYTES_MAX = 20_000
 const SLOW_MS_MAX = 2_000
 const PAGE_BYTES = 4_096
 const SECTOR_BYTES = 512
-/** More than the part of a batch's header that may be alike in others. */
+/** Longer than the part of a batch header that other batches may share. */
 const TRACE_BYTES = 64
 
-interface Rot {
+interface CorruptRange {
   readonly node: SimulatedNode
   readonly disk: MemoryDisk
   readonly path: string
   readonly position: number
   readonly before: Buffer
-  /** By which it is known again: what stands there now, and around it. */
+  /** The corrupt bytes and their surroundings. `heal` uses them to check that the file was not rewritten. */
   readonly trace: { readonly position: number; readonly bytes: Buffer }
 }
 
 export class DiskFaults {
-  readonly #arsenal: Arsenal
-  readonly #rots: Rot[] = []
-  /** Partitions of which a replica has rotted. */
+  readonly #context: FaultContext
+  readonly #corruptRanges: CorruptRange[] = []
+  /** The partitions with a corrupted replica. */
   readonly #patrolled = new Set<string>()
 
-  constructor(arsenal: Arsenal) {
-    this.#arsenal = arsenal
+  constructor(context: FaultContext) {
+    this.#context = context
   }
 
-  /** Resolves when it is over, which an error that nobody met yet is not; false when nothing could be struck. */
-  async strike(kind: DiskFaultKind, node: SimulatedNode): Promise<boolean> {
-    const { random } = this.#arsenal
+  /** Resolves when the fault has ended. Returns false if it had no effect. */
+  async inject(kind: DiskFaultKind, node: SimulatedNode): Promise<boolean> {
+    const { random } = this.#context
     switch (kind) {
       case 'full disk':
-        node.disk.capacityBytes = node.disk.usedBytes() + random.below(ROOM_BYTES_MAX)
-        await this.#arsenal.lull()
+        node.disk.capacityBytes = node.disk.usedBytes() + random.below(FREE_BYTES_MAX)
+        await this.#context.downtime()
         node.disk.capacityBytes = Number.POSITIVE_INFINITY
         return true
       case 'disk error': {
         const operation = random.pick(OPERATIONS)
-        return await this.#once(node, operation, 'EIO')
+        return await this.#failOnce(node, operation, 'EIO')
       }
       case 'failed sync':
-        return await this.#once(node, 'sync', 'EIO')
+        return await this.#failOnce(node, 'sync', 'EIO')
       case 'short write': {
         const code: DiskErrorCode = random.chance(0.5) ? 'EIO' : 'ENOSPC'
-        return await this.#once(node, 'write', { kind: 'short-write', code, writtenBytes: random.below(500) })
+        return await this.#failOnce(node, 'write', {
+          kind: 'short-write',
+          code,
+          writtenBytes: random.below(500),
+        })
       }
       case 'stale read':
-        return await this.#once(node, 'read', { kind: 'stale-read' })
+        return await this.#failOnce(node, 'read', { kind: 'stale-read' })
       case 'dead disk':
         node.disk.fault = DEAD
-        await this.#arsenal.lull()
-        // It comes back when somebody has pulled it out and put it in again.
+        await this.#context.downtime()
+        // The disk recovers only after a power cycle.
         node.losePower()
-        return await this.#revive(node)
+        return await this.#repairAndRestart(node)
       case 'no room for names':
       case 'no descriptors':
-        return await this.#meanwhile(node, WITHOUT[kind])
+        return await this.#failTemporarily(node, EXHAUSTION_FAULTS[kind])
       case 'slow disk':
         node.slowDiskMs = random.between(1, SLOW_MS_MAX)
-        await this.#arsenal.lull()
+        await this.#context.downtime()
         node.slowDiskMs = 0
         return true
       case 'bit rot':
       case 'zeroed page':
       case 'misdirected write':
         node.losePower()
-        return await this.#revive(node, this.#rot(kind, node))
+        return await this.#repairAndRestart(node, this.#corrupt(kind, node))
     }
   }
 
-  /** Ends every fault. */
-  mend(): void {
+  /** Ends every disk fault. */
+  heal(): void {
     this.#patrolled.clear()
-    for (const node of this.#arsenal.simulation.nodes) node.mendDisk()
-    // The latest first: what it struck may have been rotten already.
-    for (const { node, disk, path, position, before, trace } of this.#rots.splice(0).reverse()) {
+    for (const node of this.#context.simulation.nodes) node.mendDisk()
+    // Revert in reverse order, because corruptions may overlap.
+    for (const { node, disk, path, position, before, trace } of this.#corruptRanges.splice(0).reverse()) {
       if (node.disk !== disk || disk.status(path) === null) continue
       const found = bytesOf(disk, path, trace.position, trace.bytes.length)
       if (found.equals(trace.bytes)) disk.corrupt(path, position, before)
     }
   }
 
-  /** The next call of that kind goes wrong. Whoever strikes later also ends it. */
-  async #once(node: SimulatedNode, operation: DiskOperation, fault: DiskFault): Promise<boolean> {
-    let hasStruck = false
-    const strikesOnce: MemoryDisk['fault'] = (called) => {
-      if (hasStruck || called !== operation) return null
-      hasStruck = true
+  /** Fails the next `operation`. A later fault on the same disk replaces this one. */
+  async #failOnce(node: SimulatedNode, operation: DiskOperation, fault: DiskFault): Promise<boolean> {
+    let isInjected = false
+    const failOnce: MemoryDisk['fault'] = (called) => {
+      if (isInjected || called !== operation) return null
+      isInjected = true
       return fault
     }
-    await this.#meanwhile(node, strikesOnce)
-    return hasStruck
+    await this.#failTemporarily(node, failOnce)
+    return isInjected
   }
 
-  /** For a while; a node that halts because of it is started again afterwards. False on a dead disk. */
-  async #meanwhile(node: SimulatedNode, fault: MemoryDisk['fault']): Promise<boolean> {
+  /** Applies `fault` for a random time, then restarts the node if it halted. Returns false on a dead disk. */
+  async #failTemporarily(node: SimulatedNode, fault: MemoryDisk['fault']): Promise<boolean> {
     const { disk } = node
     if (disk.fault === DEAD) return false
     disk.fault = fault
-    await this.#arsenal.lull()
+    await this.#context.downtime()
     if (disk.fault !== fault) return true
     disk.fault = () => null
-    this.#arsenal.start(node)
+    this.#context.start(node)
     return true
   }
 
-  async #revive(node: SimulatedNode, hasStruck = true): Promise<boolean> {
+  async #repairAndRestart(node: SimulatedNode, isInjected = true): Promise<boolean> {
     node.mendDisk()
-    await this.#arsenal.restart([node])
-    return hasStruck
+    await this.#context.restart([node])
+    return isInjected
   }
 
-  #rot(kind: RotKind, node: SimulatedNode): boolean {
-    // Another fault of this disk may be under way.
-    return unharmed(node.disk, () => this.#rotOn(kind, node))
+  #corrupt(kind: CorruptionKind, node: SimulatedNode): boolean {
+    // Another fault may be active on this disk.
+    return withoutFaults(node.disk, () => this.#corruptSegment(kind, node))
   }
 
-  #rotOn(kind: RotKind, node: SimulatedNode): boolean {
-    const { random, atlas, ruins, simulation } = this.#arsenal
+  #corruptSegment(kind: CorruptionKind, node: SimulatedNode): boolean {
+    const { random, atlas, corruptions, simulation } = this.#context
     const { disk } = node
-    const segments = provenSegments(disk)
+    const segments = flushedSegments(disk)
     if (segments.length === 0) return false
-    const { folder, path, sizeBytes } = random.pick(segments)
-    if (!atlas.ruins(node.id, folder)) return false
-    ruins.push({ atMs: simulation.queue.nowMs, node: node.id, place: folder })
+    const { directory, path, sizeBytes } = random.pick(segments)
+    if (!atlas.tryCorrupt(node.id, directory)) return false
+    corruptions.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition: directory })
     const position = random.below(sizeBytes)
-    const rotten = this.#rotten(kind, disk, path, position, sizeBytes)
-    const before = bytesOf(disk, path, rotten.position, rotten.bytes.length)
-    disk.corrupt(path, rotten.position, rotten.bytes)
-    const tracePosition = Math.max(0, rotten.position - TRACE_BYTES)
-    const traceEnd = Math.max(TRACE_BYTES, rotten.position + rotten.bytes.length)
+    const corrupt = this.#corruptBytes(kind, disk, path, position, sizeBytes)
+    const before = bytesOf(disk, path, corrupt.position, corrupt.bytes.length)
+    disk.corrupt(path, corrupt.position, corrupt.bytes)
+    const tracePosition = Math.max(0, corrupt.position - TRACE_BYTES)
+    const traceEnd = Math.max(TRACE_BYTES, corrupt.position + corrupt.bytes.length)
     const trace = {
       position: tracePosition,
       bytes: bytesOf(disk, path, tracePosition, traceEnd - tracePosition),
     }
-    this.#rots.push({ node, disk, path, before, position: rotten.position, trace })
-    if (before.equals(rotten.bytes)) return false
+    this.#corruptRanges.push({ node, disk, path, before, position: corrupt.position, trace })
+    if (before.equals(corrupt.bytes)) return false
     if (this.#patrolled.size === 0) void this.#patrol()
-    this.#patrolled.add(folder)
+    this.#patrolled.add(directory)
     return true
   }
 
-  /** Old records are read again and again, by whoever leads, until all is mended. */
+  /** Reads the corrupted partitions from their leaders repeatedly until `heal`. */
   async #patrol(): Promise<void> {
-    const client = this.#arsenal.simulation.client('patrol', PATROL)
+    const client = this.#context.simulation.client('patrol', PATROL)
     do {
-      await this.#arsenal.pause(PATROL_PAUSE_MS)
-      for (const folder of this.#patrolled) await patrolRead(client, folder)
+      await this.#context.pause(PATROL_PAUSE_MS)
+      for (const directory of this.#patrolled) await patrolRead(client, directory)
     } while (this.#patrolled.size > 0)
     await client.close()
   }
 
-  #rotten(
-    kind: RotKind,
+  #corruptBytes(
+    kind: CorruptionKind,
     disk: MemoryDisk,
     path: string,
     at: number,
     sizeBytes: number,
   ): { readonly position: number; readonly bytes: Buffer } {
-    const { random } = this.#arsenal
+    const { random } = this.#context
     const within = (unitBytes: number) => {
       const position = Math.floor(at / unitBytes) * unitBytes
       return { position, length: Math.min(unitBytes, sizeBytes - position) }
@@ -228,9 +236,10 @@ export class DiskFaults {
       }
       case 'misdirected write': {
         const { position, length } = within(SECTOR_BYTES)
-        const other = random.pick(provenSegments(disk))
+        const other = random.pick(flushedSegments(disk))
         const bytes = Buffer.alloc(length)
-        // A batch does not say which partition it is of: one that fits where it strays to is found by nobody.
+        // A batch does not name its partition, so a foreign batch at a matching offset would be undetectable.
+        // Write zeros instead.
         if (position === 0 && nameOf(other.path) === nameOf(path)) return { position, bytes }
         bytesOf(disk, other.path, 0, length).copy(bytes)
         return { position, bytes }

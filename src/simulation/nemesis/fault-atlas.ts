@@ -1,45 +1,46 @@
 /**
- * Which replicas of what are ruined: a fault that destroys what was acknowledged may strike only where good copies are left.
+ * Limits destructive faults so that a valid copy of all acknowledged data remains. The idea is TigerBeetle's
+ * fault atlas.
  *
- * Of each partition at most `ruinsMax` replicas are ever ruined, and at most `wipesMax` nodes ever lose their disk, which
- * ruins a voter of the quorum too; what was ruined stays so for the atlas, whether or not the cluster has mended it. The
- * idea is TigerBeetle's.
+ * At most `corruptionsMax` replicas of a partition are ever corrupted. At most `wipesMax` nodes ever lose
+ * their disk, which also destroys a quorum voter. A replica counts as corrupted for the rest of the run, even
+ * after the cluster has repaired it.
  */
 import type { ClusterSize } from '../cluster-size.ts'
 
 export class FaultAtlas {
-  readonly #ruinsMax: number
+  readonly #corruptionsMax: number
   readonly #wipesMax: number
-  /** Nodes by partition. */
-  readonly #ruined = new Map<string, Set<number>>()
-  /** Nodes that lost everything. */
+  /** Node ids by partition. */
+  readonly #corrupted = new Map<string, Set<number>>()
   readonly #wiped = new Set<number>()
 
-  constructor({ ruinsMax, wipesMax }: Pick<ClusterSize, 'ruinsMax' | 'wipesMax'>) {
-    this.#ruinsMax = ruinsMax
+  constructor({ corruptionsMax, wipesMax }: Pick<ClusterSize, 'corruptionsMax' | 'wipesMax'>) {
+    this.#corruptionsMax = corruptionsMax
     this.#wipesMax = wipesMax
   }
 
-  /** Whether that node's replica of the partition may be ruined; it counts as ruined from now on. */
-  ruins(nodeId: number, partition: string): boolean {
-    if (this.#without(nodeId, partition) >= this.#ruinsMax) return false
-    const nodes = this.#ruined.get(partition) ?? new Set()
-    this.#ruined.set(partition, nodes.add(nodeId))
+  /** Returns whether the node's replica may be corrupted, and records it if so. */
+  tryCorrupt(nodeId: number, partition: string): boolean {
+    if (this.#otherLostCopies(nodeId, partition) >= this.#corruptionsMax) return false
+    const nodes = this.#corrupted.get(partition) ?? new Set()
+    this.#corrupted.set(partition, nodes.add(nodeId))
     return true
   }
 
-  /** Whether all that the node has may be ruined; it counts as ruined from now on. */
-  wipes(nodeId: number): boolean {
+  /** Returns whether the node's disk may be wiped, and records it if so. */
+  tryWipe(nodeId: number): boolean {
     if (!this.#wiped.has(nodeId) && this.#wiped.size >= this.#wipesMax) return false
-    const partitions = ['', ...this.#ruined.keys()]
-    if (partitions.some((partition) => this.#without(nodeId, partition) >= this.#ruinsMax)) return false
+    const partitions = ['', ...this.#corrupted.keys()]
+    if (partitions.some((partition) => this.#otherLostCopies(nodeId, partition) >= this.#corruptionsMax))
+      return false
     this.#wiped.add(nodeId)
     return true
   }
 
-  /** How many others have no good copy. */
-  #without(nodeId: number, partition: string): number {
-    const nodes = new Set([...this.#wiped, ...(this.#ruined.get(partition) ?? [])])
+  /** How many other nodes lack a valid copy of the partition. */
+  #otherLostCopies(nodeId: number, partition: string): number {
+    const nodes = new Set([...this.#wiped, ...(this.#corrupted.get(partition) ?? [])])
     nodes.delete(nodeId)
     return nodes.size
   }

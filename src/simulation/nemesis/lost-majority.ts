@@ -14,16 +14,19 @@ const CONFUSION_MS_MAX = 4_000
 const COPY_MS_MAX = 30_000
 const POLL_MS = 250
 
-type Place = { readonly topic: string; readonly partition: number }
+type TopicPartition = { readonly topic: string; readonly partition: number }
 
-/** `places` are partitions without retention that all three nodes hold in full. Returns the violations. */
-export async function loseMajority(simulation: Simulation, places: readonly Place[]): Promise<string[]> {
+/** `partitions` are partitions without retention that all three nodes hold in full. Returns the violations. */
+export async function loseMajority(
+  simulation: Simulation,
+  partitions: readonly TopicPartition[],
+): Promise<string[]> {
   const random = simulation.random.stream(LOST_MAJORITY)
   const survivor = random.pick(simulation.nodes)
   const lost = simulation.nodes.filter((node) => node !== survivor)
-  const expected = places.map(({ topic, partition }) => survivor.segmentBytes(topic, partition))
+  const expected = partitions.map(({ topic, partition }) => survivor.segmentBytes(topic, partition))
   const holdsAll = (node: SimulatedNode): boolean =>
-    places.every(
+    partitions.every(
       ({ topic, partition }, index) =>
         node.disk.status(`${DATA}/${topic}-${partition}`) !== null &&
         expected[index]?.equals(node.segmentBytes(topic, partition)),
@@ -43,7 +46,9 @@ export async function loseMajority(simulation: Simulation, places: readonly Plac
 
   survivor.kill()
   for (const node of lost) if (random.chance(0.5)) node.kill()
-  await simulation.settled(survivor.offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })))
+  await simulation.settled(
+    survivor.offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })),
+  )
   for (const node of simulation.nodes) if (!node.isRunning) void node.start()
   for (let waitedMs = 0; waitedMs < COPY_MS_MAX; waitedMs += POLL_MS) {
     await simulation.pass(POLL_MS)

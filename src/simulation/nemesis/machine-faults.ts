@@ -1,6 +1,6 @@
-/** What happens to whole machines and their processes: they die, lose power, stand still, stop, lose their disk. */
+/** Process and machine faults: kills, power losses, pauses, graceful shutdowns and wiped disks. */
 import type { SimulatedNode } from '../simulated-node.ts'
-import type { Arsenal } from './arsenal.ts'
+import type { FaultContext } from './arsenal.ts'
 
 export const MACHINE_FAULTS = [
   'kill',
@@ -21,15 +21,15 @@ const STALL_MS_MAX = 400
 const STALLS_MAX = 10
 
 export class MachineFaults {
-  readonly #arsenal: Arsenal
+  readonly #context: FaultContext
 
-  constructor(arsenal: Arsenal) {
-    this.#arsenal = arsenal
+  constructor(context: FaultContext) {
+    this.#context = context
   }
 
-  /** Resolves when it is over; false when it could not strike. */
-  async strike(kind: MachineFaultKind, node: SimulatedNode): Promise<boolean> {
-    const { simulation, random, atlas } = this.#arsenal
+  /** Resolves when the fault has ended. Returns false if it could not be injected. */
+  async inject(kind: MachineFaultKind, node: SimulatedNode): Promise<boolean> {
+    const { simulation, random, atlas } = this.#context
     const { nodes, queue } = simulation
     switch (kind) {
       case 'kill':
@@ -50,23 +50,23 @@ export class MachineFaults {
       case 'stalls':
         for (let left = random.below(STALLS_MAX); left >= 0; left--) {
           random.pick(nodes).freeze(queue.nowMs + random.between(1, STALL_MS_MAX))
-          await this.#arsenal.pause(random.between(1, STALL_MS_MAX))
+          await this.#context.pause(random.between(1, STALL_MS_MAX))
         }
         return true
       case 'clean stop':
-        // Another fault may strike it meanwhile, and then it never has stopped.
-        await Promise.race([node.stop(), this.#arsenal.pause(STOP_MS_MAX)])
+        // `stop` never resolves if another fault kills the node first.
+        await Promise.race([node.stop(), this.#context.pause(STOP_MS_MAX)])
         node.kill()
         return await this.#restart([node])
       case 'wiped disk':
-        if (!atlas.wipes(node.id)) return false
+        if (!atlas.tryWipe(node.id)) return false
         node.wipe()
         return await this.#restart([node])
     }
   }
 
   async #restart(nodes: readonly SimulatedNode[]): Promise<boolean> {
-    await this.#arsenal.restart(nodes)
+    await this.#context.restart(nodes)
     return true
   }
 }

@@ -1,10 +1,10 @@
 /**
- * What goes wrong between machines: ways are cut in one direction or both, slow, some parcels come late, and connections
- * break or come twice.
+ * Network faults: one-way and two-way partitions, latency, delayed packets, and broken or duplicated
+ * connections.
  */
 import type { SimulatedNode } from '../simulated-node.ts'
-import { SOUND_DELAYS } from '../virtual-links.ts'
-import type { Arsenal } from './arsenal.ts'
+import { HEALTHY_DELAYS } from '../virtual-links.ts'
+import type { FaultContext } from './arsenal.ts'
 
 export const NETWORK_FAULTS = [
   'partition',
@@ -21,24 +21,24 @@ export const NETWORK_FAULTS = [
 export type NetworkFaultKind = (typeof NETWORK_FAULTS)[number]
 
 const SWIZZLE_MS_MAX = 800
-const WANDERING_MS_MAX = 1_500
-const WANDERINGS_MAX = 5
+const ISOLATION_MS_MAX = 1_500
+const ROTATIONS_MAX = 5
 const STUCK_SHARE_MAX = 0.005
 const BROKEN_SHARE = 0.5
 
 export class NetworkFaults {
-  readonly #arsenal: Arsenal
+  readonly #context: FaultContext
 
-  constructor(arsenal: Arsenal) {
-    this.#arsenal = arsenal
+  constructor(context: FaultContext) {
+    this.#context = context
   }
 
   /**
-   * Resolves when it is over, which slowness, stuck parcels and split bytes are not before `mend`; false when there is no way
-   * to cut.
+   * Resolves when a partition has ended. Latency, delayed packets, split writes and duplicated connections
+   * last until `heal`. Returns false if the fault needs a second node and there is none.
    */
-  async strike(kind: NetworkFaultKind, node: SimulatedNode): Promise<boolean> {
-    const { simulation, random } = this.#arsenal
+  async inject(kind: NetworkFaultKind, node: SimulatedNode): Promise<boolean> {
+    const { simulation, random } = this.#context
     const { links, network, nodes } = simulation
     const others = nodes.filter(({ id }) => id !== node.id)
     switch (kind) {
@@ -52,10 +52,10 @@ export class NetworkFaults {
       case 'swizzled cuts':
         return others.length > 0 && (await this.#swizzle())
       case 'wandering cut':
-        return others.length > 0 && (await this.#wander(node))
+        return others.length > 0 && (await this.#rotateIsolation(node))
       case 'stuck parcels': {
         const share = random.between(0, STUCK_SHARE_MAX)
-        for (const one of others) this.#stickBoth(node, one, share)
+        for (const one of others) this.#stallBoth(node, one, share)
         return others.length > 0
       }
       case 'slow network':
@@ -73,20 +73,20 @@ export class NetworkFaults {
     }
   }
 
-  /** Ends every fault. */
-  mend(): void {
-    const { links, network } = this.#arsenal.simulation
-    const { nodes } = this.#arsenal.simulation
+  /** Ends every network fault. */
+  heal(): void {
+    const { links, network } = this.#context.simulation
+    const { nodes } = this.#context.simulation
     links.heal()
-    for (const one of nodes) for (const other of nodes) links.stick(one.host, other.host, 0)
-    links.delays = SOUND_DELAYS
+    for (const one of nodes) for (const other of nodes) links.stall(one.host, other.host, 0)
+    links.delays = HEALTHY_DELAYS
     network.splitShare = null
     network.ghostShare = 0
   }
 
-  /** One after the other is cut off, and comes back in another order (FoundationDB's swizzle-clog). */
+  /** Isolates nodes one at a time and reconnects them in a different order (FoundationDB's swizzle-clog). */
   async #swizzle(): Promise<boolean> {
-    const { simulation, random } = this.#arsenal
+    const { simulation, random } = this.#context
     const { links, nodes } = simulation
     const left = nodes.filter(() => random.chance(0.7))
     const cut: SimulatedNode[] = []
@@ -95,48 +95,51 @@ export class NetworkFaults {
       if (one === undefined) return true
       for (const other of nodes) if (other !== one) this.#cutBoth(one, other)
       cut.push(one)
-      await this.#arsenal.pause(random.between(0, SWIZZLE_MS_MAX))
+      await this.#context.pause(random.between(0, SWIZZLE_MS_MAX))
     }
     while (cut.length > 0) {
       cut.splice(random.below(cut.length), 1)
       links.heal()
       for (const one of cut) for (const other of nodes) if (other !== one) this.#cutBoth(one, other)
-      await this.#arsenal.pause(random.between(0, SWIZZLE_MS_MAX))
+      await this.#context.pause(random.between(0, SWIZZLE_MS_MAX))
     }
     return true
   }
 
-  /** Whoever was cut off comes back, lagging, as another one goes: the one that had got furthest, perhaps. */
-  async #wander(first: SimulatedNode): Promise<true> {
-    const { simulation, random } = this.#arsenal
+  /**
+   * Isolates one node after another. Each returns lagging just as the next one, possibly the most up to date,
+   * is cut off.
+   */
+  async #rotateIsolation(first: SimulatedNode): Promise<true> {
+    const { simulation, random } = this.#context
     const { links, nodes } = simulation
-    let away = first
-    for (let left = 1 + random.below(WANDERINGS_MAX); left >= 0; left--) {
+    let isolated = first
+    for (let left = 1 + random.below(ROTATIONS_MAX); left >= 0; left--) {
       links.heal()
-      for (const other of nodes) if (other !== away) this.#cutBoth(away, other)
-      await this.#arsenal.pause(random.between(0, WANDERING_MS_MAX))
-      const here = away
-      away = random.pick(nodes.filter((node) => node !== here))
+      for (const other of nodes) if (other !== isolated) this.#cutBoth(isolated, other)
+      await this.#context.pause(random.between(0, ISOLATION_MS_MAX))
+      const previous = isolated
+      isolated = random.pick(nodes.filter((node) => node !== previous))
     }
     links.heal()
     return true
   }
 
-  #stickBoth(one: SimulatedNode, other: SimulatedNode, share: number): void {
-    const { links } = this.#arsenal.simulation
-    links.stick(one.host, other.host, share)
-    links.stick(other.host, one.host, share)
+  #stallBoth(one: SimulatedNode, other: SimulatedNode, share: number): void {
+    const { links } = this.#context.simulation
+    links.stall(one.host, other.host, share)
+    links.stall(other.host, one.host, share)
   }
 
   #cutBoth(one: SimulatedNode, other: SimulatedNode): void {
-    const { links } = this.#arsenal.simulation
+    const { links } = this.#context.simulation
     links.cut(one.host, other.host)
     links.cut(other.host, one.host)
   }
 
   async #healLater(): Promise<true> {
-    await this.#arsenal.lull()
-    this.#arsenal.simulation.links.heal()
+    await this.#context.downtime()
+    this.#context.simulation.links.heal()
     return true
   }
 }

@@ -2,8 +2,8 @@
 import { joinPath } from '../../runtime/disk.ts'
 import { inspectDirectory, METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
-import { unharmed } from '../witness/replica-track.ts'
-import type { Arsenal } from './arsenal.ts'
+import { withoutFaults } from '../witness/replica-track.ts'
+import type { FaultContext } from './arsenal.ts'
 
 export const OPERATOR_FAULTS = ['removed partition', 'shortened log', 'removed metadata log'] as const
 
@@ -12,37 +12,45 @@ export type OperatorFaultKind = (typeof OPERATOR_FAULTS)[number]
 const STOP_MS_MAX = 10_000
 
 /** Resolves when the nodes were started again. Returns false if there was nothing to remove. */
-export async function injectOperatorFault(arsenal: Arsenal, kind: OperatorFaultKind, node: SimulatedNode): Promise<boolean> {
-  const { simulation, random } = arsenal
+export async function injectOperatorFault(
+  context: FaultContext,
+  kind: OperatorFaultKind,
+  node: SimulatedNode,
+): Promise<boolean> {
+  const { simulation, random } = context
   // After a restart of the whole cluster, no running leader notices what a replica has lost.
   const stopped = random.chance(0.7) ? simulation.nodes : [node]
   if (random.chance(0.5))
-    await Promise.race([Promise.all(stopped.map((one) => one.stop())), arsenal.pause(STOP_MS_MAX)])
+    await Promise.race([Promise.all(stopped.map((one) => one.stop())), context.pause(STOP_MS_MAX)])
   for (const one of stopped) one.kill()
-  const isInjected = unharmed(node.disk, () =>
-    kind === 'removed metadata log' ? removeMetadataLog(arsenal, node) : damagePartition(arsenal, kind, node),
+  const isInjected = withoutFaults(node.disk, () =>
+    kind === 'removed metadata log' ? removeMetadataLog(context, node) : damagePartition(context, kind, node),
   )
-  await arsenal.restart(stopped)
+  await context.restart(stopped)
   return isInjected
 }
 
 /** The node refuses to start without the directory, so the operator follows its advice and creates an empty one. */
-function removeMetadataLog({ atlas }: Arsenal, { id, disk }: SimulatedNode): boolean {
+function removeMetadataLog({ atlas }: FaultContext, { id, disk }: SimulatedNode): boolean {
   const path = joinPath(DATA, METADATA_LOG_NAME)
-  if (disk.status(path) === null || !atlas.wipes(id)) return false
+  if (disk.status(path) === null || !atlas.tryWipe(id)) return false
   disk.removeDirectory(path)
   disk.makeDirectory(path)
   disk.syncDirectorySync(DATA)
   return true
 }
 
-function damagePartition(arsenal: Arsenal, kind: OperatorFaultKind, { id, disk }: SimulatedNode): boolean {
-  const { random, atlas, ruins, simulation } = arsenal
+function damagePartition(
+  context: FaultContext,
+  kind: OperatorFaultKind,
+  { id, disk }: SimulatedNode,
+): boolean {
+  const { random, atlas, corruptions, simulation } = context
   const { partitions } = inspectDirectory(disk, DATA)
-  const place = partitions.length === 0 ? null : random.pick(partitions)
-  if (place === null || !atlas.ruins(id, place)) return false
-  ruins.push({ atMs: simulation.queue.nowMs, node: id, place })
-  const path = joinPath(DATA, place)
+  const topicPartition = partitions.length === 0 ? null : random.pick(partitions)
+  if (topicPartition === null || !atlas.tryCorrupt(id, topicPartition)) return false
+  corruptions.push({ atMs: simulation.queue.nowMs, node: id, topicPartition })
+  const path = joinPath(DATA, topicPartition)
   if (kind === 'removed partition') {
     disk.removeDirectory(path)
     disk.syncDirectorySync(DATA)

@@ -1,6 +1,6 @@
 /**
- * Reads a partition from its beginning to its end, through whoever leads it: old records are looked at by nobody else, and
- * what has rotted would never be noticed. What it reads it does not judge.
+ * Reads a whole partition from its leader and discards the records. No workload rereads old records, so
+ * without this the broker would never detect their corruption.
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -8,13 +8,13 @@ import { EARLIEST, Fetcher } from '../../client/fetcher.ts'
 
 const MAX_WAIT_MS = 100
 const BYTES_MAX = 64 * 1024
-/** Polls that bring nothing, or an error, before it gives up. */
-const VAIN_MAX = 3
+/** The read ends after this many polls that fail or return nothing. */
+const EMPTY_POLLS_MAX = 3
 
-export async function patrolRead(cluster: Cluster, folder: string): Promise<void> {
-  const at = folder.lastIndexOf('-')
-  const topic = folder.slice(0, at)
-  const partition = Number(folder.slice(at + 1))
+export async function patrolRead(cluster: Cluster, directory: string): Promise<void> {
+  const at = directory.lastIndexOf('-')
+  const topic = directory.slice(0, at)
+  const partition = Number(directory.slice(at + 1))
   const fetcher = new Fetcher(cluster, {
     maxWaitMs: MAX_WAIT_MS,
     minBytes: 1,
@@ -24,7 +24,7 @@ export async function patrolRead(cluster: Cluster, folder: string): Promise<void
     resetTo: EARLIEST,
   })
   fetcher.assign([{ topic, partition, offset: 0 }])
-  for (let vain = 0; vain < VAIN_MAX; ) {
+  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
     const before = fetcher.positions[0]?.offset
     try {
       await fetcher.poll()
@@ -32,6 +32,6 @@ export async function patrolRead(cluster: Cluster, folder: string): Promise<void
       if (!(error instanceof ClientError)) throw error
       await cluster.pause(MAX_WAIT_MS)
     }
-    if (fetcher.positions[0]?.offset === before) vain++
+    if (fetcher.positions[0]?.offset === before) emptyPolls++
   }
 }

@@ -1,57 +1,57 @@
 /**
- * Looks at the disks of all nodes again and again, and notes what lay there: the replicas of some partitions, as far as they
- * were synced, and the metadata log, whatever their brokers say of it.
+ * Samples every node's disk: the synced part of selected partitions, and the metadata log.
  *
- * What happens between two looks it may miss, so what it notes is true but not all there is. It tells no node anything.
+ * It reads the files directly and does not affect the brokers. It can miss states that exist only between two
+ * samples.
  */
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
-import type { History, ReplicaSight } from '../history.ts'
+import type { History, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
-import { contentOf, ReplicaTrack, unharmed } from './replica-track.ts'
+import { contentOf, ReplicaTracker, withoutFaults } from './replica-track.ts'
 
 const DATA = '/data'
 export const METADATA_TOPIC = '__cluster_metadata'
 
 const CLEANER_FILE = 'cleaner-offset-checkpoint'
 
-interface Watched {
+interface ObservedPartition {
   readonly topic: string
   readonly partition: number
   readonly isCompacted: boolean
 }
 
-/** What the files beside the logs say. */
+/** The contents of the log directory's checkpoint and `meta.properties`. */
 interface DirectoryFiles {
   readonly lastChange: number | null
   readonly cleaned: readonly PartitionOffset[]
   readonly directoryId: string | null
 }
 
-export class DiskWitness {
+export class DiskObserver {
   readonly #nodes: readonly SimulatedNode[]
   readonly #history: History
-  readonly #partitions: readonly Watched[]
-  readonly #tracks = new Map<string, ReplicaTrack>()
+  readonly #partitions: readonly ObservedPartition[]
+  readonly #trackers = new Map<string, ReplicaTracker>()
   readonly #files = new Map<number, DirectoryFiles>()
   readonly #metadataSeenMs = new Map<string, number>()
 
-  constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly Watched[]) {
+  constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly ObservedPartition[]) {
     this.#nodes = nodes
     this.#history = history
     this.#partitions = [{ topic: METADATA_TOPIC, partition: 0, isCompacted: false }, ...partitions]
   }
 
-  /** When that batch of the metadata log was first seen anywhere; Infinity if never. */
+  /** When a metadata batch was first observed on any disk, or Infinity. */
   metadataSeenMs(baseOffset: number, epoch: number): number {
     return this.#metadataSeenMs.get(`${baseOffset}@${epoch}`) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Notes what is there now. */
-  look(atMs: number): void {
+  /** Adds the current state of all disks to the history. */
+  observe(atMs: number): void {
     const replicas = this.#nodes.flatMap((node) =>
-      unharmed(node.disk, () => {
+      withoutFaults(node.disk, () => {
         const { cleaned, directoryId } = this.#filesOf(node)
         return this.#partitions.map((watched) => ({
           ...this.#replica(node, watched, cleaned, atMs),
@@ -59,7 +59,7 @@ export class DiskWitness {
         }))
       }),
     )
-    this.#history.sights.push({ atMs, replicas })
+    this.#history.observations.push({ atMs, replicas })
   }
 
   #filesOf(node: SimulatedNode): DirectoryFiles {
@@ -73,26 +73,27 @@ export class DiskWitness {
 
   #replica(
     node: SimulatedNode,
-    { topic, partition, isCompacted }: Watched,
+    { topic, partition, isCompacted }: ObservedPartition,
     cleaned: readonly PartitionOffset[],
     atMs: number,
-  ): Omit<ReplicaSight, 'directoryId'> {
+  ): Omit<ReplicaObservation, 'directoryId'> {
     const key = `${node.id} ${topic}-${partition}`
-    const folder = joinPath(DATA, `${topic}-${partition}`)
+    const directory = joinPath(DATA, `${topic}-${partition}`)
     const isSyncedOnly = topic !== METADATA_TOPIC
-    const track = this.#tracks.get(key) ?? new ReplicaTrack(folder, { isSyncedOnly, isCompacted })
-    this.#tracks.set(key, track)
-    const { batches, fresh, startOffset, isWhole } = track.look(node.disk, node.isRunning)
+    const tracker = this.#trackers.get(key) ?? new ReplicaTracker(directory, { isSyncedOnly, isCompacted })
+    this.#trackers.set(key, tracker)
+    const { batches, fresh, startOffset, isIntact } = tracker.scan(node.disk, node.isRunning)
     const count = batches.length
-    // Batches that were compacted are others, in the same place.
+    // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
     for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {
       this.#history.writtenBatches.push({ ...batch, atMs, topic, partition, node: node.id })
       const place = `${batch.baseOffset}@${batch.leaderEpoch}`
       if (topic === METADATA_TOPIC && !this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
     }
-    const isOfIt = (line: PartitionOffset): boolean => line.topic === topic && line.partition === partition
-    const cleanedOffset = cleaned.find(isOfIt)?.offset ?? 0
-    const held = { batches, count, startOffset, cleanedOffset, isWhole }
+    const isThisPartition = (line: PartitionOffset): boolean =>
+      line.topic === topic && line.partition === partition
+    const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
+    const held = { batches, count, startOffset, cleanedOffset, isIntact }
     return { topic, partition, node: node.id, ...held }
   }
 }

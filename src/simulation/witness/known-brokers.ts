@@ -1,20 +1,20 @@
 /**
- * Notes what each node takes for the brokers of the cluster, as it begins to act on it.
+ * Records each node's view of the registered brokers as the node applies it.
  *
- * Who leads and hears late of the others waits for other brokers than the metadata log names by then. It is told by the hook
- * that worlds of tests have (`BrokerOptions.followed`), and changes nothing.
+ * A leader whose metadata lags waits for a different set of brokers than the metadata log names. The observer
+ * uses the `BrokerOptions.followed` hook.
  */
 import type { BrokerOptions } from '../../broker/node/broker.ts'
 import type { History } from '../history.ts'
 
-export function knownBrokers(
+export function observeBrokerView(
   history: History,
   nowMs: () => number,
   node: number,
 ): Pick<BrokerOptions, 'followed'> {
   return {
     followed: ({ brokers }, { brokersChanged }) => {
-      if (brokersChanged.length > 0) history.brokersKnown.push({ node, atMs: nowMs(), brokers })
+      if (brokersChanged.length > 0) history.brokerViews.push({ node, atMs: nowMs(), brokers })
     },
   }
 }

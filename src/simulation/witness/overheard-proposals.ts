@@ -1,8 +1,8 @@
 /**
- * Listens to the in-sync sets that leaders propose to the controller (AlterPartition), as they are sent to another node.
+ * Records the AlterPartition requests that leaders send to a controller on another node.
  *
- * A leader counts on every member from its proposal on (KIP-497), whatever becomes of it. It changes nothing and delays
- * nothing.
+ * A leader counts a proposed member from the moment it sends the request (KIP-497), whatever the outcome. The
+ * observer does not change or delay traffic.
  */
 import { peerCodec } from '../../broker/quorum/transport/peer-codec.ts'
 import { compile } from '../../protocol/codec/compile.ts'
@@ -10,41 +10,41 @@ import { alterPartition } from '../../protocol/messages/alter-partition.ts'
 import type { PeerNetwork } from '../../runtime/peers.ts'
 import type { History } from '../history.ts'
 
-/** API key and version before the body of a command. */
+/** The API key and version that precede a command's body. */
 const HEAD_BYTES = 4
 
-export class OverheardProposals {
+export class IsrObserver {
   readonly #history: History
   readonly #nowMs: () => number
   readonly #onProposed: () => void
 
-  /** `onProposed` is called before a proposal is noted. */
+  /** `onProposed` runs before a proposal is recorded. */
   constructor(history: History, nowMs: () => number, onProposed: () => void) {
     this.#history = history
     this.#nowMs = nowMs
     this.#onProposed = onProposed
   }
 
-  /** The same port, overheard. */
+  /** Wraps `peers` to observe its calls. */
   tap(peers: PeerNetwork): PeerNetwork {
     return {
-      openStream: (...asked) => peers.openStream(...asked),
-      serve: (...asked) => peers.serve(...asked),
+      openStream: (...args) => peers.openStream(...args),
+      serve: (...args) => peers.serve(...args),
       call: (address, tls, request, deadlineMs) => {
-        this.#hear(request)
+        this.#record(request)
         return peers.call(address, tls, request, deadlineMs)
       },
-      probe: (...question) => peers.probe(...question),
+      probe: (...args) => peers.probe(...args),
       close: () => peers.close(),
     }
   }
 
-  #hear(request: Buffer): void {
+  #record(request: Buffer): void {
     const payload = peerCodec.decodeCommandRequest(request)?.payload
     if (payload === undefined || payload.length < HEAD_BYTES) return
     if (payload.readInt16BE(0) !== alterPartition.key) return
     const decoded = compile(alterPartition.request, payload.readInt16BE(2)).decode(payload, HEAD_BYTES)
-    if (!decoded.ok) throw new Error(`a proposal cannot be read: ${decoded.error.message}`)
+    if (!decoded.ok) throw new Error(`Cannot decode an AlterPartition request: ${decoded.error.message}`)
     this.#onProposed()
     const atMs = this.#nowMs()
     for (const { topicId, partitions } of decoded.value.topics)

@@ -1,9 +1,8 @@
 /**
- * Listens to what the nodes of a quorum say to each other: who is asked for a vote and gives it away, who acts as leader,
- * what its followers say they have, and what that leader says is committed.
+ * Records the Raft traffic between nodes: vote requests, votes, append acknowledgements and high watermarks.
  *
- * It stands before the peer port of every node and hears a frame as it is sent, whether it arrives or not: a vote counts
- * once it was given away. It changes nothing and delays nothing.
+ * A frame is recorded when it is sent, because a granted vote counts even if it never arrives. The observer
+ * does not change or delay traffic.
  */
 import { peerCodec } from '../../broker/quorum/transport/peer-codec.ts'
 import { type RaftMessage, type ReplicaKey, UNKNOWN_DIRECTORY } from '../../coordination/raft/message.ts'
@@ -11,23 +10,23 @@ import type { PeerNetwork, PeerReceiver, PeerStream } from '../../runtime/peers.
 import type { History } from '../history.ts'
 import type { QuorumDisks } from './quorum-disks.ts'
 
-/** The other end of a stream; null until it has said who it is. */
+/** The remote end of a stream. `id` is null until its hello frame arrives. */
 interface Peer {
   id: number | null
 }
 
-export class OverheardQuorum {
+export class QuorumObserver {
   readonly #history: History
   readonly #nowMs: () => number
-  /** What each leader told each follower last. */
-  readonly #told = new Map<string, number>()
+  /** The last high watermark that each leader sent to each follower. */
+  readonly #highWatermarks = new Map<string, number>()
   readonly #onCommitted: () => void
   readonly #disks: QuorumDisks
-  /** What each node accepted last. */
+  /** The last end offset that each node acknowledged. */
   readonly #accepted = new Map<number, number>()
   #committed = 0
 
-  /** `onCommitted` is called when more is committed than anybody was told before. */
+  /** `onCommitted` runs whenever a leader announces a new maximum high watermark. */
   constructor(history: History, nowMs: () => number, onCommitted: () => void, disks: QuorumDisks) {
     this.#history = history
     this.#nowMs = nowMs
@@ -35,7 +34,7 @@ export class OverheardQuorum {
     this.#disks = disks
   }
 
-  /** The same port, overheard. */
+  /** Wraps `peers` to observe its streams. */
   tap(peers: PeerNetwork): PeerNetwork {
     return {
       openStream: (address, tls, receiver) => {
@@ -50,7 +49,7 @@ export class OverheardQuorum {
         return peers.serve(host, port, { accept, onCall: (request) => handlers.onCall(request) }, tls)
       },
       call: (...request) => peers.call(...request),
-      probe: (...question) => peers.probe(...question),
+      probe: (...args) => peers.probe(...args),
       close: () => peers.close(),
     }
   }
@@ -62,44 +61,45 @@ export class OverheardQuorum {
       },
       send: (frame) => {
         const decoded = peerCodec.decodeFrame(frame)
-        if (decoded?.type === 'raft' && peer.id !== null) this.#hear(decoded.message, peer.id)
+        if (decoded?.type === 'raft' && peer.id !== null) this.#record(decoded.message, peer.id)
         stream.send(frame)
       },
       close: () => stream.close(),
     }
   }
 
-  #hear(message: RaftMessage, to: number): void {
+  #record(message: RaftMessage, to: number): void {
     const { epoch } = message
     if (message.type === 'vote-request' && !message.isPreVote) {
       const { candidate, voter } = message
-      for (const asked of [candidate, voter])
-        this.#history.votesAsked.push({ epoch, voter: nameOf(asked), candidate: candidate.id })
-      this.#vote(epoch, candidate, candidate.id)
+      for (const replica of [candidate, voter])
+        this.#history.voteRequests.push({ epoch, voter: nameOf(replica), candidate: candidate.id })
+      this.#recordVote(epoch, candidate, candidate.id)
     }
     if (message.type === 'vote-response' && !message.isPreVote && message.granted)
-      this.#vote(epoch, message.voter, to)
+      this.#recordVote(epoch, message.voter, to)
     if (message.type === 'append-response' && message.outcome.kind === 'accepted')
-      this.#accepts(message.replica.id, message.outcome.endOffset)
-    if (message.type === 'append-request') this.#led(epoch, message.leaderId, message.highWatermark, to)
+      this.#recordAck(message.replica.id, message.outcome.endOffset)
+    if (message.type === 'append-request')
+      this.#recordLeader(epoch, message.leaderId, message.highWatermark, to)
   }
 
-  #vote(epoch: number, voter: ReplicaKey, candidate: number): void {
+  #recordVote(epoch: number, voter: ReplicaKey, candidate: number): void {
     const anyDisk = nameOf({ id: voter.id, directoryId: UNKNOWN_DIRECTORY })
     const onDisk = this.#disks.voteOf(voter.id)
     this.#history.votes.push({ epoch, voter: nameOf(voter), anyDisk, candidate, onDisk })
   }
 
-  #accepts(node: number, endOffset: number): void {
+  #recordAck(node: number, endOffset: number): void {
     if (this.#accepted.get(node) === endOffset) return
     this.#accepted.set(node, endOffset)
     this.#history.metadataAccepted.push({ node, endOffset, endOnDisk: this.#disks.logEndOf(node) })
   }
 
-  #led(epoch: number, leader: number, highWatermark: number, follower: number): void {
+  #recordLeader(epoch: number, leader: number, highWatermark: number, follower: number): void {
     const key = `${epoch} ${leader} ${follower}`
-    if (this.#told.get(key) === highWatermark) return
-    this.#told.set(key, highWatermark)
+    if (this.#highWatermarks.get(key) === highWatermark) return
+    this.#highWatermarks.set(key, highWatermark)
     this.#history.leaders.push({ epoch, leader, highWatermark, follower, atMs: this.#nowMs() })
     if (highWatermark <= this.#committed) return
     this.#committed = highWatermark
@@ -111,7 +111,7 @@ function nameOf({ id, directoryId }: ReplicaKey): string {
   return `${id} on ${directoryId === UNKNOWN_DIRECTORY ? 'any disk' : `disk ${directoryId}`}`
 }
 
-/** Hears who the other side says it is. */
+/** Wraps `receiver` to learn the peer's id from its hello frame. */
 function receiving(receiver: PeerReceiver, peer: Peer): PeerReceiver {
   return {
     received: (frame) => {

@@ -1,8 +1,8 @@
 /**
- * Follows one replica's log on a virtual disk, batch by batch, from outside: it reads the files, never the broker.
+ * Tracks the batches of one replica by reading its files on the virtual disk.
  *
- * A look costs what was appended since the one before; where a log was cut or replaced it is read anew. What a crash left
- * torn or damaged at the end is not there. It changes nothing on the disk, and faults of the disk do not strike it.
+ * Each scan reads only newly appended bytes, unless the log was truncated or replaced. A torn or corrupt tail
+ * is left out. Scans do not modify the disk and bypass its injected faults.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -18,22 +18,22 @@ import {
 import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
-import type { SeenBatch } from '../history.ts'
+import type { ObservedBatch } from '../history.ts'
 
 const SWAP = '.swap'
 const SWAPPED = `.log${SWAP}`
 
-/** Runs `read` while no fault of the disk strikes. */
-export function unharmed<T>(disk: MemoryDisk, read: () => T): T {
-  return whileFaults(disk, () => null, read)
+/** Runs `read` with disk faults suspended. */
+export function withoutFaults<T>(disk: MemoryDisk, read: () => T): T {
+  return withFault(disk, () => null, read)
 }
 
-/** As `unharmed`, and of files it sees only what a sync has covered. */
-export function ofSynced<T>(disk: MemoryDisk, read: () => T): T {
-  return whileFaults(disk, (operation) => (operation === 'read' ? { kind: 'stale-read' } : null), read)
+/** Like `withoutFaults`, but reads return only synced data. */
+export function readingSynced<T>(disk: MemoryDisk, read: () => T): T {
+  return withFault(disk, (operation) => (operation === 'read' ? { kind: 'stale-read' } : null), read)
 }
 
-function whileFaults<T>(disk: MemoryDisk, wanted: MemoryDisk['fault'], read: () => T): T {
+function withFault<T>(disk: MemoryDisk, wanted: MemoryDisk['fault'], read: () => T): T {
   const { fault } = disk
   disk.fault = wanted
   try {
@@ -43,7 +43,7 @@ function whileFaults<T>(disk: MemoryDisk, wanted: MemoryDisk['fault'], read: () 
   }
 }
 
-/** The content of a file from `position` on, up to `endPosition`; null when there is none. */
+/** Reads a file from `position` up to `endPosition`. Returns null if the file does not exist. */
 export function contentOf(
   disk: MemoryDisk,
   path: string,
@@ -59,13 +59,13 @@ export function contentOf(
 }
 
 /**
- * The batches of a log as far as they are whole, and where each begins. None begins before the one before has ended: of a
- * write that was torn the offset may be lost and all that the checksum covers be there.
+ * Yields the valid prefix of a log's batches, with their positions. Offsets must ascend: the CRC does not
+ * cover the base offset, so a torn write can lose it and still pass the check.
  */
-export function* wholeBatches(
+export function* validBatches(
   bytes: Buffer,
   offsetMin = 0,
-): Generator<SeenBatch & { readonly position: number }> {
+): Generator<ObservedBatch & { readonly position: number }> {
   let nextOffset = offsetMin
   for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
     const sizeBytes = batchSizeBytes(bytes, position)
@@ -84,8 +84,7 @@ export function* wholeBatches(
   }
 }
 
-/** Whether two batches are the same one. */
-export function isSameBatch(one: SeenBatch, other: SeenBatch): boolean {
+export function isSameBatch(one: ObservedBatch, other: ObservedBatch): boolean {
   return (
     one.baseOffset === other.baseOffset &&
     one.leaderEpoch === other.leaderEpoch &&
@@ -93,116 +92,128 @@ export function isSameBatch(one: SeenBatch, other: SeenBatch): boolean {
   )
 }
 
-/** Where the last look ended: the last batch, and one past it in its segment. */
+/** The location of the last batch that was read. */
 interface Mark {
   readonly segment: string
   readonly position: number
   readonly endPosition: number
 }
 
-/** Where reading a segment ended: at its end, where the rest is not seen, or where something is no batch. */
-type SegmentEnd = 'whole' | 'unseen' | 'bad'
+/** Why the scan of a segment stopped: at its end, at unsynced data, or at an invalid batch. */
+type SegmentEnd = 'complete' | 'unsynced' | 'invalid'
 
-export interface LookedAt {
-  readonly batches: readonly SeenBatch[]
-  /** How many of them, the last ones, the look before did not have. */
+export interface ReplicaScan {
+  readonly batches: readonly ObservedBatch[]
+  /** How many batches at the end are new since the previous scan. */
   readonly fresh: number
-  /** Of the first segment. */
+  /** The base offset of the first segment. */
   readonly startOffset: number
-  /** False where something lies behind them that is no batch. */
-  readonly isWhole: boolean
+  /** False if invalid data follows the batches. */
+  readonly isIntact: boolean
 }
 
 function baseOffsetOf(segment: string): number {
   return Number.parseInt(segment, 10)
 }
 
-/** No checksum covers a batch's offset: one that rotted looks like a gap, of which a broker that made one would be guilty. */
+/**
+ * The CRC does not cover the base offset. A flipped bit there must count as corruption, not as a gap that the
+ * broker caused.
+ */
 function isOneBitOff(offset: number, expected: number): boolean {
-  // No segment reaches so far, and of larger numbers `^` sees the lower half only.
+  // `^` sees only the low 32 bits, and no segment spans that many offsets.
   return offset - expected >= 2 ** 31 || Number.isInteger(Math.log2(offset ^ expected))
 }
 
-export class ReplicaTrack {
-  readonly #folder: string
+export class ReplicaTracker {
+  readonly #directory: string
   readonly #isSyncedOnly: boolean
   readonly #isCompacted: boolean
-  #batches: SeenBatch[] = []
+  #batches: ObservedBatch[] = []
   #mark: Mark | null = null
   #lastChange: number | null = null
-  #last: LookedAt | null = null
+  #last: ReplicaScan | null = null
 
-  /** `isSyncedOnly`: what a power cut may take is not seen, bytes and names. `isCompacted`: records may be missing in between. */
+  /**
+   * `isSyncedOnly` hides bytes and directory entries that a power loss could take. `isCompacted` allows gaps
+   * between offsets.
+   */
   constructor(
-    folder: string,
+    directory: string,
     { isSyncedOnly, isCompacted }: { readonly isSyncedOnly: boolean; readonly isCompacted: boolean },
   ) {
-    this.#folder = folder
+    this.#directory = directory
     this.#isSyncedOnly = isSyncedOnly
     this.#isCompacted = isCompacted
   }
 
   /**
-   * What is there now; nothing where there is no replica. `isRunning`: the node has a broker. What was seen while it had none
-   * stands until one has changed something, so that nothing is seen anew before the log is recovered.
+   * Returns the replica's current batches, or none if it does not exist. A result obtained while the node was
+   * down is reused until the directory changes, so the log is not rescanned before the broker has recovered
+   * it.
    */
-  look(disk: MemoryDisk, isRunning: boolean): LookedAt {
+  scan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
     return this.#isSyncedOnly
-      ? ofSynced(disk, () => this.#lookOnce(disk, isRunning))
-      : this.#lookOnce(disk, isRunning)
+      ? readingSynced(disk, () => this.#scanIfChanged(disk, isRunning))
+      : this.#scanIfChanged(disk, isRunning)
   }
 
-  #lookOnce(disk: MemoryDisk, isRunning: boolean): LookedAt {
-    const lastChange = disk.lastChangeIn(this.#folder)
+  #scanIfChanged(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+    const lastChange = disk.lastChangeIn(this.#directory)
     if (this.#last === null || this.#lastChange !== lastChange) {
-      this.#last = this.#lookAgain(disk, isRunning)
-      // That a sync has covered the folder's own name, or the topic id, is no change in it.
-      this.#lastChange = this.#isThere(disk) ? lastChange : null
+      this.#last = this.#rescan(disk, isRunning)
+      // Syncing the directory's own entry or the topic id does not count as a change in the directory, so
+      // keep scanning until then.
+      this.#lastChange = this.#exists(disk) ? lastChange : null
     } else if (this.#last.fresh > 0) this.#last = { ...this.#last, fresh: 0 }
     return this.#last
   }
 
-  #lookAgain(disk: MemoryDisk, isRunning: boolean): LookedAt {
-    if (!this.#isThere(disk)) {
-      this.#forget()
-      return { batches: this.#batches, fresh: 0, startOffset: 0, isWhole: true }
+  #rescan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+    if (!this.#exists(disk)) {
+      this.#reset()
+      return { batches: this.#batches, fresh: 0, startOffset: 0, isIntact: true }
     }
-    const names = disk.list(this.#folder).map(({ name }) => name)
-    // A swap that a crash has cut short is finished by the next start.
+    const names = disk.list(this.#directory).map(({ name }) => name)
+    // The next start completes a swap that a crash interrupted.
     const isSegment = (name: string): boolean =>
       name.endsWith('.log') || (name.endsWith(SWAPPED) && !names.includes(name.slice(0, -SWAP.length)))
     const segments = names.filter(isSegment).sort()
     const startOffset = baseOffsetOf(segments[0] ?? '0')
-    // A power cut brings a segment back whose deletion no sync had covered.
+    // A power loss restores a segment whose deletion was not synced.
     const isLonger = this.#last !== null && startOffset < this.#last.startOffset
-    if (isLonger || !this.#goesOn(disk)) this.#forget()
+    if (isLonger || !this.#isPrefixUnchanged(disk)) this.#reset()
     const before = this.#batches.length
     const { segment: marked = '' } = this.#mark ?? {}
-    let end: SegmentEnd = 'whole'
+    let end: SegmentEnd = 'complete'
     let segmentBefore: string | null = null
     for (const segment of segments.filter((name) => name >= marked)) {
-      // Segments are synced side by side: a power cut may leave one, and not the end of the one before. No broker had counted
-      // what lies there as durable, and the next start cuts it. A gap with which a broker runs is its own.
+      // Segments are synced concurrently, so a power loss can keep one and lose the end of its predecessor.
+      // The broker never counted that data as durable and truncates it at the next start. A gap under a
+      // running broker is a bug and stays visible.
       if (!isRunning && segmentBefore !== null && this.#isBehindGap(segment, segmentBefore)) break
-      end = this.#isSeen(disk, joinPath(this.#folder, segment)) ? this.#read(disk, segment) : 'unseen'
-      if (end !== 'whole') break
+      end = this.#isVisible(disk, joinPath(this.#directory, segment)) ? this.#read(disk, segment) : 'unsynced'
+      if (end !== 'complete') break
       segmentBefore = segment
     }
-    const isWhole = end !== 'bad'
-    return { batches: this.#batches, fresh: this.#batches.length - before, startOffset, isWhole }
+    const isIntact = end !== 'invalid'
+    return { batches: this.#batches, fresh: this.#batches.length - before, startOffset, isIntact }
   }
 
-  /** Not before its topic id is synced: without that the next start takes it for that of another topic. */
-  #isThere(disk: MemoryDisk): boolean {
-    if (disk.status(this.#folder)?.kind !== 'directory') return false
+  /**
+   * A replica counts only once its topic id is synced. Without it, the next start treats the log as another
+   * topic's.
+   */
+  #exists(disk: MemoryDisk): boolean {
+    if (disk.status(this.#directory)?.kind !== 'directory') return false
     if (!this.#isSyncedOnly) return true
-    const topicId = joinPath(this.#folder, PARTITION_METADATA_FILE)
-    const areNamesSynced = disk.isNameSynced(this.#folder) && disk.isNameSynced(topicId)
+    const topicId = joinPath(this.#directory, PARTITION_METADATA_FILE)
+    const areNamesSynced = disk.isNameSynced(this.#directory) && disk.isNameSynced(topicId)
     return areNamesSynced && (contentOf(disk, topicId)?.length ?? 0) > 0
   }
 
-  /** Also a segment that takes the place of others: it has the name of the first of them. */
-  #isSeen(disk: MemoryDisk, path: string): boolean {
+  /** This also covers a cleaned segment, which takes the name of the first segment it replaces. */
+  #isVisible(disk: MemoryDisk, path: string): boolean {
     return !this.#isSyncedOnly || disk.isNameSynced(path)
   }
 
@@ -214,38 +225,38 @@ export class ReplicaTrack {
     return baseOffsetOf(segment) > Math.max(baseOffsetOf(segmentBefore), this.#nextOffset)
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#batches = []
     this.#mark = null
   }
 
-  /** Whether the last batch of the look before still lies where it lay. */
-  #goesOn(disk: MemoryDisk): boolean {
+  /** Whether the last batch of the previous scan is still in place. */
+  #isPrefixUnchanged(disk: MemoryDisk): boolean {
     const last = this.#batches.at(-1)
     if (this.#mark === null || last === undefined) return false
     const { segment, position, endPosition } = this.#mark
-    const bytes = contentOf(disk, joinPath(this.#folder, segment), position, endPosition)
+    const bytes = contentOf(disk, joinPath(this.#directory, segment), position, endPosition)
     if (bytes === null) return false
-    const [found] = wholeBatches(bytes)
+    const [found] = validBatches(bytes)
     return found !== undefined && isSameBatch(found, last)
   }
 
   #read(disk: MemoryDisk, segment: string): SegmentEnd {
     const from = this.#mark?.segment === segment ? this.#mark.endPosition : 0
-    const path = joinPath(this.#folder, segment)
+    const path = joinPath(this.#directory, segment)
     const bytes = contentOf(disk, path, from)
     const status = disk.status(path)
-    if (bytes === null || status === null) return 'bad'
+    if (bytes === null || status === null) return 'invalid'
     let read = 0
     const offsetMin = Math.max(this.#nextOffset, baseOffsetOf(segment))
-    for (const { position, ...batch } of wholeBatches(bytes, offsetMin)) {
+    for (const { position, ...batch } of validBatches(bytes, offsetMin)) {
       const expected = from + position === 0 ? baseOffsetOf(segment) : this.#nextOffset
-      if (!this.#isCompacted && isOneBitOff(batch.baseOffset, expected)) return 'bad'
+      if (!this.#isCompacted && isOneBitOff(batch.baseOffset, expected)) return 'invalid'
       this.#batches.push(batch)
       read = position + batchSizeBytes(bytes, position)
       this.#mark = { segment, position: from + position, endPosition: from + read }
     }
-    if (from + bytes.length < status.sizeBytes) return 'unseen'
-    return read === bytes.length ? 'whole' : 'bad'
+    if (from + bytes.length < status.sizeBytes) return 'unsynced'
+    return read === bytes.length ? 'complete' : 'invalid'
   }
 }

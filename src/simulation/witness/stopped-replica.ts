@@ -1,7 +1,6 @@
 /**
- * Reads what a broker that has stopped in order left of a replica: its batches, and what it had derived from them.
- *
- * It reads the files, never the broker, and judges nothing.
+ * Reads a replica's batches, leader epoch checkpoint and producer snapshot from disk after a graceful
+ * shutdown.
  */
 import {
   baseSequence,
@@ -18,7 +17,7 @@ import { decodeProducerSnapshot } from '../../storage/producers/producer-snapsho
 import { segmentFileName } from '../../storage/segment/segment-names.ts'
 import type { ProducedBatch, StoppedReplica } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
-import { contentOf, wholeBatches } from './replica-track.ts'
+import { contentOf, validBatches } from './replica-track.ts'
 
 const LOG_START_FILE = 'log-start-offset-checkpoint'
 
@@ -26,12 +25,12 @@ export function stoppedReplica(
   node: SimulatedNode,
   { topic, partition, isCompacted }: { topic: string; partition: number; isCompacted: boolean },
 ): StoppedReplica {
-  const folder = joinPath(DATA, `${topic}-${partition}`)
+  const directory = joinPath(DATA, `${topic}-${partition}`)
   const bytes = node.segmentBytes(topic, partition)
-  const batches = [...wholeBatches(bytes)]
+  const batches = [...validBatches(bytes)]
   const endOffset = (batches.at(-1)?.lastOffset ?? -1) + 1
-  const epochs = contentOf(node.disk, joinPath(folder, LEADER_EPOCH_FILE))
-  const snapshot = contentOf(node.disk, joinPath(folder, segmentFileName(endOffset, 'snapshot')))
+  const epochs = contentOf(node.disk, joinPath(directory, LEADER_EPOCH_FILE))
+  const snapshot = contentOf(node.disk, joinPath(directory, segmentFileName(endOffset, 'snapshot')))
   return {
     topic,
     partition,
@@ -43,13 +42,13 @@ export function stoppedReplica(
       .filter(({ position }) => hasProducerId(bytes, position))
       .map(({ position }) => producedAt(bytes, position)),
     epochs: (epochs === null ? null : decodeEpochStarts(epochs)) ?? [],
-    remembered: ((snapshot === null ? null : decodeProducerSnapshot(snapshot)) ?? []).flatMap((entry) =>
+    snapshotBatches: ((snapshot === null ? null : decodeProducerSnapshot(snapshot)) ?? []).flatMap((entry) =>
       entry.batches.map((batch) => ({ producerId: entry.producerId, ...batch })),
     ),
   }
 }
 
-/** Where the log begins, if that is not where its first segment does. */
+/** The checkpointed log start offset. There is none if it equals the first segment's base offset. */
 function startOffsetOf({ disk }: SimulatedNode, topic: string, partition: number): number | undefined {
   const content = contentOf(disk, joinPath(DATA, LOG_START_FILE))
   const lines = content === null ? null : decodePartitionOffsets(content)

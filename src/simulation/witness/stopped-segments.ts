@@ -1,15 +1,11 @@
-/**
- * Reads what a broker that has stopped in order left of a replica's segments: where each batch lies, and both indexes.
- *
- * It reads the files, never the broker, and judges nothing.
- */
+/** Reads a replica's segments and their offset and time indexes from disk after a graceful shutdown. */
 import { maxTimestamp } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { parseSegmentFileName, segmentFileName } from '../../storage/segment/segment-names.ts'
 import { readTimestamp } from '../../storage/segment/time-index.ts'
 import type { StoppedSegment } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
-import { contentOf, wholeBatches } from './replica-track.ts'
+import { contentOf, validBatches } from './replica-track.ts'
 
 const ROLES: ReadonlySet<string> = new Set(['log', 'index', 'timeindex'])
 const OFFSET_ENTRY_BYTES = 8
@@ -19,10 +15,11 @@ export function stoppedSegments(
   node: SimulatedNode,
   { topic, partition }: { topic: string; partition: number },
 ): StoppedSegment[] {
-  const folder = joinPath(DATA, `${topic}-${partition}`)
-  const contentIn = (name: string): Buffer => contentOf(node.disk, joinPath(folder, name)) ?? Buffer.alloc(0)
-  // An index without a log is one of a segment without a batch.
-  const bases = node.disk.list(folder).flatMap(({ name }) => {
+  const directory = joinPath(DATA, `${topic}-${partition}`)
+  const contentIn = (name: string): Buffer =>
+    contentOf(node.disk, joinPath(directory, name)) ?? Buffer.alloc(0)
+  // An index without a log file is treated as an empty segment.
+  const bases = node.disk.list(directory).flatMap(({ name }) => {
     const parsed = parseSegmentFileName(name)
     return parsed?.stage === 'live' && ROLES.has(parsed.role) ? [parsed.offset] : []
   })
@@ -33,7 +30,7 @@ export function stoppedSegments(
       partition,
       node: node.id,
       baseOffset,
-      batches: [...wholeBatches(log)].map(({ lastOffset, position }) => ({
+      batches: [...validBatches(log)].map(({ lastOffset, position }) => ({
         lastOffset,
         position,
         maxTimestampMs: maxTimestamp(log, position),

@@ -1,6 +1,4 @@
-/**
- * A group without members that commits ever higher offsets and looks now and then what is committed.
- */
+/** A group without members that commits increasing offsets and fetches them back at random. */
 import { resetOffsets } from '../../client/admin-groups.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -27,11 +25,10 @@ export class CommittingGroup {
     this.#topic = topic
   }
 
-  /** Commits and looks until that is over. */
   async run(isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       try {
-        if (this.#random.chance(READ_SHARE)) await this.look()
+        if (this.#random.chance(READ_SHARE)) await this.fetchOffset()
         else await this.#commit()
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
@@ -41,8 +38,8 @@ export class CommittingGroup {
     }
   }
 
-  /** Asks once what is committed. */
-  async look(): Promise<void> {
+  /** Fetches the committed offset and records it. */
+  async fetchOffset(): Promise<void> {
     const invokedMs = this.#nowMs()
     const partitions = [{ topic: this.#topic, partition: 0 }]
     const [found] = await committedOffsets(this.#cluster, this.#name, partitions)

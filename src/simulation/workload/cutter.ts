@@ -1,6 +1,4 @@
-/**
- * An administrator who cuts off the beginning of a partition now and then (DeleteRecords), and notes what was confirmed.
- */
+/** An admin client that sends DeleteRecords at random intervals and records the confirmed deletions. */
 import { deleteRecordsBefore } from '../../client/admin-topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -10,7 +8,7 @@ import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 1_000
 
-export class Cutter {
+export class RecordDeleter {
   readonly #cluster: Cluster
   readonly #history: History
   readonly #random: SeededRandom
@@ -27,7 +25,7 @@ export class Cutter {
     while (!isOver()) {
       await this.#cluster.pause(this.#random.between(0, PAUSE_MS_MAX))
       try {
-        await this.#cut()
+        await this.#deleteRecords()
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         this.#cluster.forget(this.#topic)
@@ -35,7 +33,7 @@ export class Cutter {
     }
   }
 
-  async #cut(): Promise<void> {
+  async #deleteRecords(): Promise<void> {
     const { clock } = this.#cluster.world
     const topic = this.#topic
     const start = await lookUpOffset(this.#cluster, topic, 0, EARLIEST)
@@ -44,8 +42,8 @@ export class Cutter {
     const invokedMs = clock.monotonicMs()
     await deleteRecordsBefore(this.#cluster, topic, 0, offset)
     const confirmedMs = clock.monotonicMs()
-    // Whoever did it is known from that very request, which may have asked another one first.
+    // The request may have been retried on another node, so read the leader from the cache afterwards.
     const leader = await this.#cluster.leader(topic, 0)
-    this.#history.cuts.push({ topic, partition: 0, offset, leader, invokedMs, confirmedMs })
+    this.#history.deletions.push({ topic, partition: 0, offset, leader, invokedMs, confirmedMs })
   }
 }

@@ -1,14 +1,14 @@
 /**
- * A reader of a group, one process after the other: each asks what the group has committed, reads as a member of it, and
- * leaves, is killed, or is frozen and goes on.
+ * Runs a series of consumer processes in one group. Each fetches the committed offsets, consumes, and then
+ * leaves, is killed, or is paused and resumes.
  *
- * When the topics do not change any more the last process stays, so that all that is owed to the group can be handed out.
+ * Once the topics stop changing, the last process stays so that the group can receive all expected records.
  */
 import { ClientError } from '../../client/client-error.ts'
 import { Consumer, committedOffsets } from '../../client/consumer.ts'
 import type { FetchedPartition } from '../../client/fetcher.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { GroupReading, History } from '../history.ts'
+import type { ConsumerSession, History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import type { ClientProcess } from '../simulation.ts'
 import { labelOf } from './numbered-writer.ts'
@@ -22,29 +22,29 @@ const OPTIONS = {
   rebalanceTimeoutMs: 3_000,
   metadataMaxAgeMs: 1_000,
 }
-const LOOK_MS = 200
-const APART_MS_MAX = 500
-const LIFE_MS_MAX = 5_000
+const POLL_MS = 200
+const RESTART_MS_MAX = 500
+const UPTIME_MS_MAX = 5_000
 const FROZEN_MS_MAX = 4_000
 const WORK_MS_MAX = 50
-const FATES = ['leaves', 'is killed', 'freezes', 'freezes'] as const
+const ACTIONS = ['leaves', 'is killed', 'freezes', 'freezes'] as const
 
-export interface ReaderWorld {
-  /** Goes on when processes are frozen. */
+export interface ConsumerWorld {
+  /** Keeps running while a consumer process is frozen. */
   readonly clock: Clock
-  readonly begin: (name: string) => ClientProcess
+  readonly spawn: (name: string) => ClientProcess
 }
 
-export class GroupReader {
+export class GroupConsumer {
   readonly #name: string
-  readonly #world: ReaderWorld
+  readonly #world: ConsumerWorld
   readonly #history: History
   readonly #random: SeededRandom
   readonly #topics: SharedTopics
 
   constructor(
     name: string,
-    world: ReaderWorld,
+    world: ConsumerWorld,
     history: History,
     random: SeededRandom,
     topics: SharedTopics,
@@ -57,17 +57,17 @@ export class GroupReader {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    for (let life = 0; !isOver(); life++) {
-      await this.#pause(this.#random.between(0, APART_MS_MAX))
+    for (let incarnation = 0; !isOver(); incarnation++) {
+      await this.#pause(this.#random.between(0, RESTART_MS_MAX))
       const topics = this.#topics.names
       if (topics.length === 0) continue
-      const client = this.#world.begin(`${this.#name}-${life}`)
-      await this.#live(client, `${this.#name}-${life}`, topics, isOver)
+      const client = this.#world.spawn(`${this.#name}-${incarnation}`)
+      await this.#consume(client, `${this.#name}-${incarnation}`, topics, isOver)
       client.kill()
     }
   }
 
-  async #live(
+  async #consume(
     client: ClientProcess,
     reader: string,
     topics: readonly string[],
@@ -75,24 +75,24 @@ export class GroupReader {
   ): Promise<void> {
     const committed = await this.#committed(client)
     if (committed === null) return
-    const reading: GroupReading = { reader, committed, handed: [], failure: null }
-    this.#history.groupReadings.push(reading)
+    const session: ConsumerSession = { reader, committed, delivered: [], failure: null }
+    this.#history.consumerSessions.push(session)
     const consumer = new Consumer(client.cluster, OPTIONS)
     let isEnded = false
     const ended = consumer
-      .readAsMember(GROUP, topics, (fetched) => this.#handle(client, reading, fetched))
-      .catch((error: unknown) => this.#fail(reading, topics, error))
+      .readAsMember(GROUP, topics, (fetched) => this.#handle(client, session, fetched))
+      .catch((error: unknown) => this.#fail(session, topics, error))
       .finally(() => {
         isEnded = true
       })
     for (;;) {
-      const untilMs = this.#world.clock.monotonicMs() + this.#random.between(0, LIFE_MS_MAX)
+      const untilMs = this.#world.clock.monotonicMs() + this.#random.between(0, UPTIME_MS_MAX)
       const stays = (): boolean => this.#topics.isComplete || this.#world.clock.monotonicMs() < untilMs
-      while (!isEnded && !isOver() && stays()) await this.#pause(LOOK_MS)
+      while (!isEnded && !isOver() && stays()) await this.#pause(POLL_MS)
       if (isEnded) return
-      const fate = isOver() ? 'leaves' : this.#random.pick(FATES)
-      if (fate === 'is killed') return
-      if (fate === 'freezes') {
+      const action = isOver() ? 'leaves' : this.#random.pick(ACTIONS)
+      if (action === 'is killed') return
+      if (action === 'freezes') {
         client.freeze(this.#random.between(0, FROZEN_MS_MAX))
         continue
       }
@@ -101,11 +101,11 @@ export class GroupReader {
     }
   }
 
-  /** null: nobody told it. */
+  /** Returns null if the request failed. */
   async #committed({ cluster }: ClientProcess): Promise<ReadonlyMap<string, number> | null> {
     try {
-      const told = await committedOffsets(cluster, GROUP, null)
-      return new Map(told.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
+      const offsets = await committedOffsets(cluster, GROUP, null)
+      return new Map(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       return null
@@ -114,21 +114,21 @@ export class GroupReader {
 
   async #handle(
     { cluster }: ClientProcess,
-    { handed }: GroupReading,
+    { delivered }: ConsumerSession,
     { topic, partition, records }: FetchedPartition,
   ): Promise<boolean> {
-    // A write that was under way when the topic was deleted makes another one of that name, which begins anew.
+    // A write in flight during a topic's deletion can recreate it, and offsets then restart at 0.
     if (this.#topics.names.includes(topic))
       for (const { offset, value } of records)
-        handed.push({ topic, partition, offset, label: labelOf(value) })
+        delivered.push({ topic, partition, offset, label: labelOf(value) })
     await cluster.pause(this.#random.between(0, WORK_MS_MAX))
     return true
   }
 
-  #fail(reading: GroupReading, topics: readonly string[], error: unknown): void {
+  #fail(session: ConsumerSession, topics: readonly string[], error: unknown): void {
     if (!(error instanceof ClientError)) throw error
     const isTopicGone = topics.some((topic) => !this.#topics.names.includes(topic))
-    reading.failure = { code: error.code, told: error.message, isTopicGone }
+    session.failure = { code: error.code, message: error.message, isTopicGone }
   }
 
   #pause(ms: number): Promise<void> {

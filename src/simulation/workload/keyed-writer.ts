@@ -1,8 +1,8 @@
 /**
- * A producer that writes a few keys again and again, now and then a tombstone, and notes what it was told.
+ * A producer that repeatedly writes a few keys, with occasional tombstones, and records the results.
  *
- * As time passes it goes on to other keys, so that of every key the last record must stay until the end. What only the
- * leader has acknowledged counts as not acknowledged.
+ * The key range moves over time, so the last record of an old key must survive until the end. Writes with
+ * acks=1 are recorded as unacknowledged.
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -14,10 +14,10 @@ const KEYS = 8
 const RECORDS_MAX = 4
 const PAUSE_MS_MAX = 60
 const TOMBSTONE_SHARE = 0.1
-/** So often a new key comes among them, and the oldest is written no more. */
+/** The key range advances by one at this interval. */
 const KEY_MS = 400
 
-export class KeyedWriter {
+export class KeyedProducer {
   readonly #cluster: Cluster
   readonly #history: History
   readonly #random: SeededRandom
@@ -26,7 +26,7 @@ export class KeyedWriter {
   readonly #name: string
   #next = 0
 
-  /** With acks of -1 it is idempotent. No two writers of a topic have the same name. */
+  /** The producer is idempotent if `acks` is -1. `name` must be unique within the topic. */
   constructor(
     cluster: Cluster,
     history: History,

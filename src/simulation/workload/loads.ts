@@ -1,7 +1,7 @@
 /**
- * The loads of one seed: some always run, of the others the seed says which (swarm testing).
+ * Builds the workloads of one seed. Some always run, and the seed selects the rest (swarm testing).
  *
- * Every load has a client and a stream of chances of its own, so that one more or less changes no other.
+ * Each workload has its own client and random stream, so adding one does not change the draws of another.
  */
 import type { Cluster } from '../../client/cluster.ts'
 import { EARLIEST } from '../../client/fetcher.ts'
@@ -9,63 +9,65 @@ import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { Simulation } from '../simulation.ts'
 import { CommittingGroup } from './committing-group.ts'
-import { Cutter } from './cutter.ts'
-import { EndWatcher } from './end-watcher.ts'
-import { GroupReader } from './group-reader.ts'
-import { KeyedWriter } from './keyed-writer.ts'
-import { Mover } from './mover.ts'
+import { RecordDeleter } from './cutter.ts'
+import { OffsetPoller } from './end-watcher.ts'
+import { GroupConsumer } from './group-reader.ts'
+import { KeyedProducer } from './keyed-writer.ts'
+import { Reassigner } from './mover.ts'
 import { NodeChanger } from './node-changer.ts'
-import { NumberedWriter, type WriterOptions } from './numbered-writer.ts'
-import { PipelinedWriter } from './pipelined-writer.ts'
+import { NumberedProducer, type NumberedProducerOptions } from './numbered-writer.ts'
+import { PipelinedProducer } from './pipelined-writer.ts'
 import { SharedTopics } from './shared-topics.ts'
-import { TailReader } from './tail-reader.ts'
-import { TeamMember } from './team.ts'
+import { TailConsumer } from './tail-reader.ts'
+import { ErraticMember } from './team.ts'
 import { TopicAdmin } from './topic-admin.ts'
 import { type SimulatedTopic, TOPIC } from './topics.ts'
 
-export interface Load {
-  /** Of its kind. */
+export interface Workload {
+  /** The kind of workload, for reports. */
   readonly name: string
-  /** It goes on when the others have ended, until everything is read. */
-  readonly isReader: boolean
-  /** Resolves when nothing of it is under way any more, some time after that is over. */
+  /** A consumer outlives the other workloads, until it has read everything. */
+  readonly isConsumer: boolean
+  /** Runs until `isOver` returns true, then resolves once no request is in flight. */
   run(isOver: () => boolean): Promise<void>
 }
 
 export const GROUP = 'group'
-const TEAM = 'team'
+const MEMBER_GROUP = 'team'
 const ON_SHARE = 0.35
 const CHANGED_SHARE = 0.25
-/** With fewer there is nobody who could be missed. */
+/** A smaller cluster cannot spare a node. */
 const CHANGED_NODES_MIN = 3
-const MOVED_AMONG = 3
-/** So few that the seeds which are pinned keep their histories. */
+const REASSIGNMENT_NODES = 3
+/** Low enough that the pinned seeds keep their histories. */
 const SHARED_SHARE = 0.13
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
-const PATIENT = { acks: -1, idempotent: true, patience: 'enough' } as const
-/** What it was acknowledged may be lost with the leader. */
-const CARELESS = { acks: 1, idempotent: false, patience: 'none' } as const
+const RETRYING = { acks: -1, idempotent: true, retries: 'enough' } as const
+/** This producer's acknowledged records may be lost with the leader. */
+const ACKS_ONE = { acks: 1, idempotent: false, retries: 'none' } as const
 /**
- * Busy partitions show other bugs than those in which seldom anything happens. They cost three times as much, and have found
- * less: they are fewer.
+ * Busy and idle partitions expose different bugs. Busy seeds cost three times as much and have found fewer,
+ * so they are rarer.
  */
 const PAUSE_MS_MAX = [40, 160, 160, 640, 640, 640, 640, 640] as const
-const WRITERS: readonly Pick<WriterOptions, 'acks' | 'idempotent' | 'patience'>[] = [
-  PATIENT,
-  PATIENT,
-  { acks: -1, idempotent: false, patience: 'none' },
-  { acks: -1, idempotent: true, patience: 'some' },
-  CARELESS,
-  { acks: 0, idempotent: false, patience: 'none' },
+const WRITERS: readonly Pick<NumberedProducerOptions, 'acks' | 'idempotent' | 'retries'>[] = [
+  RETRYING,
+  RETRYING,
+  { acks: -1, idempotent: false, retries: 'none' },
+  { acks: -1, idempotent: true, retries: 'some' },
+  ACKS_ONE,
+  { acks: 0, idempotent: false, retries: 'none' },
 ]
 
-/** Makes the clients and chances of loads, by name. */
-class Loads {
+/**
+ * Creates workloads. A workload's name selects its random stream, so renaming one changes what a seed does.
+ */
+class WorkloadFactory {
   readonly #simulation: Simulation
   readonly #history: History
-  /** Nodes that shall get nothing new. */
+  /** Nodes that must not receive new replicas. */
   readonly #leaving = new Set<number>()
   readonly #pauseMsMax: number
 
@@ -75,51 +77,51 @@ class Loads {
     this.#pauseMsMax = simulation.random.stream('pace').pick(PAUSE_MS_MAX)
   }
 
-  #client(name: string, patience: keyof typeof RETRY_MS): Cluster {
-    return this.#simulation.client(name, { retryMs: RETRY_MS[patience], ...TIMEOUTS })
+  #client(name: string, retries: keyof typeof RETRY_MS): Cluster {
+    return this.#simulation.client(name, { retryMs: RETRY_MS[retries], ...TIMEOUTS })
   }
 
   #random(name: string) {
     return this.#simulation.random.stream(name)
   }
 
-  writer(name: string, options: Omit<WriterOptions, 'name' | 'pauseMsMax'>): Load {
-    const client = this.#client(name, options.patience)
+  writer(name: string, options: Omit<NumberedProducerOptions, 'name' | 'pauseMsMax'>): Workload {
+    const client = this.#client(name, options.retries)
     const settings = { name, pauseMsMax: this.#pauseMsMax, ...options }
-    const writer = new NumberedWriter(client, this.#history, this.#random(name), settings)
-    return named(`writer with acks=${options.acks}${options.idempotent ? ', idempotent' : ''}`, writer)
+    const writer = new NumberedProducer(client, this.#history, this.#random(name), settings)
+    return named(`producer with acks=${options.acks}${options.idempotent ? ', idempotent' : ''}`, writer)
   }
 
-  pipelinedWriter(name: string, topic: string, partition: number): Load {
+  pipelinedWriter(name: string, topic: string, partition: number): Workload {
     const client = this.#client(name, 'some')
     const where = { name, topic, partition }
     return named(
-      'writer with five under way',
-      new PipelinedWriter(client, this.#history, this.#random(name), where),
+      'pipelined producer',
+      new PipelinedProducer(client, this.#history, this.#random(name), where),
     )
   }
 
-  /** A reader and one who asks where it begins and ends. */
-  readers({ name, partitions, policy }: SimulatedTopic): readonly Load[] {
-    const resetTo = policy === 'brief' ? EARLIEST : null
-    const reader = new TailReader(this.#client(`reader of ${name}`, 'enough'), this.#history, {
+  /** A consumer and a ListOffsets poller. */
+  readers({ name, partitions, policy }: SimulatedTopic): readonly Workload[] {
+    const resetTo = policy === 'short-retention' ? EARLIEST : null
+    const reader = new TailConsumer(this.#client(`reader of ${name}`, 'enough'), this.#history, {
       name: `reader of ${name}`,
       topic: name,
       partitions,
       resetTo,
     })
     const ends = `ends of ${name}`
-    const watcher = new EndWatcher(
+    const poller = new OffsetPoller(
       this.#client(ends, 'none'),
       this.#history,
       this.#random(ends),
       name,
       partitions,
     )
-    return [named('reader', reader), named('watcher of ends', watcher)]
+    return [named('consumer', reader), named('ListOffsets poller', poller)]
   }
 
-  committingGroup(): Load {
+  committingGroup(): Workload {
     const client = this.#client('groups', 'none')
     return named(
       'group without members',
@@ -127,76 +129,79 @@ class Loads {
     )
   }
 
-  member(name: string): Load {
+  member(name: string): Workload {
     const client = this.#client(name, 'some')
-    return named('member of a group', new TeamMember(client, this.#history, this.#random(name), TEAM, TOPIC))
-  }
-
-  /** Readers that share topics, and who writes to these. */
-  groupReaders(): readonly Load[] {
-    const topics = new SharedTopics(this.#client('shared', 'enough'), this.#history, this.#random('shared'))
-    const world = {
-      clock: this.#simulation.clientClock(),
-      begin: (name: string) => this.#simulation.clientProcess(name, { retryMs: RETRY_MS.some, ...TIMEOUTS }),
-    }
-    const readers = GROUP_READERS.map((name) => {
-      const reader = new GroupReader(name, world, this.#history, this.#random(name), topics)
-      return named('reader of a group', reader)
-    })
-    return [named('writer for a group', topics), ...readers]
-  }
-
-  topicAdmin(name: string): Load {
-    const admin = new TopicAdmin(this.#client(name, 'none'), this.#history, this.#random(name), name)
-    return named('administrator of topics', admin)
-  }
-
-  mover(topic: string): Load {
-    const nodes = (): readonly number[] => {
-      const staying = this.#simulation.nodes.filter(({ id }) => !this.#leaving.has(id))
-      return staying.slice(0, MOVED_AMONG).map(({ id }) => id)
-    }
     return named(
-      'mover of replicas',
-      new Mover(this.#client('mover', 'none'), this.#random('mover'), topic, nodes),
+      'group member',
+      new ErraticMember(client, this.#history, this.#random(name), MEMBER_GROUP, TOPIC),
     )
   }
 
-  nodeChanger(atlas: FaultAtlas): Load {
+  /** The consumers of one group, and the producer for their topics. */
+  groupReaders(): readonly Workload[] {
+    const topics = new SharedTopics(this.#client('shared', 'enough'), this.#history, this.#random('shared'))
+    const world = {
+      clock: this.#simulation.clientClock(),
+      spawn: (name: string) => this.#simulation.clientProcess(name, { retryMs: RETRY_MS.some, ...TIMEOUTS }),
+    }
+    const readers = GROUP_READERS.map((name) => {
+      const reader = new GroupConsumer(name, world, this.#history, this.#random(name), topics)
+      return named('group consumer', reader)
+    })
+    return [named('producer for a group', topics), ...readers]
+  }
+
+  topicAdmin(name: string): Workload {
+    const admin = new TopicAdmin(this.#client(name, 'none'), this.#history, this.#random(name), name)
+    return named('topic admin', admin)
+  }
+
+  reassigner(topic: string): Workload {
+    const nodes = (): readonly number[] => {
+      const staying = this.#simulation.nodes.filter(({ id }) => !this.#leaving.has(id))
+      return staying.slice(0, REASSIGNMENT_NODES).map(({ id }) => id)
+    }
+    return named(
+      'reassignments',
+      new Reassigner(this.#client('mover', 'none'), this.#random('mover'), topic, nodes),
+    )
+  }
+
+  nodeChanger(atlas: FaultAtlas): Workload {
     const world = { simulation: this.#simulation, atlas, leaving: this.#leaving }
     const changer = new NodeChanger(this.#client('operator', 'none'), this.#random('operator'), world)
-    return named('changer of nodes', changer)
+    return named('node changes', changer)
   }
 
-  keyedWriter(name: string, topic: string, acks: 1 | -1): Load {
+  keyedWriter(name: string, topic: string, acks: 1 | -1): Workload {
     const client = this.#client(name, acks === -1 ? 'enough' : 'none')
-    const writer = new KeyedWriter(client, this.#history, this.#random(name), { name, topic, acks })
-    return named(`writer of keys with acks=${acks}`, writer)
+    const writer = new KeyedProducer(client, this.#history, this.#random(name), { name, topic, acks })
+    return named(`keyed producer with acks=${acks}`, writer)
   }
 
-  cutter(topic: string): Load {
+  recordDeleter(topic: string): Workload {
     return named(
-      'cutter of records',
-      new Cutter(this.#client('cutter', 'none'), this.#history, this.#random('cutter'), topic),
+      'record deletions',
+      new RecordDeleter(this.#client('cutter', 'none'), this.#history, this.#random('cutter'), topic),
     )
   }
 }
 
-function named(name: string, load: Pick<Load, 'run'>): Load {
+function named(name: string, load: Pick<Workload, 'run'>): Workload {
   return {
     name,
-    isReader: load instanceof TailReader || load instanceof GroupReader,
+    isConsumer: load instanceof TailConsumer || load instanceof GroupConsumer,
     run: (isOver) => load.run(isOver),
   }
 }
 
-export function loadsOf(
+export function workloadsOf(
   simulation: Simulation,
   history: History,
   topics: readonly SimulatedTopic[],
   atlas: FaultAtlas,
-): readonly Load[] {
-  const loads = new Loads(simulation, history)
+): readonly Workload[] {
+  const loads = new WorkloadFactory(simulation, history)
   const drawn = simulation.random.stream('loads')
   const changesNodes =
     simulation.nodes.length >= CHANGED_NODES_MIN &&
@@ -206,13 +211,13 @@ export function loadsOf(
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
     ...(drawn.chance(ON_SHARE) ? ['blue', 'red'].map((name) => loads.topicAdmin(name)) : []),
-    ...topics.flatMap((topic) => loadsOn(topic, loads)),
+    ...topics.flatMap((topic) => workloadsOn(topic, loads)),
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
   ]
 }
 
-function loadsOn(topic: SimulatedTopic, loads: Loads): readonly Load[] {
+function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Workload[] {
   const { name, partitions, policy } = topic
   switch (policy) {
     case 'plain':
@@ -223,18 +228,18 @@ function loadsOn(topic: SimulatedTopic, loads: Loads): readonly Load[] {
         loads.pipelinedWriter('wp', name, 0),
         ...loads.readers(topic),
       ]
-    case 'wandering':
+    case 'reassigned':
       return [
-        loads.writer('wm', { topic: name, partition: 0, ...PATIENT }),
+        loads.writer('wm', { topic: name, partition: 0, ...RETRYING }),
         ...loads.readers(topic),
-        loads.mover(name),
+        loads.reassigner(name),
       ]
-    case 'brief':
+    case 'short-retention':
       return [
-        loads.writer('wn', { topic: name, partition: 0, ...PATIENT }),
-        loads.writer('wo', { topic: name, partition: 0, ...CARELESS }),
+        loads.writer('wn', { topic: name, partition: 0, ...RETRYING }),
+        loads.writer('wo', { topic: name, partition: 0, ...ACKS_ONE }),
         ...loads.readers(topic),
-        loads.cutter(name),
+        loads.recordDeleter(name),
       ]
     case 'compacted':
       return [loads.keyedWriter('keys', name, -1), loads.keyedWriter('keys of one', name, 1)]

@@ -1,8 +1,8 @@
 /**
- * An administrator who moves the replicas of a partition to other nodes, and leadership back to where it is preferred.
+ * An admin client that reassigns a partition's replicas and triggers preferred leader elections.
  *
- * He takes replicas away only while all are in sync: with fewer of them a single ruined disk would be one too many. At the
- * end it is where it was, as far as those nodes are still there.
+ * It reassigns only while the ISR is full, because a single corrupt disk could otherwise lose data. At the
+ * end it assigns the partition to all candidate nodes again.
  */
 import { elect, listReassignments, reassign } from '../../client/admin-cluster.ts'
 import { describePartitions } from '../../client/admin-topics.ts'
@@ -11,17 +11,17 @@ import type { Cluster } from '../../client/cluster.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 1_500
-const LOOK_MS = 100
+const POLL_MS = 100
 const REPLICAS_MIN = 2
 const ELECTION_SHARE = 0.3
 
-export class Mover {
+export class Reassigner {
   readonly #cluster: Cluster
   readonly #random: SeededRandom
   readonly #topic: string
   readonly #nodes: () => readonly number[]
 
-  /** `nodes`: where the replicas may be now, and are at the end. */
+  /** `nodes` returns the current candidates, which also form the final assignment. */
   constructor(cluster: Cluster, random: SeededRandom, topic: string, nodes: () => readonly number[]) {
     this.#cluster = cluster
     this.#random = random
@@ -32,20 +32,20 @@ export class Mover {
   async run(isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       await this.#cluster.pause(this.#random.between(0, PAUSE_MS_MAX))
-      await this.#try(() => this.#move(this.#drawn()))
+      await this.#try(() => this.#reassign(this.#randomReplicas()))
     }
-    while (!(await this.#try(() => this.#move(this.#nodes())))) await this.#cluster.pause(LOOK_MS)
-    while (!(await this.#try(() => this.#isDone()))) await this.#cluster.pause(LOOK_MS)
+    while (!(await this.#try(() => this.#reassign(this.#nodes())))) await this.#cluster.pause(POLL_MS)
+    while (!(await this.#try(() => this.#isDone()))) await this.#cluster.pause(POLL_MS)
   }
 
-  /** Some of the nodes, in any order. */
-  #drawn(): number[] {
+  /** A random subset of the nodes in random order. */
+  #randomReplicas(): number[] {
     const left = [...this.#nodes()]
     const count = Math.min(left.length, REPLICAS_MIN + this.#random.below(left.length - REPLICAS_MIN + 1))
     return Array.from({ length: count }, () => left.splice(this.#random.below(left.length), 1)[0] ?? 0)
   }
 
-  async #move(replicas: readonly number[]): Promise<boolean> {
+  async #reassign(replicas: readonly number[]): Promise<boolean> {
     const [partition] = await describePartitions(this.#cluster, this.#topic)
     if (partition === undefined || partition.isrNodes.length < partition.replicaNodes.length) return false
     if (this.#random.chance(ELECTION_SHARE))
@@ -58,10 +58,10 @@ export class Mover {
     return (await listReassignments(this.#cluster)).length === 0
   }
 
-  /** False also when that could not be asked. */
-  async #try(ask: () => Promise<boolean>): Promise<boolean> {
+  /** A client error counts as false. */
+  async #try(request: () => Promise<boolean>): Promise<boolean> {
     try {
-      return await ask()
+      return await request()
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       return false

@@ -1,9 +1,9 @@
 /**
- * An operator who changes the cluster's nodes: another one joins, begins to vote in some seeds, and takes over replicas; one
- * of the first is drained, stopped and removed, and comes back in some seeds with an empty disk, as itself or as another.
+ * An operator who adds and removes nodes, retrying each step through any fault.
  *
- * Who comes back empty under an id that the first nodes were told of is for them one that lost its disk, so the atlas is
- * asked; if it grants that, nobody else ever loses one. He sees every step through, whatever strikes meanwhile.
+ * A new node joins, and in some seeds becomes a voter and takes over replicas. One of the original nodes is
+ * then drained, stopped and removed. In some seeds it returns with an empty disk, under its old id or a new
+ * one. Reusing a bootstrap voter's id counts as a wiped disk, so the fault atlas must allow it.
  */
 import { describeBrokers, listReassignments, quorumOf, reassign } from '../../client/admin-cluster.ts'
 import { describePartitions, describeTopics } from '../../client/admin-topics.ts'
@@ -19,18 +19,18 @@ import { TOPIC } from './topics.ts'
 
 const BEGIN_MS_MAX = 4_000
 const BETWEEN_MS_MAX = 1_500
-const LOOK_MS = 100
-/** Who does not stop in that time is killed. */
+const POLL_MS = 100
+/** A node that takes longer to stop is killed. */
 const STOP_MS_MAX = 5_000
 const VOTE_SHARE = 0.6
-const MOVE_SHARE = 0.7
+const REASSIGN_SHARE = 0.7
 const RETURN_SHARE = 0.7
 const SAME_ID_SHARE = 0.6
 
 export interface ChangedWorld {
   readonly simulation: Simulation
   readonly atlas: FaultAtlas
-  /** Told of who shall get nothing new. */
+  /** Nodes that must not receive new replicas. */
   readonly leaving: Set<number>
 }
 
@@ -50,77 +50,76 @@ export class NodeChanger {
     await this.#cluster.pause(this.#random.between(0, BEGIN_MS_MAX))
     if (isOver()) return
     const [first] = simulation.nodes
-    const left = this.#drawn(simulation.nodes)
-    const lost = left.find(({ id }) => atlas.wipes(id))
-    const goer = lost ?? left[0] ?? first
-    if (goer === undefined) throw new Error('there is no node')
-    await this.#welcome(simulation.join())
+    const left = this.#shuffled(simulation.nodes)
+    const lost = left.find(({ id }) => atlas.tryWipe(id))
+    const removed = lost ?? left[0] ?? first
+    if (removed === undefined) throw new Error('The cluster has no nodes')
+    await this.#add(simulation.join())
     await this.#pause()
-    leaving.add(goer.id)
-    await this.#seeOff(goer)
+    leaving.add(removed.id)
+    await this.#remove(removed)
     if (this.#random.chance(RETURN_SHARE)) {
       await this.#pause()
-      if (goer === lost && this.#random.chance(SAME_ID_SHARE)) {
-        goer.wipe()
-        goer.mendDisk()
-        simulation.readmit(goer)
-        leaving.delete(goer.id)
-        await this.#welcome(goer)
-      } else await this.#welcome(simulation.join())
+      if (removed === lost && this.#random.chance(SAME_ID_SHARE)) {
+        removed.wipe()
+        removed.mendDisk()
+        simulation.readmit(removed)
+        leaving.delete(removed.id)
+        await this.#add(removed)
+      } else await this.#add(simulation.join())
     }
-    // What somebody asked before he went may have been on its way for long.
+    // A delayed reassignment request may still put a replica on the removed node.
     while (!isOver()) await this.#pause()
-    if (leaving.has(goer.id)) await this.#until(() => this.#isGone(goer.id))
+    if (leaving.has(removed.id)) await this.#until(() => this.#isRemoved(removed.id))
   }
 
-  /** Some order of them. */
-  #drawn(nodes: readonly SimulatedNode[]): SimulatedNode[] {
+  #shuffled(nodes: readonly SimulatedNode[]): SimulatedNode[] {
     const left = [...nodes]
     return nodes.flatMap(() => left.splice(this.#random.below(left.length), 1))
   }
 
-  /** Starts a node and sees it become a part of the cluster. */
-  async #welcome(node: SimulatedNode): Promise<void> {
-    this.#tell(node, 'joins')
+  /** Starts a node and waits until it has joined the cluster. */
+  async #add(node: SimulatedNode): Promise<void> {
+    this.#log(node, 'joins')
     void node.start()
     await this.#until(async () => {
       const broker = (await describeBrokers(this.#cluster)).find(({ brokerId }) => brokerId === node.id)
       return broker?.isFenced === false
     })
     if (this.#random.chance(VOTE_SHARE)) {
-      this.#tell(node, 'shall vote')
-      await this.#until(() => this.#votes(node))
+      this.#log(node, 'becomes a voter')
+      await this.#until(() => this.#addVoter(node))
     }
-    if (!this.#random.chance(MOVE_SHARE)) return
-    this.#tell(node, 'takes over replicas')
-    await this.#until(() => this.#moveTo(node.id))
+    if (!this.#random.chance(REASSIGN_SHARE)) return
+    this.#log(node, 'takes over replicas')
+    await this.#until(() => this.#reassignTo(node.id))
     await this.#until(async () => (await listReassignments(this.#cluster)).length === 0)
   }
 
-  /** Drains a node, stops it, and has the cluster forget it. */
-  async #seeOff(node: SimulatedNode): Promise<void> {
-    this.#tell(node, 'shall go')
+  /** Drains, stops and unregisters a node. */
+  async #remove(node: SimulatedNode): Promise<void> {
+    this.#log(node, 'is being drained')
     await this.#until(async () => (await cordon(this.#cluster, node.id, true)) !== 'unknown')
     await this.#until(() => this.#isDrained(node.id))
-    this.#tell(node, 'goes')
+    this.#log(node, 'stops')
     this.#world.simulation.dismiss(node)
     void node.stop()
-    for (let waitedMs = 0; node.isRunning; waitedMs += LOOK_MS) {
+    for (let waitedMs = 0; node.isRunning; waitedMs += POLL_MS) {
       if (waitedMs >= STOP_MS_MAX) node.kill()
-      await this.#cluster.pause(LOOK_MS)
+      await this.#cluster.pause(POLL_MS)
     }
-    await this.#until(() => this.#isGone(node.id))
-    this.#tell(node, 'is gone')
+    await this.#until(() => this.#isRemoved(node.id))
+    this.#log(node, 'is removed')
   }
 
-  async #votes({ id, host }: SimulatedNode): Promise<boolean> {
+  async #addVoter({ id, host }: SimulatedNode): Promise<boolean> {
     const { quorum } = await quorumOf(this.#cluster)
     if (quorum.currentVoters.some(({ replicaId }) => replicaId === id)) return true
     return await addNode(this.#cluster, { id, host, port: CONTROLLER_PORT })
   }
 
-  /** A replica of each partition goes to the node, if all of them are in sync; true once it has one. */
-  async #moveTo(node: number): Promise<boolean> {
+  /** Reassigns one replica of each partition with a full ISR to the node. Returns true once it has any. */
+  async #reassignTo(node: number): Promise<boolean> {
     const partitions = await describePartitions(this.#cluster, TOPIC)
     if (partitions.some(({ replicaNodes }) => replicaNodes.includes(node))) return true
     const moves = partitions
@@ -134,12 +133,16 @@ export class NodeChanger {
     return moves.length > 0
   }
 
-  /** Moves what it holds away; true when it holds nothing. */
+  /** Reassigns the node's replicas to other nodes. Returns true once it has none. */
   async #isDrained(node: number): Promise<boolean> {
     const moves = await drainPlan(this.#cluster, node)
     if (moves.length > 0) {
-      const asked = moves.map(({ topic, partition, target }) => ({ topic, partition, replicas: target }))
-      await reassign(this.#cluster, asked, true)
+      const reassignments = moves.map(({ topic, partition, target }) => ({
+        topic,
+        partition,
+        replicas: target,
+      }))
+      await reassign(this.#cluster, reassignments, true)
     }
     const topics = await describeTopics(this.#cluster, null)
     return !topics.some(({ partitions }) =>
@@ -147,7 +150,7 @@ export class NodeChanger {
     )
   }
 
-  async #isGone(node: number): Promise<boolean> {
+  async #isRemoved(node: number): Promise<boolean> {
     if (!(await this.#isDrained(node)) || !(await removeNode(this.#cluster, node))) return false
     const { quorum } = await quorumOf(this.#cluster)
     return !quorum.currentVoters.some(({ replicaId }) => replicaId === node)
@@ -157,19 +160,19 @@ export class NodeChanger {
     return this.#cluster.pause(this.#random.between(0, BETWEEN_MS_MAX))
   }
 
-  #tell({ host }: SimulatedNode, what: string): void {
+  #log({ host }: SimulatedNode, what: string): void {
     this.#world.simulation.transcript.note('operator', `${host} ${what}`)
   }
 
-  /** Asks again and again until that is so; what cannot be asked now is not so. */
-  async #until(isSo: () => Promise<boolean>): Promise<void> {
+  /** Polls until `condition` holds. A failed request counts as false. */
+  async #until(condition: () => Promise<boolean>): Promise<void> {
     for (;;) {
       try {
-        if (await isSo()) return
+        if (await condition()) return
       } catch (error) {
         if (!(error instanceof ClientError || error instanceof TooFewBrokers)) throw error
       }
-      await this.#cluster.pause(LOOK_MS)
+      await this.#cluster.pause(POLL_MS)
     }
   }
 }

@@ -1,27 +1,27 @@
 /**
- * A producer that sends numbered records to one partition, one batch after the other, and notes what it was told.
+ * A producer that sends numbered records to one partition, one batch at a time, and records the results.
  *
- * One that makes a single attempt for each send knows of some errors that nothing was appended.
+ * If it does not retry, some errors prove that the batch was not appended.
  */
 import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Producer } from '../../client/producer.ts'
-import { type History, sendBegun } from '../history.ts'
+import { type History, pendingSend } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
-export interface WriterOptions {
+export interface NumberedProducerOptions {
   readonly name: string
   readonly topic: string
   readonly partition: number
   readonly acks: 0 | 1 | -1
   readonly idempotent: boolean
-  /** How long its client tries again: not at all, not long enough for every fault, or longer than any lasts. */
-  readonly patience: 'none' | 'some' | 'enough'
-  /** Between two of its batches. */
+  /** How long the client retries: never, for less than some faults last, or for longer than any fault. */
+  readonly retries: 'none' | 'some' | 'enough'
+  /** The maximum pause between batches. */
   readonly pauseMsMax: number
 }
 
-/** Of a single attempt: nothing was sent, or it was refused before it was appended. */
+/** Errors that prove that a single attempt appended nothing. */
 const REFUSED: readonly ClientErrorCode[] = [
   'CONNECTION_FAILED',
   'LEADER_NOT_AVAILABLE',
@@ -33,45 +33,44 @@ const REFUSED: readonly ClientErrorCode[] = [
 const RECORDS_MAX = 5
 const PADDING_BYTES_MAX = 300
 const LATE_MS_MAX = 500
-/** How often it is another process that goes on, which has a producer id of its own. */
-const NEW_LIFE_SHARE = 0.02
+/** The probability of restarting with a new producer id before a send. */
+const RESTART_SHARE = 0.02
 
-export class NumberedWriter {
+export class NumberedProducer {
   readonly #cluster: Cluster
   readonly #history: History
   readonly #random: SeededRandom
-  readonly #options: WriterOptions
+  readonly #options: NumberedProducerOptions
   #next = 0
 
-  constructor(cluster: Cluster, history: History, random: SeededRandom, options: WriterOptions) {
+  constructor(cluster: Cluster, history: History, random: SeededRandom, options: NumberedProducerOptions) {
     this.#cluster = cluster
     this.#history = history
     this.#random = random
     this.#options = options
   }
 
-  /** Sends until that is over. */
   async run(isOver: () => boolean): Promise<void> {
     const { acks, idempotent, pauseMsMax } = this.#options
     const begin = (): Producer => new Producer(this.#cluster, { acks, idempotent })
     let producer = begin()
     while (!isOver()) {
-      if (this.#random.chance(NEW_LIFE_SHARE)) producer = begin()
+      if (this.#random.chance(RESTART_SHARE)) producer = begin()
       await this.#sendOnce(producer)
       await this.#cluster.pause(this.#random.between(0, pauseMsMax))
     }
   }
 
   async #sendOnce(producer: Producer): Promise<void> {
-    const { name, topic, partition, acks, idempotent, patience } = this.#options
+    const { name, topic, partition, acks, idempotent, retries } = this.#options
     const count = 1 + this.#random.below(RECORDS_MAX)
     const labels = Array.from({ length: count }, () => `${name}:${this.#next++}`)
-    const isPatient = idempotent && patience === 'enough'
+    const isRetrying = idempotent && retries === 'enough'
     const invokedMs = this.#nowMs()
-    const sent = sendBegun({ writer: name, topic, partition, acks, isPatient, labels, invokedMs })
+    const sent = pendingSend({ writer: name, topic, partition, acks, isRetrying, labels, invokedMs })
     this.#history.sends.push(sent)
     const padding = 'x'.repeat(this.#random.below(PADDING_BYTES_MAX))
-    // Times that are out of order, as those of many producers are.
+    // Timestamps are out of order, as they are with several real producers.
     const timestampMs = this.#cluster.world.clock.wallMs() - this.#random.below(LATE_MS_MAX)
     const records = labels.map((label) => ({
       partition,
@@ -84,7 +83,7 @@ export class NumberedWriter {
       sent.baseOffset = batch?.baseOffset ?? -1
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
-      sent.outcome = patience === 'none' && REFUSED.includes(error.code) ? 'refused' : 'unknown'
+      sent.outcome = retries === 'none' && REFUSED.includes(error.code) ? 'refused' : 'unknown'
       sent.error = { code: error.code, isRetriable: error.retriable }
     }
     sent.endedMs = this.#nowMs()
@@ -95,7 +94,7 @@ export class NumberedWriter {
   }
 }
 
-/** The label of a record that a writer sent; all of the text where nobody did. */
+/** Returns a record's label, or `?` and the whole value if it has none. */
 export function labelOf(value: Buffer | null): string {
   const text = value?.toString('latin1') ?? ''
   const end = text.indexOf(' ')

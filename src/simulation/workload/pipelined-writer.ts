@@ -1,10 +1,10 @@
 /**
- * An idempotent producer with five requests under way at a time, as clients have them by default (KIP-98).
+ * An idempotent producer with up to five requests in flight, the default of Kafka's clients (KIP-98).
  *
- * What fails is sent again with all that was sent after it, in the same order and with the same sequences, until it is
- * acknowledged; so nothing may be lost, doubled or out of order, and the first of what is left is never out of sequence.
- * A broker knows the last five batches of a producer again, so it never goes on further than that past the first of what is
- * left, though what came behind it be acknowledged. It gives up only when no further attempt can change what it is told.
+ * After a failure it resends every unacknowledged batch in order with the same sequence numbers. No batch may
+ * be lost, duplicated or reordered, and the oldest is never out of sequence. A broker deduplicates only the
+ * last five batches, so the window starts at the oldest unacknowledged batch even if later ones succeeded.
+ * Only a fatal error stops the producer.
  */
 import { brokerError, ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -12,14 +12,13 @@ import { errorCode } from '../../protocol/errors.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import { type History, type SentRecords, sendBegun } from '../history.ts'
+import { type History, pendingSend, type SentRecords } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
-/** One batch that is not acknowledged yet. */
 interface Unacknowledged {
   readonly sent: SentRecords
   readonly bytes: Buffer
-  /** How many were made before it. */
+  /** The number of batches created before this one. */
   readonly index: number
 }
 
@@ -28,23 +27,26 @@ interface ProducerId {
   readonly producerEpoch: number
 }
 
-/** From the first that is not acknowledged to the last that was made. */
+/** The maximum span from the oldest unacknowledged batch to the newest batch. */
 const WINDOW_BATCHES = 5
 const RECORDS_MAX = 3
-/** Between two bursts. */
+/** The maximum pause between bursts. */
 const PAUSE_MS_MAX = 300
 const RETRY_MS_MAX = 150
-/** How often a batch arrives before the one that was made before it, as over another connection. */
+/** The probability that a batch overtakes its predecessor, as it could on a second connection. */
 const OVERTAKING_SHARE = 0.03
 const PRODUCE_TIMEOUT_MS = 1_500
 const REQUEST_TIMEOUT_MS = 2_000
-/** How often its client gives a broker up that still works on what it was sent, and sends it again over another connection. */
-const HASTY_SHARE = 0.2
-const HASTY_TIMEOUT_MS_MIN = 20
-/** Produce up to 12 names topics, which needs no look-up of ids. */
+/**
+ * The probability of a short request timeout, which resends a batch on a new connection while the broker
+ * still processes it.
+ */
+const SHORT_TIMEOUT_SHARE = 0.2
+const SHORT_TIMEOUT_MS_MIN = 20
+/** The last Produce version that uses topic names instead of ids. */
 const VERSION_BY_NAME = 12
 
-export class PipelinedWriter {
+export class PipelinedProducer {
   readonly #cluster: Cluster
   readonly #history: History
   readonly #random: SeededRandom
@@ -54,10 +56,9 @@ export class PipelinedWriter {
   #unacknowledged: Unacknowledged[] = []
   #next = 0
   #batches = 0
-  /** Something of it is committed: from then on every leader knows which sequence comes next. */
-  #isKnown = false
-  /** What no further attempt can change. */
-  #refusal: ClientError | null = null
+  /** True once a batch is committed. From then on every leader knows the next sequence number. */
+  #hasCommitted = false
+  #fatalError: ClientError | null = null
 
   constructor(
     cluster: Cluster,
@@ -73,10 +74,10 @@ export class PipelinedWriter {
     this.#partition = where.partition
   }
 
-  /** Sends until that is over, and everything is acknowledged. */
+  /** Sends until `isOver` returns true and every batch is acknowledged. */
   async run(isOver: () => boolean): Promise<void> {
     const id = await this.#producerId(isOver)
-    while (id !== null && this.#refusal === null && !(isOver() && this.#unacknowledged.length === 0)) {
+    while (id !== null && this.#fatalError === null && !(isOver() && this.#unacknowledged.length === 0)) {
       try {
         await this.#cluster.atLeader(this.#topic, this.#partition, (leader) =>
           this.#sendTo(leader, id, isOver),
@@ -89,13 +90,13 @@ export class PipelinedWriter {
     }
   }
 
-  /** null: it was over before anybody gave one. */
+  /** Returns null if the run ended before a producer id was assigned. */
   async #producerId(isOver: () => boolean): Promise<ProducerId | null> {
     while (!isOver()) {
       try {
-        const asked = { transactionalId: null, transactionTimeoutMs: 0 }
-        const answer = await this.#cluster.request(null, initProducerId, asked)
-        if (answer.errorCode === 0) return answer
+        const request = { transactionalId: null, transactionTimeoutMs: 0 }
+        const response = await this.#cluster.request(null, initProducerId, request)
+        if (response.errorCode === 0) return response
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
       }
@@ -104,14 +105,14 @@ export class PipelinedWriter {
     return null
   }
 
-  /** Goes on over one connection until something fails, which it throws once nothing is under way any more. */
+  /** Sends on one connection until a request fails. Throws that error once no request is in flight. */
   async #sendTo(leader: number, id: ProducerId, isOver: () => boolean): Promise<void> {
     const connection = await this.#cluster.connection(leader)
-    const timeoutMs = this.#random.chance(HASTY_SHARE)
-      ? this.#random.between(HASTY_TIMEOUT_MS_MIN, PRODUCE_TIMEOUT_MS)
+    const timeoutMs = this.#random.chance(SHORT_TIMEOUT_SHARE)
+      ? this.#random.between(SHORT_TIMEOUT_MS_MIN, PRODUCE_TIMEOUT_MS)
       : REQUEST_TIMEOUT_MS
     let failure: unknown = null
-    const underWay: Promise<void>[] = []
+    const inFlight: Promise<void>[] = []
     const send = (batch: Unacknowledged): void => {
       const body = {
         transactionalId: null,
@@ -120,12 +121,16 @@ export class PipelinedWriter {
         topicData: [{ name: this.#topic, partitionData: [{ index: this.#partition, records: batch.bytes }] }],
       }
       const options = { versionMax: VERSION_BY_NAME, timeoutMs }
-      const answered = connection.request(produce, body, options).then(({ responses: [topic] }) => {
+      const handled = connection.request(produce, body, options).then(({ responses: [topic] }) => {
         const part = topic?.partitionResponses[0]
-        this.#take(batch, part?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR, Number(part?.baseOffset ?? -1))
+        this.#onResponse(
+          batch,
+          part?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR,
+          Number(part?.baseOffset ?? -1),
+        )
       })
-      underWay.push(
-        answered.catch((error: unknown) => {
+      inFlight.push(
+        handled.catch((error: unknown) => {
           failure ??= error
         }),
       )
@@ -133,33 +138,36 @@ export class PipelinedWriter {
     for (const batch of this.#unacknowledged) send(batch)
     while (failure === null && !(isOver() && this.#unacknowledged.length === 0)) {
       const burst = isOver() ? 0 : 1 + this.#random.below(WINDOW_BATCHES)
-      for (let i = 0; i < burst; i++) for (const batch of this.#nextOf(id)) send(batch)
+      for (let i = 0; i < burst; i++) for (const batch of this.#nextBatches(id)) send(batch)
       await this.#cluster.pause(this.#random.between(0, PAUSE_MS_MAX))
     }
-    await Promise.all(underWay)
+    await Promise.all(inFlight)
     if (failure !== null) throw failure
   }
 
-  /** What goes out next, if there is room: a batch, or two of which the later one goes first and must be refused. */
-  #nextOf(id: ProducerId): readonly Unacknowledged[] {
+  /**
+   * Returns the next batch if the window has room. Sometimes returns two in reverse order, and the broker
+   * must reject the first.
+   */
+  #nextBatches(id: ProducerId): readonly Unacknowledged[] {
     const [first] = this.#unacknowledged
     const room = WINDOW_BATCHES - (first === undefined ? 0 : this.#batches - first.index)
     if (room <= 0) return []
-    const batch = this.#made(id)
-    const isOvertaken = room > 1 && this.#isKnown && this.#random.chance(OVERTAKING_SHARE)
-    return isOvertaken ? [this.#made(id), batch] : [batch]
+    const batch = this.#createBatch(id)
+    const isOvertaken = room > 1 && this.#hasCommitted && this.#random.chance(OVERTAKING_SHARE)
+    return isOvertaken ? [this.#createBatch(id), batch] : [batch]
   }
 
-  #made({ producerId, producerEpoch }: ProducerId): Unacknowledged {
+  #createBatch({ producerId, producerEpoch }: ProducerId): Unacknowledged {
     const baseSequence = this.#next
     const count = 1 + this.#random.below(RECORDS_MAX)
     const labels = Array.from({ length: count }, () => `${this.#name}:${this.#next++}`)
-    const sent = sendBegun({
+    const sent = pendingSend({
       writer: this.#name,
       topic: this.#topic,
       partition: this.#partition,
       acks: -1,
-      isPatient: true,
+      isRetrying: true,
       labels,
       invokedMs: this.#nowMs(),
     })
@@ -172,15 +180,15 @@ export class PipelinedWriter {
     return batch
   }
 
-  /** Throws what the batch must be sent again for. */
-  #take(batch: Unacknowledged, code: number, baseOffset: number): void {
+  /** Throws if the batch must be resent. */
+  #onResponse(batch: Unacknowledged, code: number, baseOffset: number): void {
     const isFirst = this.#unacknowledged[0] === batch
-    // Whoever follows one that failed is out of sequence until that is there.
+    // A batch behind a failed one is out of sequence until that one is appended.
     if (code === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && !isFirst)
-      throw new ClientError('OUT_OF_ORDER_SEQUENCE_NUMBER', `behind another batch that failed`, true)
+      throw new ClientError('OUT_OF_ORDER_SEQUENCE_NUMBER', `An earlier batch failed`, true)
     if (code !== 0 && code !== errorCode.DUPLICATE_SEQUENCE_NUMBER)
       throw brokerError(code, `${this.#topic}-${this.#partition}`)
-    this.#isKnown = true
+    this.#hasCommitted = true
     batch.sent.outcome = 'acknowledged'
     batch.sent.baseOffset = baseOffset
     batch.sent.endedMs = this.#nowMs()
@@ -188,7 +196,7 @@ export class PipelinedWriter {
   }
 
   #giveUp(error: ClientError): void {
-    this.#refusal = error
+    this.#fatalError = error
     for (const { sent } of this.#unacknowledged) {
       sent.outcome = 'unknown'
       sent.endedMs = this.#nowMs()

@@ -1,9 +1,9 @@
 /**
- * The topics that a group of readers shares, and who writes to them: one that lives on and grows, and beside it one after
- * the other that is soon deleted.
+ * Manages and writes to the consumer group's topics: a permanent one that gains partitions, and a series of
+ * temporary ones.
  *
- * What is acknowledged in the one that lives on is owed to the group. No two of the others have the same name, for offsets
- * are committed by name.
+ * The group must receive every acknowledged record of the permanent topic. Temporary topics have unique
+ * names, because offsets are committed by topic name.
  */
 import { addPartitions, createTopic, deleteTopic } from '../../client/admin-topics.ts'
 import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
@@ -12,9 +12,9 @@ import { Producer } from '../../client/producer.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
-const LASTING = 'shared'
+const PERMANENT = 'shared'
 const PARTITIONS_MAX = 4
-const PASSING_SHARE = 0.3
+const TEMPORARY_SHARE = 0.3
 const WRITE_MS_MAX = 300
 const CHANGE_MS_MAX = 4_000
 
@@ -24,8 +24,8 @@ export class SharedTopics {
   readonly #random: SeededRandom
   readonly #producer: Producer
   #partitions = 0
-  #passing: string | null = null
-  #passed = 0
+  #temporary: string | null = null
+  #temporaryCount = 0
   #next = 0
   #isComplete = false
 
@@ -36,18 +36,21 @@ export class SharedTopics {
     this.#producer = new Producer(cluster, { acks: -1, idempotent: true })
   }
 
-  /** Those that there are now, as far as that was confirmed. */
+  /** The topics whose creation was confirmed and whose deletion has not begun. */
   get names(): readonly string[] {
-    return [...(this.#partitions > 0 ? [LASTING] : []), ...(this.#passing === null ? [] : [this.#passing])]
+    return [
+      ...(this.#partitions > 0 ? [PERMANENT] : []),
+      ...(this.#temporary === null ? [] : [this.#temporary]),
+    ]
   }
 
-  /** Nothing more is written, nor does any topic change. */
+  /** True once all writes and topic changes have ended. */
   get isComplete(): boolean {
     return this.#isComplete
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    if (await this.#create(LASTING)) this.#partitions = 1
+    if (await this.#create(PERMANENT)) this.#partitions = 1
     await Promise.all([this.#write(isOver), this.#change(isOver)])
     this.#isComplete = true
   }
@@ -55,9 +58,9 @@ export class SharedTopics {
   async #write(isOver: () => boolean): Promise<void> {
     while (!isOver() && this.#partitions > 0) {
       await this.#cluster.pause(this.#random.between(0, WRITE_MS_MAX))
-      const passing = this.#random.chance(PASSING_SHARE) ? this.#passing : null
-      const partition = passing === null ? this.#random.below(this.#partitions) : 0
-      await this.#send(passing ?? LASTING, partition)
+      const temporary = this.#random.chance(TEMPORARY_SHARE) ? this.#temporary : null
+      const partition = temporary === null ? this.#random.below(this.#partitions) : 0
+      await this.#send(temporary ?? PERMANENT, partition)
     }
   }
 
@@ -66,7 +69,8 @@ export class SharedTopics {
     try {
       const [batch] = await this.#producer.send(topic, [{ partition, value: Buffer.from(`${label} `) }])
       const baseOffset = batch?.baseOffset ?? -1
-      if (topic === LASTING) this.#history.owed.push({ topic, partition, baseOffset, labels: [label] })
+      if (topic === PERMANENT)
+        this.#history.expectedRecords.push({ topic, partition, baseOffset, labels: [label] })
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
     }
@@ -76,38 +80,41 @@ export class SharedTopics {
     while (!isOver() && this.#partitions > 0) {
       await this.#cluster.pause(this.#random.between(0, CHANGE_MS_MAX))
       if (this.#partitions < PARTITIONS_MAX && this.#random.chance(0.5)) await this.#grow()
-      else await this.#replacePassing()
+      else await this.#replaceTemporary()
     }
   }
 
   async #grow(): Promise<void> {
     const partitions = this.#partitions + 1
-    const isGrown = await this.#certainly(
-      () => addPartitions(this.#cluster, LASTING, partitions),
+    const isGrown = await this.#retryUntilApplied(
+      () => addPartitions(this.#cluster, PERMANENT, partitions),
       'INVALID_PARTITIONS',
     )
     if (isGrown) this.#partitions = partitions
   }
 
-  async #replacePassing(): Promise<void> {
-    const former = this.#passing
-    this.#passing = null
+  async #replaceTemporary(): Promise<void> {
+    const former = this.#temporary
+    this.#temporary = null
     if (former !== null)
-      await this.#certainly(() => deleteTopic(this.#cluster, former), 'UNKNOWN_TOPIC_OR_PARTITION')
-    const name = `passing-${this.#passed++}`
-    if (await this.#create(name)) this.#passing = name
+      await this.#retryUntilApplied(() => deleteTopic(this.#cluster, former), 'UNKNOWN_TOPIC_OR_PARTITION')
+    const name = `passing-${this.#temporaryCount++}`
+    if (await this.#create(name)) this.#temporary = name
   }
 
   #create(name: string): Promise<boolean> {
     const topic = { name, partitions: 1, replicationFactor: -1, configs: {} }
-    return this.#certainly(() => createTopic(this.#cluster, topic), 'TOPIC_ALREADY_EXISTS')
+    return this.#retryUntilApplied(() => createTopic(this.#cluster, topic), 'TOPIC_ALREADY_EXISTS')
   }
 
-  /** Until it is confirmed, or `done` says that an earlier attempt was carried out; false when neither comes. */
-  async #certainly(ask: () => Promise<unknown>, done: ClientErrorCode): Promise<boolean> {
+  /**
+   * Retries until the request succeeds, or `done` shows that an earlier attempt did. Returns false if it
+   * gives up.
+   */
+  async #retryUntilApplied(request: () => Promise<unknown>, done: ClientErrorCode): Promise<boolean> {
     const isDone = async (): Promise<boolean> => {
       try {
-        await ask()
+        await request()
       } catch (error) {
         if (!(error instanceof ClientError) || error.code !== done) throw error
       }

@@ -1,7 +1,7 @@
 /**
- * A consumer that reads a topic from its beginning as it grows, and notes every record that it is shown.
+ * A consumer that tails a topic from offset 0 and records everything it reads.
  *
- * Where nothing is ever deleted it goes on where it was even when it is told that this is out of range, and notes it.
+ * On a topic without deletions it records OFFSET_OUT_OF_RANGE and retries the same offset.
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -12,26 +12,25 @@ import { labelOf } from './numbered-writer.ts'
 const PAUSE_MS = 20
 const MAX_WAIT_MS = 200
 
-export interface ReaderOptions {
+export interface TailConsumerOptions {
   readonly name: string
   readonly topic: string
   readonly partitions: number
-  /** Where it goes on when what it was to read is deleted; null where nothing is. */
+  /** The offset reset policy. Null for topics without deletions. */
   readonly resetTo: typeof EARLIEST | null
 }
 
-export class TailReader {
+export class TailConsumer {
   readonly #cluster: Cluster
   readonly #history: History
-  readonly #options: ReaderOptions
+  readonly #options: TailConsumerOptions
 
-  constructor(cluster: Cluster, history: History, options: ReaderOptions) {
+  constructor(cluster: Cluster, history: History, options: TailConsumerOptions) {
     this.#cluster = cluster
     this.#history = history
     this.#options = options
   }
 
-  /** Reads until that is over. */
   async run(isOver: () => boolean): Promise<void> {
     const { name, topic, partitions, resetTo } = this.#options
     const fetcher = new Fetcher(this.#cluster, {
@@ -46,17 +45,17 @@ export class TailReader {
     fetcher.assign(indexes.map((partition) => ({ topic, partition, offset: 0 })))
     while (!isOver()) {
       try {
-        for (const fetched of await fetcher.poll()) this.#note(fetched)
+        for (const fetched of await fetcher.poll()) this.#record(fetched)
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         if (error.code === 'OFFSET_OUT_OF_RANGE')
-          this.#history.lostPositions.push({ reader: name, told: error.message })
+          this.#history.lostPositions.push({ reader: name, message: error.message })
         await this.#cluster.pause(PAUSE_MS)
       }
     }
   }
 
-  #note({ topic, partition, records, highWatermark }: FetchedPartition): void {
+  #record({ topic, partition, records, highWatermark }: FetchedPartition): void {
     const reader = this.#options.name
     const atMs = this.#cluster.world.clock.monotonicMs()
     for (const { offset, value } of records)

@@ -1,9 +1,10 @@
 /**
- * Members of one group that share a topic: they join, commit as they go, dawdle until they are thrown out, leave, and
- * crash without a word, and note every share and every commit.
+ * A group member that joins, commits, stalls past its session timeout, leaves or crashes. It records every
+ * assignment and commit.
  *
- * Whoever has dawdled commits once more before it joins again: if it is no member any more, that must be refused. So must
- * what comes of an earlier generation when the member is in another one already, as of a commit that was long under way.
+ * After a stall it commits once before rejoining, which the coordinator must reject if the member was
+ * evicted. It also sends commits from an earlier generation, as a delayed request would, and those must be
+ * rejected too.
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -16,23 +17,23 @@ import type { SeededRandom } from '../seeded-random.ts'
 const SESSION_MS = 1_500
 const REBALANCE_MS = 3_000
 const STEP_MS_MAX = 200
-const DAWDLE_MS_MAX = 4_000
+const STALL_MS_MAX = 4_000
 const LATE_SHARE = 0.3
-/** The last version whose topics go by name. */
+/** The last OffsetCommit version that uses topic names instead of ids. */
 const COMMIT_VERSION_BY_NAME = 9
-const MANNERS = ['steps', 'steps', 'steps', 'steps', 'steps', 'dawdles', 'leaves', 'crashes'] as const
+const ACTIONS = ['steps', 'steps', 'steps', 'steps', 'steps', 'stalls', 'leaves', 'crashes'] as const
 
-/** Offsets of a member's share, by partition. */
+/** A member's offsets, by assigned partition. */
 type Positions = Map<string, AssignedPartition & { offset: number }>
 
-/** What a member had in one generation. */
-interface Share {
+/** A member's assignment in one generation. */
+interface Assignment {
   readonly memberId: string
   readonly generationId: number
   readonly positions: Positions
 }
 
-export class TeamMember {
+export class ErraticMember {
   readonly #cluster: Cluster
   readonly #history: History
   readonly #random: SeededRandom
@@ -47,7 +48,7 @@ export class TeamMember {
     this.#topic = topic
   }
 
-  /** One life after the other until that is over. */
+  /** Runs one member incarnation after another. */
   async run(isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       const member = new GroupMember(this.#cluster, {
@@ -57,7 +58,7 @@ export class TeamMember {
         rebalanceTimeoutMs: REBALANCE_MS,
       })
       try {
-        await this.#live(member, isOver)
+        await this.#runMember(member, isOver)
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
       }
@@ -65,55 +66,56 @@ export class TeamMember {
     }
   }
 
-  /** Until it leaves, or crashes: then nobody says good-bye. */
-  async #live(member: GroupMember, isOver: () => boolean): Promise<void> {
-    let earlier: Share | null = null
+  /** Runs until the member leaves, or crashes without sending LeaveGroup. */
+  async #runMember(member: GroupMember, isOver: () => boolean): Promise<void> {
+    let earlier: Assignment | null = null
     while (!isOver()) {
       const positions = await this.#join(member)
-      const share = { memberId: member.memberId, generationId: member.generationId, positions }
-      if (earlier !== null && this.#random.chance(LATE_SHARE)) await this.#commitLate(earlier, share)
-      earlier = share
-      const manner = await this.#steps(member, positions, isOver)
-      if (manner === 'crashes') return
-      if (manner === 'leaves') break
+      const assignment = { memberId: member.memberId, generationId: member.generationId, positions }
+      if (earlier !== null && this.#random.chance(LATE_SHARE)) await this.#commitLate(earlier, assignment)
+      earlier = assignment
+      const action = await this.#steps(member, positions, isOver)
+      if (action === 'crashes') return
+      if (action === 'leaves') break
     }
     await member.leave()
   }
 
   async #join(member: GroupMember): Promise<Positions> {
     const invokedMs = this.#nowMs()
-    const share = await member.join()
+    const assignment = await member.join()
     const { memberId, generationId } = member
-    const shared = share.map(({ topic, partition }) => `${topic}-${partition}`)
+    const partitions = assignment.map(({ topic, partition }) => `${topic}-${partition}`)
     this.#history.joins.push({
       group: this.#group,
       member: memberId,
       generation: generationId,
-      share: shared,
+      assignment: partitions,
       invokedMs,
       endedMs: this.#nowMs(),
     })
-    const askedMs = this.#nowMs()
-    const committed = share.length === 0 ? [] : await committedOffsets(this.#cluster, this.#group, share)
+    const fetchedMs = this.#nowMs()
+    const committed =
+      assignment.length === 0 ? [] : await committedOffsets(this.#cluster, this.#group, assignment)
     return new Map(
       committed.map(({ topic, partition, offset }) => {
         const key = `${this.#group} ${topic}-${partition}`
-        this.#history.offsetReads.push({ group: key, offset, invokedMs: askedMs })
+        this.#history.offsetReads.push({ group: key, offset, invokedMs: fetchedMs })
         return [key, { topic, partition, offset }]
       }),
     )
   }
 
-  /** Goes on as long as the share is its own; how it ends. */
+  /** Commits and sends heartbeats while the assignment is valid. Returns what the member does next. */
   async #steps(
     member: GroupMember,
     positions: Positions,
     isOver: () => boolean,
   ): Promise<'joins again' | 'leaves' | 'crashes'> {
     while (!isOver()) {
-      const manner = this.#random.pick(MANNERS)
-      if (manner === 'leaves' || manner === 'crashes') return manner
-      await this.#pause(manner === 'dawdles' ? DAWDLE_MS_MAX : STEP_MS_MAX)
+      const action = this.#random.pick(ACTIONS)
+      if (action === 'leaves' || action === 'crashes') return action
+      await this.#pause(action === 'stalls' ? STALL_MS_MAX : STEP_MS_MAX)
       if (!(await this.#commit(member, positions))) return 'joins again'
       if (!(await member.heartbeat())) return 'joins again'
     }
@@ -139,8 +141,8 @@ export class TeamMember {
     return isKept
   }
 
-  /** A commit of an earlier share arrives when the member has another one. */
-  async #commitLate(earlier: Share, { memberId, generationId }: Share): Promise<void> {
+  /** Sends a commit from the previous generation. */
+  async #commitLate(earlier: Assignment, { memberId, generationId }: Assignment): Promise<void> {
     const generation = earlier.generationId
     if (earlier.memberId !== memberId || generation >= generationId || earlier.positions.size === 0) return
     const invokedMs = this.#nowMs()
@@ -155,10 +157,10 @@ export class TeamMember {
       partitions: [{ partitionIndex: partition, committedOffset: BigInt(offset + 1), committedMetadata: '' }],
     }))
     const body = { groupId: this.#group, generationIdOrMemberEpoch: generation, memberId, topics }
-    const answer = await this.#cluster.atCoordinator(this.#group, (node) =>
+    const response = await this.#cluster.atCoordinator(this.#group, (node) =>
       this.#cluster.request(node, offsetCommit, body, { versionMax: COMMIT_VERSION_BY_NAME }),
     )
-    const isRefused = answer.topics.some(({ partitions }) =>
+    const isRefused = response.topics.some(({ partitions }) =>
       partitions.some(({ errorCode }) => errorCode !== 0),
     )
     if (!isRefused) for (const commit of commits) commit.acknowledgedMs = this.#nowMs()

@@ -1,8 +1,8 @@
 /**
- * An administrator who creates topics, grows them, sets what they are kept for, and deletes them, one after the other, and
- * notes when each was confirmed.
+ * An admin client that creates, expands, reconfigures and deletes topics, and records when each change was
+ * confirmed.
  *
- * No two of his changes are alike, so that each can be found in the metadata log.
+ * Every change is unique, so it can be found in the metadata log.
  */
 import { changeConfigs } from '../../client/admin-configs.ts'
 import { addPartitions, createTopic, deleteTopic } from '../../client/admin-topics.ts'
@@ -13,7 +13,7 @@ import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 400
 const TOPICS_MAX = 4
-const KEPT_MS = 100_000_000
+const RETENTION_MS = 100_000_000
 
 interface Known {
   readonly name: string
@@ -48,28 +48,28 @@ export class TopicAdmin {
       const name = `${this.#name}-${this.#next++}`
       this.#topics.push({ name, partitions: 1 })
       const created = { name, partitions: 1, replicationFactor: -1, configs: {} }
-      return await this.#note({ kind: 'create', topic: name }, () => createTopic(this.#cluster, created))
+      return await this.#record({ kind: 'create', topic: name }, () => createTopic(this.#cluster, created))
     }
     const { name } = topic
     if (this.#random.chance(0.3)) {
       this.#topics = this.#topics.filter((one) => one !== topic)
-      return await this.#note({ kind: 'delete', topic: name }, () => deleteTopic(this.#cluster, name))
+      return await this.#record({ kind: 'delete', topic: name }, () => deleteTopic(this.#cluster, name))
     }
     if (this.#random.chance(0.4)) {
       const partitions = ++topic.partitions
-      return await this.#note({ kind: 'grow', topic: name, partitions }, () =>
+      return await this.#record({ kind: 'grow', topic: name, partitions }, () =>
         addPartitions(this.#cluster, name, partitions),
       )
     }
-    const value = String(KEPT_MS + this.#next++)
+    const value = String(RETENTION_MS + this.#next++)
     const change = { kind: 'set', name: 'retention.ms', value } as const
-    await this.#note({ kind: 'set', topic: name, value }, () =>
+    await this.#record({ kind: 'set', topic: name, value }, () =>
       changeConfigs(this.#cluster, 'topic', name, [change]),
     )
   }
 
-  /** A change that failed may have happened all the same. */
-  async #note(what: MetadataChange['what'], ask: () => Promise<unknown>): Promise<void> {
+  /** A change whose request failed may still have been applied. */
+  async #record(what: MetadataChange['what'], request: () => Promise<unknown>): Promise<void> {
     const { clock } = this.#cluster.world
     const change: MetadataChange = {
       what,
@@ -78,7 +78,7 @@ export class TopicAdmin {
     }
     this.#history.metadataChanges.push(change)
     try {
-      await ask()
+      await request()
       change.confirmedMs = clock.monotonicMs()
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

@@ -1,13 +1,8 @@
-/**
- * The topics of one seed, and what becomes of the records in each: kept for ever, on nodes that change, for a short while,
- * or until their key is written again.
- *
- * The first is always there; the seed says which of the others are (swarm testing).
- */
+/** The topics of one seed. The first always exists, and the seed selects the others (swarm testing). */
 import type { SeededRandom } from '../seeded-random.ts'
 
-/** `plain`: everything stays; `wandering`: it moves from node to node; `brief`: it is soon deleted; `compacted`: the last of each key stays. */
-export type TopicPolicy = 'plain' | 'wandering' | 'brief' | 'compacted'
+/** A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes. */
+export type TopicPolicy = 'plain' | 'reassigned' | 'short-retention' | 'compacted'
 
 export interface SimulatedTopic {
   readonly name: string
@@ -19,7 +14,7 @@ export interface SimulatedTopic {
 export const TOPIC = 'orders'
 const ON_SHARE = 0.35
 
-// Short segments, so that files come into being, and go, under faults.
+// Segments roll often, so that files are created and deleted during faults.
 const PLAIN: SimulatedTopic = {
   name: TOPIC,
   policy: 'plain',
@@ -27,10 +22,10 @@ const PLAIN: SimulatedTopic = {
   configs: { 'segment.ms': '1500' },
 }
 const OTHERS: readonly SimulatedTopic[] = [
-  { name: 'moving', policy: 'wandering', partitions: 1, configs: { 'segment.ms': '1500' } },
+  { name: 'moving', policy: 'reassigned', partitions: 1, configs: { 'segment.ms': '1500' } },
   {
     name: 'news',
-    policy: 'brief',
+    policy: 'short-retention',
     partitions: 1,
     configs: { 'segment.ms': '500' },
   },
@@ -46,18 +41,17 @@ const OTHERS: readonly SimulatedTopic[] = [
   },
 ]
 
-/** So short that what is not replicated yet is old already, where replication is held up; or not. */
+/** With the shorter value, records expire before they are replicated if replication stalls. */
 const RETENTION_MS = ['300', '1500'] as const
 
 export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   const others = OTHERS.filter(() => random.chance(ON_SHARE))
   const retention = { 'retention.ms': random.pick(RETENTION_MS) }
   return [PLAIN, ...others].map((topic) =>
-    topic.policy === 'brief' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
+    topic.policy === 'short-retention' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
   )
 }
 
-/** Every partition of some topics. */
 export function partitionsOf(
   topics: readonly SimulatedTopic[],
 ): readonly { readonly topic: string; readonly partition: number }[] {

@@ -1,6 +1,4 @@
-/**
- * Crash points: every operation on the disk, stopped at every call that it makes, in every way.
- */
+/** Crashes each storage operation at every disk call it makes, and checks the recovery. */
 import { afterAll, describe, expect, it } from 'vitest'
 import { OPERATIONS, type Operation, type OperationName } from './operation.ts'
 import * as quorum from './quorum-operations.ts'
@@ -19,24 +17,24 @@ const operations: Readonly<Record<OperationName, Operation>> = {
   'full truncation': storage.fullTruncation,
   'topic creation': storage.creation,
   'topic deletion': storage.deletion,
-  'topic deletion without room for a name': storage.deletionWithoutRoom,
+  'topic deletion on a full disk': storage.deletionOnFullDisk,
   'move to another directory': storage.move,
   'directory format': storage.format,
-  'clean stop': storage.cleanStop,
-  'start after a clean stop': storage.startClean,
+  'clean shutdown': storage.cleanStop,
+  'start after a clean shutdown': storage.startClean,
   'start after a power cut': storage.startTorn,
-  'start amid a compaction swap': storage.startAmidSwap,
-  'start amid a deletion without room': storage.startAmidDeletion,
+  'start during a compaction swap': storage.startDuringSwap,
+  'start during a deletion on a full disk': storage.startDuringDeletion,
   vote: quorum.vote,
-  'start amid a vote': quorum.startAmidVote,
+  'start during a vote': quorum.startDuringVote,
   'metadata snapshot': quorum.snapshot,
   'snapshot installation': quorum.installation,
-  'start amid a snapshot installation': quorum.startAmidInstallation,
+  'start during a snapshot installation': quorum.startDuringInstallation,
 }
 
 const WALK_MS_MAX = 120_000
 
-describe('an operation that stops at any call of the disk', () => {
+describe('an operation interrupted at any disk call', () => {
   const rows: Row[] = []
 
   it.each(OPERATIONS)(
@@ -44,7 +42,7 @@ describe('an operation that stops at any call of the disk', () => {
     async (name) => {
       const row = await walk(name, operations[name])
       rows.push(row)
-      expect(row.complaints).toEqual([])
+      expect(row.violations).toEqual([])
       expect(row.calls).toBeGreaterThan(1)
       expect(row.boundaries).toBe(row.calls + 1)
       expect(row.callsFailed).toBe(row.calls)
@@ -55,12 +53,12 @@ describe('an operation that stops at any call of the disk', () => {
   it.each([
     ['a directory', 'topic creation', 'syncDirectory'],
     ['a file', 'append', 'sync'],
-    ['the file of the votes', 'vote', 'sync'],
+    ['the quorum state file', 'vote', 'sync'],
   ] as const)('fails on a disk that lies about syncing %s', async (_what, name, call) => {
     const row = await walk(name, operations[name], (operation) =>
       operation === call ? { kind: 'lying-sync' } : null,
     )
-    expect(row.complaints.length).toBeGreaterThan(0)
+    expect(row.violations.length).toBeGreaterThan(0)
   })
 
   it('has a row for every operation', () => {
@@ -80,7 +78,7 @@ function tableOf(rows: readonly Row[]): string {
       String(row.powerCuts),
       String(row.images),
       String(row.errors),
-      row.complaints.length === 0 ? 'sound' : `${row.complaints.length} complaints`,
+      row.violations.length === 0 ? 'ok' : `${row.violations.length} violations`,
       [...row.callsByKind].map(([kind, count]) => `${kind} ${count}`).join(', '),
     ]),
   ]

@@ -1,8 +1,8 @@
 /**
- * What was done to the logs of a scene and what of it was acknowledged: by this a restart is judged.
+ * A model of the appended and acknowledged records, against which each restart is checked.
  *
- * A record is known by its offset, key and value. What is under way may come out either way; what was acknowledged must be
- * there, whole and once, and nothing may be there that was never appended.
+ * A record is identified by its offset, key and value. A pending record may or may not survive. An
+ * acknowledged one must be present exactly once, and the log may hold nothing that was never appended.
  */
 import { decodeRecordSet } from '../../../src/client/record-set.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
@@ -15,48 +15,48 @@ export interface AppendedRecord {
   readonly epoch: number
 }
 
-interface Promised {
-  /** `maybe`: it is being created or deleted. */
+interface ExpectedLog {
+  /** `maybe` while the partition is being created or deleted. */
   exists: 'yes' | 'maybe'
   records: AppendedRecord[]
-  /** Everything below was acknowledged. */
+  /** All lower offsets were acknowledged. */
   durableOffset: number
-  /** The log may begin at any offset between these. */
+  /** The bounds of the log start offset. */
   startMin: number
   startMax: number
 }
 
 export class Ledger {
-  /** Everything that was ever appended, to any partition. */
+  /** Every record ever appended, to any partition. */
   readonly #ever: Set<string>
-  readonly #promised: Map<number, Promised>
-  /** What an operation itself has acknowledged, by a name of its own. */
+  readonly #expected: Map<number, ExpectedLog>
+  /** Other state that the operation has acknowledged, by name. */
   readonly notes: Map<string, string>
   compacts = false
 
   constructor(of: Ledger | null = null) {
     this.#ever = new Set(of === null ? [] : of.#ever)
-    this.#promised = new Map(
-      [...(of === null ? [] : of.#promised)].map(([partition, promised]) => [
+    this.#expected = new Map(
+      [...(of === null ? [] : of.#expected)].map(([partition, expectedLog]) => [
         partition,
-        { ...promised, records: [...promised.records] },
+        { ...expectedLog, records: [...expectedLog.records] },
       ]),
     )
     this.notes = new Map(of === null ? [] : of.notes)
     this.compacts = of?.compacts ?? false
   }
 
-  /** The same for two ledgers that promise the same. */
+  /** Equal for two ledgers with the same guarantees. */
   get fingerprint(): string {
-    return JSON.stringify([[...this.#promised], [...this.notes], this.compacts])
+    return JSON.stringify([[...this.#expected], [...this.notes], this.compacts])
   }
 
   get partitions(): number[] {
-    return [...this.#promised.keys()]
+    return [...this.#expected.keys()]
   }
 
   created(partition: number): void {
-    this.#promised.set(partition, {
+    this.#expected.set(partition, {
       exists: 'maybe',
       records: [],
       durableOffset: 0,
@@ -65,13 +65,13 @@ export class Ledger {
     })
   }
 
-  /** It may be there or not from now on, with nothing that counts. */
+  /** From now on the partition may be missing or incomplete. */
   deleting(partition: number): void {
-    const promised = this.#of(partition)
-    promised.exists = 'maybe'
-    promised.records = []
-    promised.durableOffset = 0
-    promised.startMax = Number.POSITIVE_INFINITY
+    const expectedLog = this.#of(partition)
+    expectedLog.exists = 'maybe'
+    expectedLog.records = []
+    expectedLog.durableOffset = 0
+    expectedLog.startMax = Number.POSITIVE_INFINITY
   }
 
   appended(partition: number, record: AppendedRecord): void {
@@ -80,61 +80,61 @@ export class Ledger {
   }
 
   acknowledged(partition: number, endOffset: number): void {
-    const promised = this.#of(partition)
-    if (endOffset > 0) promised.exists = 'yes'
-    promised.durableOffset = Math.max(promised.durableOffset, endOffset)
+    const expectedLog = this.#of(partition)
+    if (endOffset > 0) expectedLog.exists = 'yes'
+    expectedLog.durableOffset = Math.max(expectedLog.durableOffset, endOffset)
   }
 
-  /** The log ends there now: what was not acknowledged above is gone, or was refused after all. */
+  /** Sets the log end offset, and drops the unacknowledged records above it. */
   endsAt(partition: number, endOffset: number): void {
-    const promised = this.#of(partition)
-    promised.records = promised.records.filter(
-      ({ offset }) => offset < endOffset || offset < promised.durableOffset,
+    const expectedLog = this.#of(partition)
+    expectedLog.records = expectedLog.records.filter(
+      ({ offset }) => offset < endOffset || offset < expectedLog.durableOffset,
     )
   }
 
-  /** Records at and above `offset` are being cut: they may stay or go. */
-  cutting(partition: number, offset: number): void {
-    const promised = this.#of(partition)
-    promised.records = promised.records.filter((record) => record.offset < offset)
-    promised.durableOffset = Math.min(promised.durableOffset, offset)
+  /** Records from `offset` on are being truncated, so they may or may not survive. */
+  truncating(partition: number, offset: number): void {
+    const expectedLog = this.#of(partition)
+    expectedLog.records = expectedLog.records.filter((record) => record.offset < offset)
+    expectedLog.durableOffset = Math.min(expectedLog.durableOffset, offset)
   }
 
-  /** Everything below `offset` may go; the log begins no later. */
+  /** Records below `offset` may be deleted. */
   dropping(partition: number, offset: number): void {
-    const promised = this.#of(partition)
-    promised.records = promised.records.filter((record) => record.offset >= offset)
-    promised.startMax = Math.max(promised.startMax, offset)
+    const expectedLog = this.#of(partition)
+    expectedLog.records = expectedLog.records.filter((record) => record.offset >= offset)
+    expectedLog.startMax = Math.max(expectedLog.startMax, offset)
   }
 
-  #of(partition: number): Promised {
-    const promised = this.#promised.get(partition)
-    if (promised === undefined) throw new Error(`partition ${partition} was never created`)
-    return promised
+  #of(partition: number): ExpectedLog {
+    const expectedLog = this.#expected.get(partition)
+    if (expectedLog === undefined) throw new Error(`partition ${partition} was never created`)
+    return expectedLog
   }
 
   /**
-   * Throws what of the promises does not hold; `logOf` is null where there is no log. What is there counts from now on,
-   * and what was under way and is not there was never appended.
+   * Throws if the logs violate the ledger. `logOf` returns null for a missing log. The ledger then adopts the
+   * recovered state, so pending records that were lost count as never appended.
    */
   check(logOf: (partition: number) => Log | null, read: (log: Log) => Buffer): void {
-    for (const [partition, promised] of this.#promised) {
+    for (const [partition, expectedLog] of this.#expected) {
       const log = logOf(partition)
-      if (log !== null) this.#checkLog(promised, log, read)
-      else if (promised.exists === 'yes') throw new Error(`partition ${partition} is gone`)
+      if (log !== null) this.#checkLog(expectedLog, log, read)
+      else if (expectedLog.exists === 'yes') throw new Error(`partition ${partition} is missing`)
     }
   }
 
-  #checkLog(promised: Promised, log: Log, read: (log: Log) => Buffer): void {
-    const { startMin, startMax } = promised
+  #checkLog(expectedLog: ExpectedLog, log: Log, read: (log: Log) => Buffer): void {
+    const { startMin, startMax } = expectedLog
     if (log.isOffline) throw new Error('the log is offline')
-    // What is being deleted need not be whole: its owner deletes it again before anybody reads it.
-    if (promised.exists === 'maybe' && startMax === Number.POSITIVE_INFINITY) return
-    if (log.corruption !== null) throw new Error(`the log is damaged: ${log.corruption.reason}`)
+    // A partition being deleted may be incomplete: the broker deletes it again before serving it.
+    if (expectedLog.exists === 'maybe' && startMax === Number.POSITIVE_INFINITY) return
+    if (log.corruption !== null) throw new Error(`the log is corrupt: ${log.corruption.reason}`)
     if (log.logStartOffset < startMin || log.logStartOffset > startMax)
-      throw new Error(`the log begins at ${log.logStartOffset}, not in ${startMin}…${startMax}`)
-    if (log.logEndOffset < promised.durableOffset)
-      throw new Error(`the log ends at ${log.logEndOffset}, ${promised.durableOffset} was acknowledged`)
+      throw new Error(`the log starts at ${log.logStartOffset}, outside ${startMin}…${startMax}`)
+    if (log.logEndOffset < expectedLog.durableOffset)
+      throw new Error(`the log ends at ${log.logEndOffset}, ${expectedLog.durableOffset} was acknowledged`)
     const bytes = read(log)
     const found = decodeRecordSet(bytes, log.logStartOffset).records.map(({ offset, key, value }) => ({
       offset,
@@ -142,12 +142,12 @@ export class Ledger {
       value: value?.toString() ?? '',
       epoch: log.leaderEpochOf(offset),
     }))
-    this.#checkRecords(promised, log, found)
+    this.#checkRecords(expectedLog, log, found)
     checkDerived(log, bytes)
-    promised.records = found
+    expectedLog.records = found
   }
 
-  #checkRecords(promised: Promised, log: Log, found: readonly AppendedRecord[]): void {
+  #checkRecords(expectedLog: ExpectedLog, log: Log, found: readonly AppendedRecord[]): void {
     for (const [index, record] of found.entries()) {
       if (!this.#ever.has(identityOf(record))) throw new Error(`never appended: ${identityOf(record)}`)
       if (!this.compacts && record.offset !== log.logStartOffset + index)
@@ -155,8 +155,8 @@ export class Ledger {
     }
     const kept = new Set(found.map(identityOf))
     const latest = new Map(found.map(({ key, offset }) => [key, offset]))
-    for (const record of promised.records) {
-      if (record.offset >= promised.durableOffset || record.offset < log.logStartOffset) continue
+    for (const record of expectedLog.records) {
+      if (record.offset >= expectedLog.durableOffset || record.offset < log.logStartOffset) continue
       const isCovered = this.compacts && (latest.get(record.key) ?? -1) > record.offset
       if (!isCovered && !kept.has(identityOf(record))) throw new Error(`lost: ${identityOf(record)}`)
     }
@@ -167,12 +167,13 @@ function identityOf({ offset, key, value, epoch }: AppendedRecord): string {
   return `${offset} ${key}=${value} of epoch ${epoch}`
 }
 
-/** Epochs and producers must agree with the batches. */
+/** Checks the leader epoch cache and the producer state against the batches. */
 function checkDerived(log: Log, bytes: Buffer): void {
   const batches = batchesIn(bytes)
   for (const { baseOffset, leaderEpoch } of batches) {
-    const told = log.leaderEpochOf(baseOffset)
-    if (told !== leaderEpoch) throw new Error(`offset ${baseOffset} is of epoch ${leaderEpoch}, not ${told}`)
+    const cached = log.leaderEpochOf(baseOffset)
+    if (cached !== leaderEpoch)
+      throw new Error(`offset ${baseOffset} has epoch ${leaderEpoch}, but the cache says ${cached}`)
   }
   const last = batches.findLast(({ producerId }) => producerId >= 0)
   const known = log.activeProducers().find(({ producerId }) => Number(producerId) === last?.producerId)

@@ -1,7 +1,6 @@
 /**
- * What is done on a disk that may stop at any of its calls: every operation that changes more than one thing on it.
- *
- * The list is closed: each has a row in the table.
+ * The storage operations that make more than one change to the disk. The crash point test covers each of
+ * them.
  */
 import type { DiskFault, DiskOperation } from '../../../src/runtime/memory/memory-disk.ts'
 import type { LoadedLogs } from '../../../src/storage/directories/log-manager.ts'
@@ -19,56 +18,56 @@ export const OPERATIONS = [
   'full truncation',
   'topic creation',
   'topic deletion',
-  'topic deletion without room for a name',
+  'topic deletion on a full disk',
   'move to another directory',
   'directory format',
-  'clean stop',
-  'start after a clean stop',
+  'clean shutdown',
+  'start after a clean shutdown',
   'start after a power cut',
-  'start amid a compaction swap',
-  'start amid a deletion without room',
+  'start during a compaction swap',
+  'start during a deletion on a full disk',
   'vote',
-  'start amid a vote',
+  'start during a vote',
   'metadata snapshot',
   'snapshot installation',
-  'start amid a snapshot installation',
+  'start during a snapshot installation',
 ] as const
 
 export type OperationName = (typeof OPERATIONS)[number]
 
-/** How a disk behaves; that of a sound one changes nothing. */
+/** Injects disk faults. A healthy disk always returns null. */
 export type Behaviour = (operation: DiskOperation, path: string) => DiskFault | null
 
 export interface Operation {
   readonly setting?: Partial<Setting>
-  /** Of the disk while the operation runs, whatever else happens. */
+  /** Faults that are active throughout the operation. */
   readonly behaviour?: Behaviour
-  /** Counts on names of a directory coming back in the order in which they changed. */
+  /** The operation relies on the file system persisting directory changes in order. */
   readonly needsOrder?: boolean
-  /** Brings about what the operation needs; all of it acknowledged. */
+  /** Creates the operation's initial state, fully acknowledged. */
   prepare(scene: Scene): Promise<void>
-  /** The operation; what it acknowledges is in the ledger at that moment. */
+  /** Runs the operation, and updates the ledger at the moment of each acknowledgement. */
   run(scene: Scene): Promise<void>
-  /** Beside the logs: throws what does not hold after a restart. */
+  /** Checks state other than the logs after a restart. Throws on a violation. */
   check?(scene: Scene, loaded: LoadedLogs): void
-  /** Once more, or what follows; throws when it does not work. The default appends to every partition. */
+  /** Checks that the storage is still usable. The default appends to every partition. */
   again?(scene: Scene): Promise<void>
 }
 
 const AGAIN_MS_MAX = 20
 
-/** Creates partitions that the ledger has seen none of, and appends to each; what was appended must be acknowledged. */
+/** Creates missing partitions and appends to each. Throws unless the appends are acknowledged. */
 export async function appendAgain(scene: Scene): Promise<void> {
   for (const partition of scene.ledger.partitions) {
     const log = scene.log(partition) ?? scene.create(partition)
-    if (log === null) throw new Error(`partition ${partition} cannot be made: ${scene.told.join()}`)
+    if (log === null) throw new Error(`cannot create partition ${partition}: ${scene.errors.join()}`)
     const epoch = log.latestLeaderEpoch + 1
     log.assignLeaderEpoch(epoch)
     const endOffset = log.logEndOffset
     scene.append(partition, 'again', epoch)
     for (let ms = 0; ms < AGAIN_MS_MAX && log.durableOffset <= endOffset; ms++) await scene.pass(1)
     if (log.logEndOffset !== endOffset + 1 || log.durableOffset !== log.logEndOffset)
-      throw new Error(`nothing can be appended to partition ${partition}: ${scene.told.join()}`)
+      throw new Error(`cannot append to partition ${partition}: ${scene.errors.join()}`)
   }
 }
 

@@ -1,4 +1,4 @@
-/** The operations of the metadata quorum's files. */
+/** Operations on the metadata quorum's files. */
 
 import {
   decodeQuorumState,
@@ -34,7 +34,7 @@ export const vote: Operation = {
     const noted = Number(scene.ledger.notes.get('epoch'))
     const state = readQuorumState(scene.world.disk, FOLDER, 0, false)
     if (state.epoch < noted || state.epoch > 4 || state.votedFor?.id !== state.epoch % 3)
-      throw new Error(`epoch ${noted} was told, and the file says ${JSON.stringify(state)}`)
+      throw new Error(`epoch ${noted} was announced, but the file holds ${JSON.stringify(state)}`)
     const content = readSmallFile(scene.world.disk, `${FOLDER}/quorum-state`)
     if (content === null || decodeQuorumState(content) === null) throw new Error('the file is torn')
   },
@@ -49,16 +49,16 @@ function worldOf(scene: Scene): QuorumWorld {
   return { clock, disk, random, log: silentLog, peers: new MemoryNetwork(clock).peersOf('node-1') }
 }
 
-/** Votes for one node after the other, as elections follow each other. */
+/** Writes one vote for each of a series of elections. */
 async function writeVotes(scene: Scene, epochs: readonly number[]): Promise<void> {
   if (scene.log() === null) return
-  const file = new QuorumStateFile(worldOf(scene), FOLDER, (error) => scene.told.push(error.message))
+  const file = new QuorumStateFile(worldOf(scene), FOLDER, (error) => scene.errors.push(error.message))
   for (const epoch of epochs) {
     const votedFor = { id: epoch % 3, directoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }
     file.write({ epoch, votedFor, leaderId: null }, () => scene.ledger.notes.set('epoch', String(epoch)))
     await scene.pass(15)
   }
-  // Want of room is tried again after a while.
+  // A write that hits a full disk is retried after a delay.
   await scene.pass(600)
   file.close()
 }
@@ -74,7 +74,7 @@ const values = (count: number): Buffer[] =>
 const snapshotsOf = (scene: Scene): MetadataSnapshots =>
   new MetadataSnapshots(scene.world.disk, FOLDER, () => scene.world.clock.nowMs)
 
-/** A log that begins behind what every snapshot holds has lost something. */
+/** If the log starts after the newest snapshot ends, records were lost. */
 function checkSnapshots(scene: Scene): void {
   const latest = snapshotsOf(scene).latest()
   const noted = Number(scene.ledger.notes.get('snapshot') ?? 0)
@@ -104,7 +104,7 @@ export const snapshot: Operation = {
   },
 }
 
-/** As the keeper does: the snapshot, then the beginning of the log goes, and older snapshots. */
+/** Follows the broker's order: write the snapshot, delete the log prefix, delete older snapshots. */
 async function writeSnapshot(scene: Scene, endOffset: number): Promise<void> {
   const snapshots = snapshotsOf(scene)
   const writing = snapshots.write(endOffset, 1, values(endOffset), 0).then(
@@ -113,7 +113,7 @@ async function writeSnapshot(scene: Scene, endOffset: number): Promise<void> {
       return true
     },
     (error: Error) => {
-      scene.told.push(error.message)
+      scene.errors.push(error.message)
       return false
     },
   )
@@ -124,7 +124,7 @@ async function writeSnapshot(scene: Scene, endOffset: number): Promise<void> {
   log.setHighWatermark(log.logEndOffset)
   log.deleteRecordsBefore(endOffset)
   const failure = catchDiskError(() => snapshots.removeOlderThan({ endOffset, epoch: 1 }))
-  if (failure !== null) scene.told.push(failure.message)
+  if (failure !== null) scene.errors.push(failure.message)
   log.cleanup.applyRetention(scene.world.clock.nowMs)
   void scene.world.manager.checkpoint()
   await scene.pass(60)
@@ -156,7 +156,7 @@ export const installation: Operation = {
   },
 }
 
-/** As a follower does that lags behind what its leader's log still holds. */
+/** Installs a snapshot, like a follower that is behind its leader's log start offset. */
 async function install(scene: Scene, endOffset: number): Promise<void> {
   const snapshots = snapshotsOf(scene)
   const id = { endOffset, epoch: 3 }
@@ -169,7 +169,7 @@ async function install(scene: Scene, endOffset: number): Promise<void> {
   })().then(
     (kept) => kept !== null,
     (error: Error) => {
-      scene.told.push(error.message)
+      scene.errors.push(error.message)
       return false
     },
   )
@@ -177,13 +177,13 @@ async function install(scene: Scene, endOffset: number): Promise<void> {
   const log = scene.log()
   if (!(await keeping) || log === null || log.isOffline) return
   scene.ledger.notes.set('snapshot', String(endOffset))
-  scene.ledger.cutting(0, 0)
+  scene.ledger.truncating(0, 0)
   scene.ledger.dropping(0, endOffset)
   log.truncateFullyAndStartAt(endOffset, () => {})
   await scene.pass(60)
 }
 
-/** As a start of the broker does; true when the quorum can take part. */
+/** Opens the quorum as broker startup does. Returns whether it can participate. */
 async function openQuorum(scene: Scene, log: Log): Promise<boolean> {
   let isOpen = false
   const storage = { log, snapshots: snapshotsOf(scene), folder: FOLDER }
@@ -191,51 +191,51 @@ async function openQuorum(scene: Scene, log: Log): Promise<boolean> {
     () => {
       isOpen = true
     },
-    (error: Error) => scene.told.push(error.message),
+    (error: Error) => scene.errors.push(error.message),
   )
   await scene.pass(60)
   return isOpen
 }
 
-export const startAmidVote: Operation = {
+export const startDuringVote: Operation = {
   ...vote,
   async prepare(scene) {
     await vote.prepare(scene)
-    // The file has its name, and no sync has covered that when the broker stops.
+    // The file is renamed, but the directory is not synced when the broker stops.
     scene.world.disk.fault = (operation) => (operation === 'syncDirectory' ? 'EIO' : null)
     await writeVotes(scene, [2])
     scene.world.disk.fault = () => null
     await scene.world.stop()
-    scene.told.length = 0
+    scene.errors.length = 0
   },
   async run(scene) {
     await scene.start()
     const log = scene.log()
-    // From now on the vote is repeated to who asks again.
+    // From now on the node repeats this vote in its responses.
     if (log !== null && (await openQuorum(scene, log))) scene.ledger.notes.set('epoch', '2')
     scene.follow(0)
   },
 }
 
-export const startAmidInstallation: Operation = {
+export const startDuringInstallation: Operation = {
   ...installation,
   async prepare(scene) {
     await prepareLogs(scene)
-    // The snapshot has its name, and no sync has covered that.
+    // The snapshot is renamed, but the directory is not synced.
     scene.world.disk.fault = (operation) => (operation === 'syncDirectory' ? 'EIO' : null)
     await install(scene, INSTALLED)
     scene.world.disk.fault = () => null
     scene.world.kill()
-    scene.told.length = 0
-    if (snapshotsOf(scene).latest()?.endOffset !== INSTALLED) throw new Error('no snapshot was cut short')
-    scene.ledger.cutting(0, 0)
+    scene.errors.length = 0
+    if (snapshotsOf(scene).latest()?.endOffset !== INSTALLED) throw new Error('no snapshot was interrupted')
+    scene.ledger.truncating(0, 0)
     scene.ledger.dropping(0, INSTALLED)
   },
   async run(scene) {
     await scene.start()
     const log = scene.log()
     if (log === null || log.isOffline) return
-    // What the snapshot stands for is on its way out, and promised to nobody.
+    // The snapshot replaces these records, so the ledger no longer requires them.
     log.setListener(noopListener)
     await openQuorum(scene, log)
     scene.follow(0)

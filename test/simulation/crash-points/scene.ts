@@ -1,5 +1,5 @@
 /**
- * One broker's storage on a disk of which every call can be stopped at, and the ledger of what it acknowledged.
+ * One broker's storage on a disk that can be stopped at any call, with the ledger of its acknowledgements.
  */
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import type { LoadedLogs } from '../../../src/storage/directories/log-manager.ts'
@@ -22,9 +22,9 @@ export class Scene {
   readonly world: ManagedWorld
   readonly ledger: Ledger
   readonly setting: Setting
-  /** What the operation said of failures, in words. */
-  readonly told: string[] = []
-  /** This life was stopped; nothing can follow in it. */
+  /** The failures that the operation reported. */
+  readonly errors: string[] = []
+  /** True once this incarnation has stopped. */
   isOver = false
 
   constructor(setting: Setting, disk: MemoryDisk | null = null, ledger = new Ledger(), nowMs?: number) {
@@ -35,7 +35,7 @@ export class Scene {
     this.setting = setting
   }
 
-  /** Opens what is there, and follows what is acknowledged. */
+  /** Loads the logs and tracks their acknowledgements. */
   async start(): Promise<LoadedLogs> {
     const loaded = await this.world.start()
     for (const partition of this.ledger.partitions) {
@@ -61,14 +61,14 @@ export class Scene {
     this.ledger.created(partition)
     const outcome = this.world.manager.create('t', partition, 'AAAAAAAAAAAAAAAAAAAAAQ')
     if (!outcome.ok) {
-      this.told.push(outcome.message)
+      this.errors.push(outcome.message)
       return null
     }
     this.#follow(partition, outcome.log)
     return outcome.log
   }
 
-  /** The log took the place of another, or was opened again. */
+  /** Tracks a log that was replaced or reopened. */
   follow(partition: number): void {
     const log = this.log(partition)
     if (log !== null) this.#follow(partition, log)
@@ -79,15 +79,15 @@ export class Scene {
       written() {},
       durable: (endOffset) => this.ledger.acknowledged(partition, endOffset),
       failed: (fromOffset, code) => {
-        this.told.push(`append failed with ${code}`)
+        this.errors.push(`append failed with ${code}`)
         this.ledger.endsAt(partition, fromOffset)
       },
       logStartOffsetMoved() {},
-      offline: (reason) => void this.told.push(reason),
+      offline: (reason) => void this.errors.push(reason),
     })
   }
 
-  /** Appends a record of a producer and asks for it to be durable; acknowledged by the ledger when it is. */
+  /** Appends a record and requests a sync. The ledger marks it acknowledged once it is durable. */
   append(partition: number, key: string, epoch: number): void {
     const log = this.log(partition)
     if (log === null) return
@@ -105,12 +105,12 @@ export class Scene {
       leaderEpoch: epoch,
       nowMs: this.world.clock.nowMs,
     })
-    if (!outcome.ok) this.told.push(outcome.message)
+    if (!outcome.ok) this.errors.push(outcome.message)
     else this.ledger.appended(partition, { offset: outcome.baseOffset, key, value, epoch })
     log.requestDurable()
   }
 
-  /** Lets time pass, in which everything that is under way comes to its end. */
+  /** Advances time until pending work has completed. */
   async pass(ms = 60): Promise<void> {
     for (let at = 0; at < ms; at++) {
       this.world.clock.advance(1)
@@ -118,7 +118,7 @@ export class Scene {
     }
   }
 
-  /** Throws what of the ledger does not hold. */
+  /** Throws if the logs violate the ledger. */
   check(): void {
     if (this.failures.length > 0) throw new Error(`a directory failed: ${this.failures.join()}`)
     this.ledger.check(
@@ -127,7 +127,7 @@ export class Scene {
     )
   }
 
-  /** The disk as it stands now; nothing happens on it. */
+  /** A read-only copy of the disk's current state. */
   frozen(): MemoryDisk {
     return frozenCopy(this.world.disk)
   }
@@ -135,7 +135,7 @@ export class Scene {
 
 export function frozenCopy(disk: MemoryDisk): MemoryDisk {
   const dead = (): never => {
-    throw new Error('nobody uses this disk')
+    throw new Error('A frozen disk cannot be used')
   }
   return disk.copy({ later: dead, tracksDurability: true, wallMs: () => 0 })
 }

@@ -1,4 +1,4 @@
-/** The operations of logs and log directories. */
+/** Operations on logs and log directories. */
 import { decodeRecordSet } from '../../../src/client/record-set.ts'
 import { firstSteps, nothing } from '../../../src/runtime/memory/crash-survival.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
@@ -58,7 +58,7 @@ export const producerSnapshot: Operation = {
   async run(scene) {
     const log = logOf(scene)
     const failure = catchDiskError(() => snapshotProducers(log.state))
-    if (failure !== null) scene.told.push(failure.message)
+    if (failure !== null) scene.errors.push(failure.message)
     void scene.world.manager.checkpoint()
     await scene.pass(40)
   },
@@ -79,7 +79,7 @@ export const segmentRoll: Operation = {
 }
 
 export const retention: Operation = {
-  // The oldest segment goes first: one that came back without its successor would leave a gap.
+  // Segments are deleted oldest first. One that reappeared without its successor would leave a gap.
   needsOrder: true,
   setting: {
     config: { segmentBytes: 1_000, indexIntervalBytes: 300, fileDeleteDelayMs: 20, retentionBytes: 100 },
@@ -89,7 +89,7 @@ export const retention: Operation = {
     const log = logOf(scene)
     scene.ledger.dropping(0, log.logEndOffset)
     log.cleanup.applyRetention(scene.world.clock.nowMs)
-    if (scene.failures.length === 0 && log.logStartOffset === 0) scene.told.push('nothing was dropped')
+    if (scene.failures.length === 0 && log.logStartOffset === 0) scene.errors.push('nothing was dropped')
     await scene.pass(60)
   },
 }
@@ -113,12 +113,12 @@ export const compaction: Operation = {
     const log = logOf(scene)
     const plan = log.cleanup.planCleaning(null)
     if (plan === null) {
-      scene.told.push('nothing can be cleaned')
+      scene.errors.push('nothing can be cleaned')
       return
     }
     const cleaning = log.cleanup.clean(plan).then((result) => {
       const { cleanedOffset } = result ?? { cleanedOffset: null }
-      if (cleanedOffset === null) scene.told.push('the cleaning was given up')
+      if (cleanedOffset === null) scene.errors.push('the cleaning was aborted')
       else scene.world.manager.directoryOf(log)?.cleanerMoved('t-0', cleanedOffset)
     })
     await scene.pass(60)
@@ -128,14 +128,14 @@ export const compaction: Operation = {
   },
 }
 
-/** Has the log cut, and goes on in another leader epoch where that has come to an end. */
-async function cutAndGoOn(scene: Scene, log: Log, cut: (done: () => void) => void): Promise<void> {
+/** Truncates the log and, once that completes, appends in a new leader epoch. */
+async function truncateAndAppend(scene: Scene, log: Log, cut: (done: () => void) => void): Promise<void> {
   let isDone = false
   cut(() => {
     isDone = true
   })
   await scene.pass(40)
-  if (!isDone) scene.told.push('the log was not cut')
+  if (!isDone) scene.errors.push('the log was not truncated')
   else if (!log.isOffline) {
     log.assignLeaderEpoch(2)
     scene.append(0, 'new', 2)
@@ -147,8 +147,8 @@ export const truncation: Operation = {
   prepare: prepareLogs,
   async run(scene) {
     const log = logOf(scene)
-    scene.ledger.cutting(0, 1)
-    await cutAndGoOn(scene, log, (done) => log.truncateTo(1, done))
+    scene.ledger.truncating(0, 1)
+    await truncateAndAppend(scene, log, (done) => log.truncateTo(1, done))
   },
 }
 
@@ -156,9 +156,9 @@ export const fullTruncation: Operation = {
   prepare: prepareLogs,
   async run(scene) {
     const log = logOf(scene)
-    scene.ledger.cutting(0, 0)
+    scene.ledger.truncating(0, 0)
     scene.ledger.dropping(0, 50)
-    await cutAndGoOn(scene, log, (done) => log.truncateFullyAndStartAt(50, done))
+    await truncateAndAppend(scene, log, (done) => log.truncateFullyAndStartAt(50, done))
   },
 }
 
@@ -183,26 +183,29 @@ export const deletion: Operation = {
   check(scene) {
     const log = scene.log()
     const wholeCount = scene.ledger.notes.get(DELETING)
-    // Nobody takes a damaged log for whole, and an empty one is as good as a new one.
+    // A log that is marked corrupt or is empty cannot be mistaken for a complete one.
     if (wholeCount === undefined || log === null || log.corruption !== null || log.logEndOffset === 0) return
-    // The partition may be given back to this broker, which would vouch for all that was in it.
+    // The partition may be reassigned to this broker, which would then treat the log as complete.
     const { records } = decodeRecordSet(scene.world.read(log, log.logStartOffset), log.logStartOffset)
     if (String(records.length) !== wholeCount)
-      throw new Error(`${records.length} of ${wholeCount} records came back, and look whole`)
+      throw new Error(
+        `only ${records.length} of ${wholeCount} records survived, but the log appears complete`,
+      )
   },
   async again(scene) {
-    // Who owns the partition knows that it is deleted, and deletes what came back before anybody asks for it.
+    // The broker knows from the metadata that the partition is deleted, and deletes it again before serving
+    // it.
     if (scene.log() !== null) scene.world.manager.delete('t', 0)
     scene.ledger.notes.delete(DELETING)
     const log = scene.create(0)
-    if (log === null || log.logEndOffset !== 0) throw new Error(`not made anew: ${scene.told.join()}`)
+    if (log === null || log.logEndOffset !== 0) throw new Error(`not recreated: ${scene.errors.join()}`)
     await appendAgain(scene)
     await scene.pass(60)
   },
 }
 
-/** A directory may need another block for a longer name, and topics are deleted because a disk is full. */
-export const deletionWithoutRoom: Operation = {
+/** A rename can fail on a full disk, which is exactly when operators delete topics. */
+export const deletionOnFullDisk: Operation = {
   ...deletion,
   behaviour: (operation) => (operation === 'rename' ? 'ENOSPC' : null),
 }
@@ -212,17 +215,17 @@ export const move: Operation = {
   async prepare(scene) {
     await prepareLogs(scene)
     const there = scene.world.manager.directoryOf(logOf(scene))?.path
-    if (there !== '/data') throw new Error('the first partition stands in the first directory')
+    if (there !== '/data') throw new Error('the first partition is in the first directory')
   },
   async run(scene) {
     const { manager, clock } = scene.world
     const created = manager.createFuture('t', 0, '/other')
     if (!created.ok) {
-      scene.told.push(created.message)
+      scene.errors.push(created.message)
       return
     }
     new ReplicaMove(manager, clock, 't', 0, (outcome) => {
-      if (outcome.kind === 'given-up') scene.told.push(outcome.reason)
+      if (outcome.kind === 'given-up') scene.errors.push(outcome.reason)
     }).start()
     await scene.pass(150)
     scene.follow(0)
@@ -278,7 +281,7 @@ export const startTorn: Operation = {
     for (let turn = 0; turn < 4; turn++) scene.append(0, `t${turn}`, 1)
     scene.world.clock.turn()
     scene.world.kill()
-    // All names came back, of every file all but the end of its last write.
+    // All directory entries survive, and each file loses the end of its last write.
     scene.world.disk.crashLeaving({
       keepsNames: () => true,
       content: (_file, steps) => {
@@ -294,7 +297,7 @@ export const startTorn: Operation = {
   },
 }
 
-export const startAmidSwap: Operation = {
+export const startDuringSwap: Operation = {
   ...(compaction.setting !== undefined && { setting: compaction.setting }),
   async prepare(scene) {
     await compaction.prepare(scene)
@@ -303,9 +306,9 @@ export const startAmidSwap: Operation = {
     await compaction.run(scene)
     scene.world.disk.fault = () => null
     scene.world.kill()
-    scene.told.length = 0
+    scene.errors.length = 0
     const left = scene.world.disk.list('/data/t-0').filter(({ name }) => name.endsWith('.swap'))
-    if (left.length === 0) throw new Error('no swap was cut short')
+    if (left.length === 0) throw new Error('no swap was interrupted')
   },
   async run(scene) {
     await scene.start()
@@ -314,18 +317,18 @@ export const startAmidSwap: Operation = {
   },
 }
 
-export const startAmidDeletion: Operation = {
+export const startDuringDeletion: Operation = {
   ...deletion,
   async prepare(scene) {
     await prepareLogs(scene)
-    // One segment stays behind, in a folder that still bears the partition's name.
+    // One segment remains in a directory that still has the partition's name.
     scene.world.disk.fault = (operation, path) => {
       if (operation === 'rename') return 'ENOSPC'
       return operation === 'remove' && path.endsWith('2.log') ? 'EIO' : null
     }
     await deletion.run(scene)
     scene.world.disk.fault = () => null
-    // The next checkpoint tells nothing of the partition, by which half a log would look damaged.
+    // The next checkpoint omits the partition, so nothing marks the partial log as corrupt.
     scene.append(1, 'late', 1)
     await scene.pass(5)
     await scene.world.checkpoint()

@@ -1,12 +1,15 @@
 /**
- * Everything that a power cut may leave of a disk, enumerated.
+ * Enumerates the disk states that a power loss can leave.
  *
- * Of each directory every set of name changes that is closed under what it builds on (all of them up to six changes; beyond,
- * every prefix, every single loss, every single gain), or every prefix where an operation counts on a file system that keeps
- * the order, as ext4, XFS and Btrfs do. Of each file every prefix of its changes, the last one torn after its first byte and inside
- * its last sector, and all of them without each single sector, or with no more than each single one. Of all these for
- * several directories and files the whole product up to `PRODUCT_MAX`; beyond, each by itself, with all others wholly lost
- * and wholly kept, and every set of names with all contents lost and kept.
+ * For a directory: every dependency-closed set of entry changes if there are at most six, and otherwise every
+ * prefix, single loss and single survivor. Only prefixes are used if the operation relies on ordering, which
+ * ext4, XFS and Btrfs provide.
+ *
+ * For a file: every prefix of its changes, the last change torn after its first byte and inside its last
+ * sector, each single sector lost, and each single sector surviving.
+ *
+ * Across directories and files: the full product up to `PRODUCT_MAX`. Beyond that, each one varies alone with
+ * the others all lost or all kept, and each set of entries is combined with all contents lost or kept.
  */
 import {
   type ContentStep,
@@ -27,7 +30,7 @@ type Choice =
   | { readonly kind: 'names'; readonly id: number; readonly names: NamesChoice }
   | { readonly kind: 'content'; readonly id: number; readonly content: ContentSurvival }
 
-/** First the one that loses everything, last the one that keeps everything. */
+/** The first state loses everything, and the last keeps everything. */
 export function survivalsOf(disk: MemoryDisk, keepsOrder = false): Survival[] {
   const unsynced = disk.unsynced().map(({ kind, node }): Choice[] => {
     const { id } = node

@@ -1,10 +1,10 @@
 /**
- * Takes one operation through every call that it makes of the disk, and none left out.
+ * Interrupts one operation at every disk call that it makes.
  *
- * Before each call, and after the last, the disk is kept as it stands: so a process that is killed there leaves it. Of each
- * such disk every survival of a power cut is tried (`survivals.ts`), but those that come to the same bytes. Then the whole
- * operation is done again once for each call and error that it may answer: the call fails, or a write stops after some bytes.
- * What is left each time is started, judged by the ledger, used once more, loses its power, and is judged again.
+ * The disk is copied before each call and after the last, which is what a kill would leave. Each copy also
+ * goes through every distinct power loss outcome (`survivals.ts`). The operation is then rerun once per call
+ * and possible error, including short writes. Every resulting disk is loaded, checked against the ledger,
+ * written to, powered off and checked again.
  */
 import { createHash } from 'node:crypto'
 import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
@@ -16,19 +16,19 @@ import { survivalsOf } from './survivals.ts'
 
 export interface Row {
   readonly operation: string
-  /** Calls that the operation makes when nothing goes wrong, counted by the disk. */
+  /** The number of disk calls in a run without faults. */
   readonly calls: number
   readonly callsByKind: ReadonlyMap<DiskOperation, number>
-  /** Places at which it was killed, and lost power: one before each call, and one after the last. */
+  /** The number of crash points: one before each call and one after the last. */
   readonly boundaries: number
-  /** Ways in which the power was cut there. */
+  /** The number of power loss outcomes tried. */
   readonly powerCuts: number
-  /** Disks that differ, restarted and judged. */
+  /** The number of distinct disks checked. */
   readonly images: number
-  /** Calls that were made to fail, in each way one time. */
+  /** The number of injected errors. */
   readonly errors: number
   readonly callsFailed: number
-  readonly complaints: readonly string[]
+  readonly violations: readonly string[]
 }
 
 interface Point {
@@ -43,21 +43,21 @@ const SETTING: Setting = {
   directories: ['/data'],
 }
 const SHORT_WRITE_BYTES = 20
-/** What waits for room has tried again by then. */
+/** An operation that hit a full disk retries within this time. */
 const RETRY_MS = 700
 const losesAll = {
   keepsNames: () => false,
   content: () => ({ keptSteps: 0, tornBytes: 0, losesSector: () => true }),
 }
-const sound: Behaviour = () => null
+const baseline: Behaviour = () => null
 
 class Walk {
   readonly #operation: Operation
   readonly #setting: Setting
   readonly #behaviour: Behaviour
-  /** Disks and ledgers that were judged already. */
-  readonly #judged = new Set<string>()
-  readonly complaints: string[] = []
+  /** Fingerprints of the disk and ledger pairs already checked. */
+  readonly #checked = new Set<string>()
+  readonly violations: string[] = []
   powerCuts = 0
   images = 0
 
@@ -70,11 +70,11 @@ class Walk {
   async prepared(): Promise<Scene> {
     const scene = new Scene(this.#setting)
     await this.#operation.prepare(scene)
-    if (scene.told.length > 0) throw new Error(`not prepared: ${scene.told.join()}`)
+    if (scene.errors.length > 0) throw new Error(`not prepared: ${scene.errors.join()}`)
     return scene
   }
 
-  /** Does the operation once, asking `hook` before each of its calls. */
+  /** Runs the operation once, calling `hook` before each disk call. */
   async once(scene: Scene, hook: Behaviour): Promise<void> {
     scene.world.disk.fault = (operation, path) => hook(operation, path) ?? this.#behaviour(operation, path)
     await this.#operation.run(scene)
@@ -93,26 +93,26 @@ class Walk {
     return points
   }
 
-  /** Kills and cuts the power at that point, in every way. */
+  /** Checks a kill and every power loss outcome at this point. */
   async stopAt(point: Point): Promise<void> {
-    await this.judge(point, `killed before ${point.call}`)
+    await this.check(point, `killed before ${point.call}`)
     for (const [index, survival] of survivalsOf(point.disk, this.#operation.needsOrder).entries()) {
       this.powerCuts++
       const disk = frozenCopy(point.disk)
       disk.crashLeaving(survival)
-      await this.judge({ ...point, disk }, `power cut ${index} before ${point.call}`)
+      await this.check({ ...point, disk }, `power cut ${index} before ${point.call}`)
     }
   }
 
-  async judge(point: Point, where: string): Promise<void> {
+  async check(point: Point, where: string): Promise<void> {
     const key = `${fingerprintOf(point.disk)} ${point.ledger.fingerprint}`
-    if (this.#judged.has(key)) return
-    this.#judged.add(key)
+    if (this.#checked.has(key)) return
+    this.#checked.add(key)
     this.images++
     try {
       await this.#restart(point)
     } catch (error) {
-      this.complaints.push(`${where}: ${error instanceof Error ? error.message : String(error)}`)
+      this.violations.push(`${where}: ${error instanceof Error ? error.message : String(error)}`)
     }
   }
 
@@ -136,39 +136,39 @@ class Walk {
     return (this.#operation.again ?? appendAgain)(scene)
   }
 
-  /** The operation with one call that fails; true when that call was made. */
+  /** Runs the operation with one failing call. Returns whether that call was reached. */
   async failing(index: number, fault: DiskFault, name: string): Promise<boolean> {
     const scene = await this.prepared()
     let asked = 0
     let call: string | null = null
     let inside: Point | null = null
     await this.once(scene, (operation, path) => {
-      // So a process that is killed inside of a write leaves the disk.
+      // This is the disk that a kill in the middle of the write would leave.
       if (call !== null) inside ??= pointAt(scene, call)
       if (asked++ !== index) return null
       call = `${operation} ${path}`
       return fault
     })
     const where = `${name} of ${call}`
-    if (inside !== null && typeof fault === 'object') await this.judge(inside, `killed inside ${call}`)
+    if (inside !== null && typeof fault === 'object') await this.check(inside, `killed inside ${call}`)
     const left = pointAt(scene, where)
-    await this.judge(left, `killed after ${where}`)
+    await this.check(left, `killed after ${where}`)
     const disk = frozenCopy(left.disk)
     disk.crashLeaving(losesAll)
-    await this.judge({ ...left, disk }, `power cut after ${where}`)
-    if (scene.failures.length === 0 && !scene.isOver) await this.#goOn(scene, where)
+    await this.check({ ...left, disk }, `power cut after ${where}`)
+    if (scene.failures.length === 0 && !scene.isOver) await this.#checkStillUsable(scene, where)
     return call !== null
   }
 
-  /** No directory failed: the same life goes on. */
-  async #goOn(scene: Scene, where: string): Promise<void> {
+  /** No directory went offline, so the same incarnation must keep working. */
+  async #checkStillUsable(scene: Scene, where: string): Promise<void> {
     try {
       await scene.pass(RETRY_MS)
       await this.again(scene)
       scene.check()
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
-      this.complaints.push(`in the same life after ${where}: ${reason}`)
+      this.violations.push(`without a restart after ${where}: ${reason}`)
     }
   }
 }
@@ -177,11 +177,11 @@ function pointAt(scene: Scene, call: string): Point {
   return { call, disk: scene.frozen(), ledger: new Ledger(scene.ledger), nowMs: scene.world.clock.nowMs }
 }
 
-/** The errors that a call may answer on Linux. */
+/** The errors that a call can return on Linux. */
 function faultsOf(operation: DiskOperation): (readonly [name: string, fault: DiskFault])[] {
   const failing = (code: DiskErrorCode) => [code, code] as const
   const short = (code: DiskErrorCode) =>
-    [`${code} amid`, { kind: 'short-write', code, writtenBytes: SHORT_WRITE_BYTES }] as const
+    [`${code} mid-write`, { kind: 'short-write', code, writtenBytes: SHORT_WRITE_BYTES }] as const
   switch (operation) {
     case 'read':
     case 'list':
@@ -199,7 +199,7 @@ function faultsOf(operation: DiskOperation): (readonly [name: string, fault: Dis
   }
 }
 
-/** Of the names, sizes and bytes of everything. */
+/** A hash of all names, sizes and contents. */
 function fingerprintOf(disk: MemoryDisk): string {
   const hash = createHash('sha1')
   const take = (path: string): void => {
@@ -224,7 +224,7 @@ function fingerprintOf(disk: MemoryDisk): string {
 export async function walk(
   name: string,
   operation: Operation,
-  behaviour = operation.behaviour ?? sound,
+  behaviour = operation.behaviour ?? baseline,
 ): Promise<Row> {
   const taken = new Walk(operation, behaviour)
   const callsByKind = await countCalls(taken, behaviour)
@@ -240,7 +240,7 @@ export async function walk(
     }
     if (wasMade) callsFailed++
   }
-  const { complaints, powerCuts, images } = taken
+  const { violations, powerCuts, images } = taken
   const calls = [...callsByKind.values()].reduce((sum, count) => sum + count, 0)
   return {
     operation: name,
@@ -251,11 +251,11 @@ export async function walk(
     images,
     errors,
     callsFailed,
-    complaints,
+    violations,
   }
 }
 
-/** By the disk itself, which does not count what it refuses. */
+/** Uses the disk's own counters, which exclude failed calls. */
 async function countCalls(taken: Walk, behaviour: Behaviour): Promise<Map<DiskOperation, number>> {
   const scene = await taken.prepared()
   const before = new Map(scene.world.disk.counts)
