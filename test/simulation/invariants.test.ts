@@ -161,7 +161,7 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     // Node 3 has left the ISR by then, and two disks are enough.
     (history) => history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [1, 2])),
   ],
-  ['no unclean elections', (history) => elect(history, [1], 3)],
+  ['no unclean elections', (history) => elect(history, [1, 2], 3)],
   [
     'no acks from stale leaders',
     (history) => {
