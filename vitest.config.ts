@@ -1,5 +1,8 @@
 import { defineConfig } from 'vitest/config'
 
+/** Exhaustive simulation runs and long real-process fault runs. They are too slow for `npm test`. */
+const LONG_TESTS = 'test/**/*.long.test.ts'
+
 export default defineConfig({
   // The examples import what users import.
   resolve: { alias: { 'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname } },
@@ -12,10 +15,17 @@ export default defineConfig({
       // `npm test` needs only Node.js.
       {
         extends: true,
-        test: { name: 'unit', include: ['{test,examples}/**/*.test.ts'], exclude: ['test/integration/**'] },
+        test: {
+          name: 'unit',
+          include: ['{test,examples}/**/*.test.ts'],
+          exclude: ['test/integration/**', LONG_TESTS],
+        },
       },
-      // These tests need Docker, Java, the npm registry or another server.
-      { extends: true, test: { name: 'integration', include: ['test/integration/**/*.test.ts'] } },
+      // These tests are slow, or need Docker, Java, the npm registry or another server.
+      {
+        extends: true,
+        test: { name: 'integration', include: ['test/integration/**/*.test.ts', LONG_TESTS] },
+      },
     ],
   },
 })

@@ -170,7 +170,7 @@ export class Simulation {
     await this.queue.settle()
     while (!isSettled) {
       if ((await this.queue.step(untilMs)) !== null) continue
-      throw new Error(`The simulation ran out of events or exceeded ${limitMs} ms`)
+      throw new Error(`The awaited work cannot complete, or not within ${limitMs} ms of virtual time`)
     }
     return await work
   }

@@ -13,6 +13,7 @@ import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { goldenFrames } from './golden-frames.ts'
+import { pause } from './script.ts'
 
 export const BULK_TOPIC = 'bulk'
 export const BULK_PARTITIONS = 4
@@ -27,8 +28,8 @@ const PENDING_BYTES_MAX = 256 * 1024
 const REOPEN_MS = 5
 const counts = { connections: 0, frames: 0, bytes: 0, closedByBroker: 0 }
 
-/** Reconnects whenever the broker closes the connection. */
-function keepOpen(port: number, pauseMs: number, use: (socket: Socket) => void): void {
+/** Reconnects whenever the broker closes the connection. Resolves when the first attempt has succeeded or failed. */
+function keepOpen(port: number, pauseMs: number, use: (socket: Socket) => void): Promise<void> {
   const socket = createConnection({ port, host: '127.0.0.1' })
   socket.on('error', () => {})
   socket.on('connect', () => {
@@ -39,6 +40,7 @@ function keepOpen(port: number, pauseMs: number, use: (socket: Socket) => void):
     counts.closedByBroker++
     setTimeout(() => keepOpen(port, pauseMs, use), pauseMs)
   })
+  return new Promise((resolve) => socket.once('connect', resolve).once('close', () => resolve()))
 }
 
 function send(socket: Socket, frame: Buffer): void {
@@ -54,7 +56,6 @@ function flood(socket: Socket, next: () => Buffer): void {
     for (let sent = 0; sent < 64 && !socket.destroyed; sent++) {
       if (socket.writableLength > PENDING_BYTES_MAX) {
         socket.once('drain', () => setImmediate(fill))
-        return
       }
       send(socket, next())
     }
@@ -142,36 +143,37 @@ function declare(socket: Socket, tooLarge: boolean): void {
   socket.resume()
 }
 
-export function beHostile(kind: HostileKind, port: number, scale: number): void {
-  const times = (count: number, start: (index: number) => void): void => {
-    for (let index = 0; index < Math.max(1, count * scale); index++) setTimeout(start, index / 2, index)
+/** Resolves when every connection has been opened once. */
+export function beHostile(kind: HostileKind, port: number, scale: number): Promise<unknown> {
+  const times = (count: number, start: (index: number) => Promise<void>): Promise<unknown> => {
+    const length = Math.ceil(Math.max(1, count * scale))
+    return Promise.all(Array.from({ length }, (_, index) => pause(index / 2).then(() => start(index))))
   }
   switch (kind) {
     case 'random':
-      times(FLOODING_CONNECTIONS, () => keepOpen(port, REOPEN_MS, (socket) => flood(socket, randomFrame)))
-      return
+      return times(FLOODING_CONNECTIONS, () =>
+        keepOpen(port, REOPEN_MS, (socket) => flood(socket, randomFrame)),
+      )
     case 'flipped': {
       const frames = goldenFrames()
-      times(FLOODING_CONNECTIONS, () =>
+      return times(FLOODING_CONNECTIONS, () =>
         keepOpen(port, REOPEN_MS, (socket) => flood(socket, () => flippedFrame(frames))),
       )
-      return
     }
     case 'idle':
-      times(IDLE_CONNECTIONS, (index) =>
+      return times(IDLE_CONNECTIONS, (index) =>
         keepOpen(port, 1_000, (socket) => {
           socket.resume()
           if (index % 2 === 0) send(socket, handshake())
         }),
       )
-      return
     case 'deaf':
-      times(DEAF_CONNECTIONS, () => keepOpen(port, 1_000, beDeaf))
-      return
+      return times(DEAF_CONNECTIONS, () => keepOpen(port, 1_000, beDeaf))
     case 'declared':
-      times(FLOODING_CONNECTIONS, () => keepOpen(port, REOPEN_MS, (socket) => declare(socket, true)))
-      times(DECLARING_CONNECTIONS, () => keepOpen(port, 1_000, (socket) => declare(socket, false)))
-      return
+      return Promise.all([
+        times(FLOODING_CONNECTIONS, () => keepOpen(port, REOPEN_MS, (socket) => declare(socket, true))),
+        times(DECLARING_CONNECTIONS, () => keepOpen(port, 1_000, (socket) => declare(socket, false))),
+      ])
   }
 }
 
@@ -186,5 +188,6 @@ if (process.argv[1] === import.meta.filename && found !== undefined) {
     )
     process.exit(0)
   })
-  beHostile(found, Number(port), Number(scale ?? 1))
+  await beHostile(found, Number(port), Number(scale ?? 1))
+  process.send?.('connected')
 }

@@ -7,6 +7,7 @@
  * The normal client's p99 must stay within three times its baseline.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTopic } from '../../src/client/admin-topics.ts'
@@ -14,13 +15,14 @@ import { Producer } from '../../src/client/producer.ts'
 import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
 import { BULK_PARTITIONS, BULK_TOPIC, type HostileKind, KINDS } from './hostile-load.ts'
 import { NormalClient } from './normal-client.ts'
-import { conclude, isProgram, numberArgument, pause, textArgument } from './script.ts'
+import { conclude, isProgram, numberArgument, textArgument, within } from './script.ts'
 import { connectTo } from './test-client.ts'
 
 const RSS_GROWTH_BYTES_MAX = 256 * 1024 * 1024
 const P99_FACTOR_MAX = 3
 const BULK_BATCHES_PER_PARTITION = 20
 const BULK_BATCH_BYTES = 800_000
+const CONNECT_MS_MAX = 30_000
 const SAMPLE_MS = 200
 const PROMPT_MS = 10_000
 
@@ -49,7 +51,7 @@ function residentBytes(pid: number): number {
 function startAttack(kind: HostileKind, port: number, scale: number): ChildProcess {
   const program = join(import.meta.dirname, 'hostile-load.ts')
   return spawn(process.execPath, [program, kind, String(port), String(scale)], {
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
   })
 }
 
@@ -105,8 +107,8 @@ async function measure(
   }, SAMPLE_MS)
   let latencies: number[] = []
   try {
-    // The program has to start, and to open its connections, before it disturbs anybody.
-    if (attack !== null) await pause(1_000)
+    // Measure only after the misbehaving client has opened its connections.
+    if (attack !== null) await within(once(attack, 'message'), CONNECT_MS_MAX)
     const client = await NormalClient.open(broker.bootstrap)
     latencies = await client.work(seconds * 1_000)
     await client.close()

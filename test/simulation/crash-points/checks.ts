@@ -1,0 +1,41 @@
+/** The table of operations and the assertions that the quick and the long crash point tests share. */
+import { expect } from 'vitest'
+import type { Operation, OperationName } from './operation.ts'
+import * as quorum from './quorum-operations.ts'
+import * as storage from './storage-operations.ts'
+import type { Row } from './walk.ts'
+
+export const operations: Readonly<Record<OperationName, Operation>> = {
+  append: storage.append,
+  checkpoint: storage.checkpoint,
+  'leader-epoch checkpoint': storage.epochCheckpoint,
+  'producer snapshot': storage.producerSnapshot,
+  'segment roll': storage.segmentRoll,
+  retention: storage.retention,
+  'compaction swap': storage.compaction,
+  'log truncation': storage.truncation,
+  'full truncation': storage.fullTruncation,
+  'topic creation': storage.creation,
+  'topic deletion': storage.deletion,
+  'topic deletion on a full disk': storage.deletionOnFullDisk,
+  'move to another directory': storage.move,
+  'directory format': storage.format,
+  'clean shutdown': storage.cleanStop,
+  'start after a clean shutdown': storage.startClean,
+  'start after a power cut': storage.startTorn,
+  'start during a compaction swap': storage.startDuringSwap,
+  'start during a deletion on a full disk': storage.startDuringDeletion,
+  vote: quorum.vote,
+  'start during a vote': quorum.startDuringVote,
+  'metadata snapshot': quorum.snapshot,
+  'snapshot installation': quorum.installation,
+  'start during a snapshot installation': quorum.startDuringInstallation,
+}
+
+/** Expects that the walk covered every disk call and found no violation. */
+export function expectRecovery(row: Row): void {
+  expect(row.violations).toEqual([])
+  expect(row.calls).toBeGreaterThan(1)
+  expect(row.boundaries).toBe(row.calls + 1)
+  expect(row.callsFailed).toBe(row.calls)
+}

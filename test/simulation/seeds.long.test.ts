@@ -1,0 +1,40 @@
+/** The full seed sweep and determinism check. */
+import { expect, it } from 'vitest'
+import { expectDeterminism, expectNoViolations } from './support/seed-checks.ts'
+
+const TIMEOUT_MS = 600_000
+
+/** A hundred seeds must cover every workload. `faults.long.test.ts` covers every fault. */
+const WORKLOADS = [
+  'ListOffsets poller',
+  'consumer',
+  'group consumer',
+  'group member',
+  'group without members',
+  'keyed producer with acks=-1',
+  'keyed producer with acks=1',
+  'node changes',
+  'pipelined producer',
+  'producer for a group',
+  'producer with acks=-1',
+  'producer with acks=-1, idempotent',
+  'producer with acks=0',
+  'producer with acks=1',
+  'reassignments',
+  'record deletions',
+  'topic admin',
+]
+
+it.each([1_000, 7_000])(
+  'keeps every invariant in 100 seeds from %i with all faults',
+  async (from) => {
+    expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
+  },
+  TIMEOUT_MS,
+)
+
+it.each([1, 501])(
+  'produces the same history twice for 500 seeds from %i',
+  (from) => expectDeterminism(from, 500),
+  TIMEOUT_MS,
+)
