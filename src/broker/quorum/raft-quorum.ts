@@ -191,7 +191,7 @@ export class RaftQuorum implements ClusterQuorum {
     if (listener !== null && this.#failure === null) {
       const handlers = {
         accept: (stream: Parameters<PeerLinks['accept']>[0]) => this.#links.accept(stream),
-        onCall: (request: Buffer) => this.#calls.answer(request),
+        onCall: (request: Buffer) => this.#calls.handleCall(request),
       }
       this.#server = await this.#world.peers.serve(listener.host, listener.port, handlers, tls)
     }

@@ -150,8 +150,8 @@ describe('peer codec', () => {
     const request = { sender, payload: Buffer.from('command') }
     expect(decodeCommandRequest(encodeCommandRequest(request))).toEqual(request)
     for (const reply of [
-      { type: 'answer', payload: Buffer.from('done') },
-      { type: 'answer', payload: Buffer.alloc(0) },
+      { type: 'response', payload: Buffer.from('done') },
+      { type: 'response', payload: Buffer.alloc(0) },
       { type: 'not-controller', leaderId: -1, epoch: 4 },
       { type: 'failed', reason: 'why' },
     ] as const)

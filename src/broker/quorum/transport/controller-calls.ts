@@ -21,7 +21,7 @@ export interface ControllerView {
   addressOf(nodeId: number): PeerAddress | null
 }
 
-type Attempt = { readonly answer: Buffer } | { readonly retry: true }
+type Attempt = { readonly response: Buffer } | { readonly retry: true }
 
 export class ControllerCalls {
   readonly #world: QuorumWorld
@@ -66,7 +66,7 @@ export class ControllerCalls {
         const leftMs = untilMs - clock.monotonicMs()
         if (leftMs <= 0) break
         const attempt = await this.#attempt(payload, leftMs)
-        if ('answer' in attempt) return attempt.answer
+        if ('response' in attempt) return attempt.response
       }
     } finally {
       this.#inFlight--
@@ -83,7 +83,7 @@ export class ControllerCalls {
     const own = this.#context.hello.sender.id
     if (isActive && this.#handler !== null) {
       try {
-        return { answer: await this.#handler(payload, own) }
+        return { response: await this.#handler(payload, own) }
       } catch (error) {
         if (!(error instanceof NotController)) throw error
         return this.#wait(limits.controllerRetryMs, leftMs)
@@ -94,8 +94,8 @@ export class ControllerCalls {
     if (address === null) return this.#wait(leftMs, leftMs)
     const reply = await this.#send(address, payload, leftMs)
     switch (reply?.type) {
-      case 'answer':
-        return { answer: reply.payload }
+      case 'response':
+        return { response: reply.payload }
       case 'failed':
         throw new Error(`the controller failed: ${reply.reason}`)
       default:
@@ -107,8 +107,8 @@ export class ControllerCalls {
   async #send(address: PeerAddress, payload: Buffer, leftMs: number): Promise<CommandReply | null> {
     const request = this.#context.codec.encodeCommandRequest({ sender: this.#context.hello, payload })
     try {
-      const answer = this.#world.peers.call(address, this.#context.tls, request, leftMs)
-      const bytes = await this.#untilDeposed(answer)
+      const response = this.#world.peers.call(address, this.#context.tls, request, leftMs)
+      const bytes = await this.#untilDeposed(response)
       return this.#context.codec.decodeCommandReply(bytes) ?? { type: 'failed', reason: 'malformed response' }
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error
@@ -121,7 +121,7 @@ export class ControllerCalls {
    * Gives up on the response shortly after another leader is elected, because the old one may be paused. The
    * outcome is then unknown. The call still counts as in flight until it ends.
    */
-  #untilDeposed(answer: Promise<Buffer>): Promise<Buffer> {
+  #untilDeposed(response: Promise<Buffer>): Promise<Buffer> {
     const { epoch } = this.#view
     let graceTimer: Timer | null = null
     let isAbandoned = false
@@ -141,7 +141,7 @@ export class ControllerCalls {
         if (isAbandoned) this.#inFlight--
       }
       this.#wakeUps.add(onControllerChanged)
-      answer.finally(settle).then(resolve, reject)
+      response.finally(settle).then(resolve, reject)
     })
   }
 
@@ -160,7 +160,7 @@ export class ControllerCalls {
   }
 
   /** Serves a command from another node. */
-  async answer(bytes: Buffer): Promise<Buffer> {
+  async handleCall(bytes: Buffer): Promise<Buffer> {
     return this.#context.codec.encodeCommandReply(await this.#execute(bytes))
   }
 
@@ -175,7 +175,7 @@ export class ControllerCalls {
       return { type: 'failed', reason: 'too many concurrent commands' }
     this.#serving++
     try {
-      return { type: 'answer', payload: await this.#handler(request.payload, sender.id) }
+      return { type: 'response', payload: await this.#handler(request.payload, sender.id) }
     } catch (error) {
       if (error instanceof NotController) return this.#notController()
       this.#world.log.error(`Command from node ${sender.id} failed`, {

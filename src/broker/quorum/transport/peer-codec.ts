@@ -285,7 +285,7 @@ function decodeCommandRequest(bytes: Buffer): CommandRequest | null {
 function encodeCommandReply(reply: CommandReply): Buffer {
   const type = typeOf('CommandReply')
   switch (reply.type) {
-    case 'answer':
+    case 'response':
       return Buffer.concat(withBodies(type, new Uint8Array(0), 'payload', [reply.payload]))
     case 'not-controller': {
       const { leaderId, epoch } = reply
@@ -301,7 +301,7 @@ function decodeCommandReply(bytes: Buffer): CommandReply | null {
     const fields = PeerFields.of(typeOf('CommandReply'), bytes)
     switch (fields.chosen('outcome')) {
       case 'payload':
-        return { type: 'answer', payload: fields.bytes('payload') }
+        return { type: 'response', payload: fields.bytes('payload') }
       case 'notController': {
         const hint = fields.message('notController')
         return { type: 'not-controller', leaderId: hint.int('leaderId'), epoch: hint.count('epoch') }

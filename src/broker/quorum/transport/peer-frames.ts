@@ -31,7 +31,7 @@ export interface CommandRequest {
 }
 
 export type CommandReply =
-  | { readonly type: 'answer'; readonly payload: Buffer }
+  | { readonly type: 'response'; readonly payload: Buffer }
   | { readonly type: 'not-controller'; readonly leaderId: number; readonly epoch: number }
   | { readonly type: 'failed'; readonly reason: string }
 
