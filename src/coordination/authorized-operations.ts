@@ -47,4 +47,4 @@ export const clusterOperations = bits(
 export const groupOperations = bits(read, operation.delete, describe, describeConfigs, alterConfigs)
 
 /** The value to return when the client did not request authorized operations. */
-export const operationsNotAsked = -2_147_483_648
+export const authorizedOperationsOmitted = -2_147_483_648

@@ -16,7 +16,7 @@ import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
 import type { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
-import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
+import type { HostIncarnation, VirtualNetwork } from '../simulation/virtual-network.ts'
 import type { VirtualPeers } from '../simulation/virtual-peers.ts'
 import type { Calendar, IncarnationClocks } from './calendar.ts'
 import { ClientPort } from './client-port.ts'
@@ -53,7 +53,7 @@ export interface EmbeddedNodeOptions {
 
 interface Incarnation {
   readonly broker: Broker
-  readonly ends: HostLife
+  readonly ends: HostIncarnation
   readonly events: LiveEvents
   readonly clocks: IncarnationClocks
   readonly network: NodeNetwork
@@ -122,7 +122,7 @@ export class EmbeddedNode {
       this.#environment
     const clocks = calendar.clocksOver(clock)
     const events = new LiveEvents(clocks.clock, hostTurn)
-    const ends: HostLife = { host: this.host, source: events }
+    const ends: HostIncarnation = { host: this.host, source: events }
     const storage = this.#options.storage.begin()
     this.#incarnationCount++
     const ownNetwork = new NodeNetwork(ends, network, this.clientPort, realNetwork, hostAt)

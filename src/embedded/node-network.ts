@@ -6,7 +6,7 @@
  * sockets close without notifying the dead broker.
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
-import type { HostLife, VirtualNetwork } from '../simulation/virtual-network.ts'
+import type { HostIncarnation, VirtualNetwork } from '../simulation/virtual-network.ts'
 import type { ClientPort } from './client-port.ts'
 
 /** A client connection that ends with the incarnation that accepted it. */
@@ -98,7 +98,7 @@ class ClientSocket implements Connection {
 }
 
 export class NodeNetwork implements Network {
-  readonly #incarnation: HostLife
+  readonly #incarnation: HostIncarnation
   readonly #virtual: Network
   readonly #clientPort: ClientPort
   readonly #real: Network
@@ -110,7 +110,7 @@ export class NodeNetwork implements Network {
 
   /** `hostAt` maps a loopback port to its node's virtual host. */
   constructor(
-    incarnation: HostLife,
+    incarnation: HostIncarnation,
     virtual: VirtualNetwork,
     clientPort: ClientPort,
     real: Network,

@@ -53,9 +53,9 @@ class VirtualWorld implements ClusterWorld {
       seed: options.seed ?? 1,
       nodes: count,
       settings: brokerConfigs(options),
-      surroundings: {
-        around: () => ({ handlers, ...this.history.brokerHooks }),
-        clocksOver: (machine) => this.#calendar.clocksOver(machine),
+      hooks: {
+        brokerOptions: () => ({ handlers, ...this.history.brokerHooks }),
+        wrapClocks: (machine) => this.#calendar.clocksOver(machine),
       },
       hostTurn,
     })

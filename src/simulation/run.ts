@@ -119,9 +119,9 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     nodes,
     settings: configsOf(seed, nodes),
     keepsLines,
-    surroundings: {
+    hooks: {
       tapPeers: (peers) => proposals.tap(quorum.tap(peers)),
-      around: (nodeId) => observeBrokerView(history, nowMs, nodeId),
+      brokerOptions: (nodeId) => observeBrokerView(history, nowMs, nodeId),
     },
     hostTurn,
   })

@@ -19,7 +19,7 @@ import type { World } from '../runtime/world.ts'
 import type { EventQueue, EventSource } from './event-queue.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import { type ClockErrors, VirtualClock, wallMs } from './virtual-clock.ts'
-import type { HostLife, VirtualNetwork } from './virtual-network.ts'
+import type { HostIncarnation, VirtualNetwork } from './virtual-network.ts'
 import type { VirtualPeers } from './virtual-peers.ts'
 
 export const CLIENT_PORT = 9092
@@ -38,11 +38,11 @@ export interface SimulatedMachines {
 
 /** Hooks through which a test or an observer wraps the simulated brokers. */
 export interface SimulationHooks {
-  readonly around?: (nodeId: number) => BrokerOptions
+  readonly brokerOptions?: (nodeId: number) => BrokerOptions
   /** Wraps the peer network of each incarnation. */
   readonly tapPeers?: (peers: PeerNetwork) => PeerNetwork
   /** Builds an incarnation's clocks on top of the machine's clock. */
-  readonly clocksOver?: (machine: Clock) => IncarnationClocks
+  readonly wrapClocks?: (machine: Clock) => IncarnationClocks
 }
 
 export interface IncarnationClocks {
@@ -59,7 +59,7 @@ export interface NodeOptions {
 
 interface Incarnation {
   /** Identifies this incarnation to the network. */
-  readonly endpoint: HostLife
+  readonly endpoint: HostIncarnation
   readonly source: EventSource
   readonly clocks: IncarnationClocks
   readonly broker: Broker
@@ -119,7 +119,7 @@ export class SimulatedNode {
     const source = queue.source(this.host)
     const endpoint = { host: this.host, source }
     const machine = new VirtualClock(queue, source, this.clockErrors)
-    const clocks = hooks.clocksOver?.(machine) ?? { clock: machine, calendar: machine, end() {} }
+    const clocks = hooks.wrapClocks?.(machine) ?? { clock: machine, calendar: machine, end() {} }
     const world: World = {
       clock: clocks.clock,
       calendar: clocks.calendar,
@@ -130,7 +130,7 @@ export class SimulatedNode {
       log: logOf(this.host),
       descriptorsMax: DESCRIPTORS,
     }
-    const broker = createBroker(this.#config(), world, hooks.around?.(this.id))
+    const broker = createBroker(this.#config(), world, hooks.brokerOptions?.(this.id))
     const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
     this.#incarnation = incarnation
     this.#attach(source)
@@ -189,7 +189,7 @@ export class SimulatedNode {
   }
 
   /** Clears all disk faults and keeps the contents. */
-  mendDisk(): void {
+  repairDisk(): void {
     this.disk.fault = () => null
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
     this.slowDiskMs = 0

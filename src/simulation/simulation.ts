@@ -29,7 +29,7 @@ export interface SimulationOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** Keeps the transcript's lines. Otherwise only their hash is kept. */
   readonly keepsLines?: boolean
-  readonly surroundings?: SimulationHooks
+  readonly hooks?: SimulationHooks
   /** See `EventQueue`. */
   readonly hostTurn: () => Promise<void>
 }
@@ -59,7 +59,7 @@ export class Simulation {
   readonly #clients: EventSource
 
   constructor(options: SimulationOptions) {
-    const { seed, nodes, settings = {}, keepsLines = false, surroundings: hooks = {}, hostTurn } = options
+    const { seed, nodes, settings = {}, keepsLines = false, hooks = {}, hostTurn } = options
     this.random = new SeededRandom(seed)
     this.queue = new EventQueue(this.random.stream('order'), hostTurn)
     this.transcript = new Transcript(() => this.queue.nowMs, keepsLines)

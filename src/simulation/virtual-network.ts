@@ -18,7 +18,7 @@ const CHUNKS_MAX = 12
 const GHOST_MS_MAX = 5_000
 
 /** One incarnation of a process. Its listeners and connections end with it. */
-export interface HostLife {
+export interface HostIncarnation {
   readonly host: string
   readonly source: Events
 }
@@ -30,7 +30,7 @@ interface NetworkContext {
   readonly splitShare: number | null
   onClosed(connection: VirtualConnection): void
   /** Calls back after a round trip if a process is running on `host`. */
-  roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void
+  roundTrip(incarnation: HostIncarnation, host: string, onResponse: () => void): void
 }
 
 class VirtualConnection implements Connection {
@@ -38,7 +38,7 @@ class VirtualConnection implements Connection {
   readonly remotePort: number
   readonly localAddress: string
   readonly localPort: number
-  readonly incarnation: HostLife
+  readonly incarnation: HostIncarnation
   readonly #context: NetworkContext
   #peer: VirtualConnection | null = null
   #out: Pipe | null = null
@@ -56,7 +56,7 @@ class VirtualConnection implements Connection {
   #breaksMidWrite = false
 
   constructor(
-    incarnation: HostLife,
+    incarnation: HostIncarnation,
     ports: { readonly local: number; readonly remoteHost: string; readonly remote: number },
     context: NetworkContext,
   ) {
@@ -213,7 +213,7 @@ class VirtualConnection implements Connection {
 }
 
 interface Listening {
-  readonly incarnation: HostLife
+  readonly incarnation: HostIncarnation
   readonly accept: (connection: Connection) => void
 }
 
@@ -225,7 +225,7 @@ export class VirtualNetwork implements NetworkContext {
   /** The fraction of connections that are accepted twice. The duplicate has no client behind it. */
   ghostShare = 0
   readonly #listening = new Map<string, Listening>()
-  readonly #open = new Map<HostLife, Set<VirtualConnection>>()
+  readonly #open = new Map<HostIncarnation, Set<VirtualConnection>>()
   #nextPort = FIRST_PORT
 
   constructor(links: VirtualLinks, random: SeededRandom) {
@@ -234,7 +234,7 @@ export class VirtualNetwork implements NetworkContext {
   }
 
   /** Returns the network as one incarnation sees it. */
-  of(incarnation: HostLife): Network {
+  of(incarnation: HostIncarnation): Network {
     this.#open.set(incarnation, new Set())
     return {
       listen: async (_host, port, accept) => this.#listen(incarnation, port, accept),
@@ -245,7 +245,7 @@ export class VirtualNetwork implements NetworkContext {
   }
 
   /** Removes a dead process's listeners, and resets its connections unless the machine lost power. */
-  end(incarnation: HostLife, how: 'reset' | 'silent' = 'reset'): void {
+  end(incarnation: HostIncarnation, how: 'reset' | 'silent' = 'reset'): void {
     for (const [key, listening] of this.#listening)
       if (listening.incarnation === incarnation) this.#listening.delete(key)
     for (const connection of [...(this.#open.get(incarnation) ?? [])])
@@ -265,14 +265,14 @@ export class VirtualNetwork implements NetworkContext {
     this.#open.get(connection.incarnation)?.delete(connection)
   }
 
-  roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void {
+  roundTrip(incarnation: HostIncarnation, host: string, onResponse: () => void): void {
     const back = this.#links.pipe(host, incarnation.host, incarnation.source)
     this.#links.pipe(incarnation.host, host, incarnation.source).send(() => {
       if ([...this.#open.keys()].some((there) => there.host === host)) back.send(onResponse)
     })
   }
 
-  #listen(incarnation: HostLife, port: number, accept: (connection: Connection) => void): Listener {
+  #listen(incarnation: HostIncarnation, port: number, accept: (connection: Connection) => void): Listener {
     const bound = port === 0 ? this.#nextPort++ : port
     const key = `${incarnation.host}:${bound}`
     if (this.#listening.has(key)) throw new Error(`${key} is in use by another program`)
@@ -287,7 +287,7 @@ export class VirtualNetwork implements NetworkContext {
     }
   }
 
-  #connect(incarnation: HostLife, host: string, port: number, timeoutMs: number): Promise<Connection> {
+  #connect(incarnation: HostIncarnation, host: string, port: number, timeoutMs: number): Promise<Connection> {
     return new Promise((resolve, reject) => {
       const { source } = incarnation
       let isTimedOut = false
@@ -317,7 +317,7 @@ export class VirtualNetwork implements NetworkContext {
   }
 
   /** Opens a duplicate connection that sends nothing and closes after a random delay. */
-  #ghost(incarnation: HostLife, listening: Listening, port: number): void {
+  #ghost(incarnation: HostIncarnation, listening: Listening, port: number): void {
     const { client, server } = this.#pair(incarnation, listening.incarnation, port)
     listening.incarnation.source.schedule(0, () => listening.accept(server))
     incarnation.source.schedule(this.#links.nowMs + this.random.between(0, GHOST_MS_MAX), () =>
@@ -326,8 +326,8 @@ export class VirtualNetwork implements NetworkContext {
   }
 
   #pair(
-    one: HostLife,
-    other: HostLife,
+    one: HostIncarnation,
+    other: HostIncarnation,
     port: number,
   ): { readonly client: VirtualConnection; readonly server: VirtualConnection } {
     const local = this.#nextPort++

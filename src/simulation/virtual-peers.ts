@@ -17,10 +17,10 @@ import {
 } from '../runtime/peers.ts'
 import type { ProbeResult } from '../runtime/probe.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
-import type { HostLife } from './virtual-network.ts'
+import type { HostIncarnation } from './virtual-network.ts'
 
 class VirtualStream implements PeerStream {
-  readonly incarnation: HostLife
+  readonly incarnation: HostIncarnation
   readonly #onClosed: (stream: VirtualStream) => void
   #other: VirtualStream | null = null
   #out: Pipe | null = null
@@ -34,7 +34,7 @@ class VirtualStream implements PeerStream {
 
   /** `roundTrip` calls back after a round trip if a process is running on `host`. */
   constructor(
-    incarnation: HostLife,
+    incarnation: HostIncarnation,
     onClosed: (stream: VirtualStream) => void,
     roundTrip: (host: string, onResponse: () => void) => void,
   ) {
@@ -110,20 +110,20 @@ class VirtualStream implements PeerStream {
 }
 
 interface Serving {
-  readonly incarnation: HostLife
+  readonly incarnation: HostIncarnation
   readonly handlers: PeerHandlers
 }
 
 export class VirtualPeers {
   readonly #links: VirtualLinks
   readonly #serving = new Map<string, Serving>()
-  readonly #streams = new Map<HostLife, Set<VirtualStream>>()
+  readonly #streams = new Map<HostIncarnation, Set<VirtualStream>>()
 
   constructor(links: VirtualLinks) {
     this.#links = links
   }
 
-  of(incarnation: HostLife): PeerNetwork {
+  of(incarnation: HostIncarnation): PeerNetwork {
     this.#streams.set(incarnation, new Set())
     return {
       serve: (_host, port, handlers) => Promise.resolve(this.#serve(incarnation, port, handlers)),
@@ -134,7 +134,7 @@ export class VirtualPeers {
     }
   }
 
-  end(incarnation: HostLife, how: 'reset' | 'silent' = 'reset'): void {
+  end(incarnation: HostIncarnation, how: 'reset' | 'silent' = 'reset'): void {
     for (const [key, serving] of this.#serving)
       if (serving.incarnation === incarnation) this.#serving.delete(key)
     for (const stream of [...(this.#streams.get(incarnation) ?? [])])
@@ -143,14 +143,14 @@ export class VirtualPeers {
     this.#streams.delete(incarnation)
   }
 
-  #roundTrip(incarnation: HostLife, host: string, onResponse: () => void): void {
+  #roundTrip(incarnation: HostIncarnation, host: string, onResponse: () => void): void {
     const back = this.#links.pipe(host, incarnation.host, incarnation.source)
     this.#links.pipe(incarnation.host, host, incarnation.source).send(() => {
       if ([...this.#streams.keys()].some((there) => there.host === host)) back.send(onResponse)
     })
   }
 
-  #serve(incarnation: HostLife, port: number, handlers: PeerHandlers): PeerServer {
+  #serve(incarnation: HostIncarnation, port: number, handlers: PeerHandlers): PeerServer {
     const key = keyOf({ host: incarnation.host, port })
     const serving = { incarnation, handlers }
     this.#serving.set(key, serving)
@@ -163,12 +163,12 @@ export class VirtualPeers {
     }
   }
 
-  #openStream(incarnation: HostLife, address: PeerAddress, receiver: PeerReceiver): PeerStream {
+  #openStream(incarnation: HostIncarnation, address: PeerAddress, receiver: PeerReceiver): PeerStream {
     const onClosed = (stream: VirtualStream): void => {
       this.#streams.get(stream.incarnation)?.delete(stream)
     }
     const roundTrip =
-      (from: HostLife) =>
+      (from: HostIncarnation) =>
       (host: string, onResponse: () => void): void =>
         this.#roundTrip(from, host, onResponse)
     const client = new VirtualStream(incarnation, onClosed, roundTrip(incarnation))
@@ -192,7 +192,12 @@ export class VirtualPeers {
     return client
   }
 
-  #call(incarnation: HostLife, address: PeerAddress, request: Buffer, deadlineMs: number): Promise<Buffer> {
+  #call(
+    incarnation: HostIncarnation,
+    address: PeerAddress,
+    request: Buffer,
+    deadlineMs: number,
+  ): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const timer = incarnation.source.schedule(this.#links.nowMs + deadlineMs, () =>
         reject(new PeerCallError('Deadline exceeded', true)),
@@ -225,7 +230,7 @@ export class VirtualPeers {
   }
 
   /** A frozen process counts as listening, because its kernel still accepts connections. */
-  #probe(incarnation: HostLife, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
+  #probe(incarnation: HostIncarnation, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
       const timer = incarnation.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
       const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)

@@ -123,7 +123,7 @@ describe('three nodes with TLS in the quorum', () => {
   test('are not joined by a node with a JKS store, which exits and recommends PEM', async () => {
     const output = await outputUntil(/PEM/, { ...SECURE, 'ssl.keystore.location': '/etc/node.jks' })
     expect(output).toContain(
-      'JKS stores are not read here; convert the store to PEM and set ssl.keystore.type=PEM',
+      'JKS stores are not supported; convert the store to PEM and set ssl.keystore.type=PEM',
     )
   })
 })

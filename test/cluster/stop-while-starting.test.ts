@@ -27,7 +27,7 @@ it('shuts down gracefully', async () => {
   const looksForOthers = new Promise<void>((resolve) => {
     started.stderr.on('data', (chunk: Buffer) => {
       reported += chunk.toString()
-      if (reported.includes('no stream to a node of the quorum')) resolve()
+      if (reported.includes('No connection to a quorum node')) resolve()
     })
   })
   const ended = new Promise<number | null>((resolve) => started.once('close', resolve))

@@ -18,8 +18,8 @@ async function loadedCluster(seed: number, settings: Readonly<Record<string, str
     settings,
     keepsLines: true,
     hostTurn: promiseTurn,
-    surroundings: {
-      around: () => ({
+    hooks: {
+      brokerOptions: () => ({
         leaderKnown(leaderId, epoch) {
           if (epoch > quorum.epoch && leaderId >= 0) {
             quorum = { leaderId, epoch }

@@ -4,7 +4,7 @@ import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { EventQueue, type EventSource } from '../../src/simulation/event-queue.ts'
 import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualLinks } from '../../src/simulation/virtual-links.ts'
-import { type HostLife, VirtualNetwork } from '../../src/simulation/virtual-network.ts'
+import { type HostIncarnation, VirtualNetwork } from '../../src/simulation/virtual-network.ts'
 
 const PORT = 9092
 
@@ -42,7 +42,7 @@ class World {
   server = this.life('server')
   readonly client = this.life('client')
 
-  life(host: string): HostLife & { readonly source: EventSource } {
+  life(host: string): HostIncarnation & { readonly source: EventSource } {
     return { host, source: this.queue.source(host) }
   }
 

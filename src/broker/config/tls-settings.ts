@@ -62,7 +62,7 @@ function storeProblem(of: Lookup, store: 'key' | 'trust'): string | null {
   if (location === null && !isInline) return null
   const type = of(`${name}.type`)
   if (type !== 'PEM')
-    return `${name}.type: ${type} stores are not read here; convert the store to PEM and set ${name}.type=PEM`
+    return `${name}.type: ${type} stores are not supported; convert the store to PEM and set ${name}.type=PEM`
   if (location !== null && isInline)
     return `${name}.location: cannot be combined with ${inline.join(' and ')}; remove one of them`
   if (of(`${name}.password`) !== null)

@@ -6,7 +6,7 @@
  * closed connection only triggers a probe of the broker's listener.
  */
 import {
-  type BrokerLife,
+  type BrokerIncarnation,
   BrokerSessions,
   type SessionEvent,
 } from '../../coordination/metadata/broker-sessions.ts'
@@ -64,7 +64,7 @@ export class ControllerDuties {
   /** The quorum leader before this node; -1 if there was no other. */
   #previousLeader = -1
   /** The previous controller's broker, if a probe found it dead. */
-  #deadLeader: { readonly life: BrokerLife; readonly foundMs: number } | null = null
+  #deadLeader: { readonly incarnation: BrokerIncarnation; readonly foundMs: number } | null = null
   #sessions: BrokerSessions | null = null
   #sessionTimer: Timer | null = null
   #checkDueMs = Number.POSITIVE_INFINITY
@@ -100,24 +100,24 @@ export class ControllerDuties {
     return this.#sessions?.isLive(brokerId) ?? false
   }
 
-  renewSession(life: BrokerLife): void {
-    this.#receive({ type: 'heard', life, nowMs: this.#world.clock.monotonicMs() })
+  renewSession(incarnation: BrokerIncarnation): void {
+    this.#receive({ type: 'heartbeat', incarnation, nowMs: this.#world.clock.monotonicMs() })
   }
 
   onDisconnected(nodeId: number): void {
     // Probe during the election, so that the new controller can fence the old one's broker at once.
     if (this.#sessions === null && nodeId === this.#previousLeader) void this.#probePreviousLeader(nodeId)
-    this.#receive({ type: 'hinted', brokerId: nodeId })
+    this.#receive({ type: 'disconnected', brokerId: nodeId })
   }
 
   async #probePreviousLeader(brokerId: number): Promise<void> {
     const broker = this.#quorum.image.brokers.get(brokerId)
     if (broker === undefined || broker.fenced) return
-    const life = { brokerId, brokerEpoch: broker.epoch }
-    if (!(await this.#isDead(life))) return
-    this.#deadLeader = { life, foundMs: this.#world.clock.monotonicMs() }
+    const incarnation = { brokerId, brokerEpoch: broker.epoch }
+    if (!(await this.#isDead(incarnation))) return
+    this.#deadLeader = { incarnation, foundMs: this.#world.clock.monotonicMs() }
     // This node may have become the controller during the probe.
-    this.#receive({ type: 'nobody-there', life })
+    this.#receive({ type: 'probe-refused', incarnation })
   }
 
   /** Starts a session for every unfenced broker and probes each of them. */
@@ -134,11 +134,11 @@ export class ControllerDuties {
     )
     for (const { id, epoch } of active) {
       const heardMs = id === this.#previousLeader ? previousHeardMs : nowMs
-      this.#receive({ type: 'assumed', life: { brokerId: id, brokerEpoch: epoch }, nowMs: heardMs })
+      this.#receive({ type: 'assumed', incarnation: { brokerId: id, brokerEpoch: epoch }, nowMs: heardMs })
     }
     // An older result may have been wrong, since it did not end that controller's term.
     if (this.#deadLeader !== null && nowMs - this.#deadLeader.foundMs < PROBE_VALID_MS)
-      this.#receive({ type: 'nobody-there', life: this.#deadLeader.life })
+      this.#receive({ type: 'probe-refused', incarnation: this.#deadLeader.incarnation })
     for (const { id } of active) if (id !== this.#node.nodeId) this.onDisconnected(id)
     this.#scheduleRebalance()
     void this.#growInternalTopics()
@@ -152,15 +152,15 @@ export class ControllerDuties {
     this.#rebalanceTimer?.cancel()
   }
 
-  #startSession(life: BrokerLife): void {
-    this.#receive({ type: 'assumed', life, nowMs: this.#world.clock.monotonicMs() })
+  #startSession(incarnation: BrokerIncarnation): void {
+    this.#receive({ type: 'assumed', incarnation, nowMs: this.#world.clock.monotonicMs() })
   }
 
   #receive(event: SessionEvent): void {
     for (const effect of this.#sessions?.receive(event) ?? []) {
-      if (effect.type === 'probe') void this.#probe(effect.life)
-      else if (event.type !== 'tick') void this.#fence(effect.life, 'its listener refuses connections')
-      else void this.#fence(effect.life, `no heartbeat for ${this.#settings.sessionTimeoutMs()} ms`)
+      if (effect.type === 'probe') void this.#probe(effect.incarnation)
+      else if (event.type !== 'tick') void this.#fence(effect.incarnation, 'its listener refuses connections')
+      else void this.#fence(effect.incarnation, `no heartbeat for ${this.#settings.sessionTimeoutMs()} ms`)
     }
     this.#scheduleSessionCheck()
   }
@@ -172,7 +172,7 @@ export class ControllerDuties {
     if (this.#checkDueMs < nowMs) return
     this.#sessionTimer?.cancel()
     this.#checkDueMs = Number.POSITIVE_INFINITY
-    const endMs = this.#sessions?.nextEndMs ?? null
+    const endMs = this.#sessions?.nextExpiryMs ?? null
     if (endMs === null) return
     // A session expires only after its full timeout, hence the extra millisecond.
     this.#checkDueMs = Math.max(Math.min(endMs, nowMs + CHECK_INTERVAL_MS), this.#graceUntilMs, nowMs) + 1
@@ -193,13 +193,13 @@ export class ControllerDuties {
     }
   }
 
-  async #probe(life: BrokerLife): Promise<void> {
-    if (await this.#isDead(life)) this.#receive({ type: 'nobody-there', life })
+  async #probe(incarnation: BrokerIncarnation): Promise<void> {
+    if (await this.#isDead(incarnation)) this.#receive({ type: 'probe-refused', incarnation })
   }
 
   /** Only a refused connection proves that the process is dead. */
-  async #isDead(life: BrokerLife): Promise<boolean> {
-    const endPoints = this.#quorum.image.brokers.get(life.brokerId)?.endPoints ?? []
+  async #isDead(incarnation: BrokerIncarnation): Promise<boolean> {
+    const endPoints = this.#quorum.image.brokers.get(incarnation.brokerId)?.endPoints ?? []
     // An external listener may be unreachable from here while the broker is alive. A dedicated controller may
     // not know the inter-broker listener, and then every listener must refuse.
     const interBroker = endPoints.find(({ name }) => name === this.#settings.interBrokerListener)
@@ -210,19 +210,21 @@ export class ControllerDuties {
     return found.length > 0 && found.every((presence) => presence === 'refused')
   }
 
-  async #fence(life: BrokerLife, reason: string): Promise<void> {
-    const broker = this.#quorum.image.brokers.get(life.brokerId)
-    if (broker === undefined || broker.fenced || broker.epoch !== life.brokerEpoch) return
+  async #fence(incarnation: BrokerIncarnation, reason: string): Promise<void> {
+    const broker = this.#quorum.image.brokers.get(incarnation.brokerId)
+    if (broker === undefined || broker.fenced || broker.epoch !== incarnation.brokerEpoch) return
     try {
-      await this.#quorum.submit((image) => decideFenceBroker(image, life, this.#node))
-      this.#world.log.warn(`Fenced broker ${life.brokerId}: ${reason}`, { broker: life.brokerId })
+      await this.#quorum.submit((image) => decideFenceBroker(image, incarnation, this.#node))
+      this.#world.log.warn(`Fenced broker ${incarnation.brokerId}: ${reason}`, {
+        broker: incarnation.brokerId,
+      })
     } catch (error) {
       // Leadership moved or the disk is full. Restart the session, so that fencing is retried.
-      this.#world.log.warn(`Failed to fence broker ${life.brokerId}`, {
-        broker: life.brokerId,
+      this.#world.log.warn(`Failed to fence broker ${incarnation.brokerId}`, {
+        broker: incarnation.brokerId,
         reason: String(error),
       })
-      this.#startSession(life)
+      this.#startSession(incarnation)
     }
   }
 

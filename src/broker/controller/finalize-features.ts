@@ -9,7 +9,7 @@
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import { bootstrapRecords } from '../../coordination/metadata/decide/bootstrap.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
-import { eligibleLeaderSettings, keepsEligibleLeaders } from '../../coordination/metadata/eligible-leaders.ts'
+import { elrConfigRecords, keepsEligibleLeaders } from '../../coordination/metadata/eligible-leaders.ts'
 import { supportedFeatures } from '../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../coordination/metadata/image.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -31,7 +31,7 @@ function decideFeatures(image: MetadataImage, node: NodeFacts): MetadataDecision
     type: 'FeatureLevelRecord' as const,
     value: { name: feature, featureLevel: to },
   }))
-  const settings = keepsEligibleLeaders(image) ? eligibleLeaderSettings(image, node) : []
+  const settings = keepsEligibleLeaders(image) ? elrConfigRecords(image, node) : []
   return { records: [...settings, ...levels], reply: lowered }
 }
 

@@ -164,7 +164,9 @@ export class FollowerFetch implements ParkedFollowerFetch {
         nowMs: this.#nowMs(),
         sequence: this.#sequence,
       })
-    return partition.leader?.isTrustedWrongly(id, logEndOffset) === true ? errorCode.INELIGIBLE_REPLICA : 0
+    return partition.leader?.isElectableDespiteLoss(id, logEndOffset) === true
+      ? errorCode.INELIGIBLE_REPLICA
+      : 0
   }
 
   #park(outcome: FetchOutcome): void {

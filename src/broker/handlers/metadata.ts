@@ -5,7 +5,10 @@
  * returns UNKNOWN_TOPIC_OR_PARTITION instead, which kafkajs does not retry. If the connection to a leader has
  * just broken, the response waits briefly for a new leader (`suspected-leaders.ts`).
  */
-import { asksByIdTooEarly, describeMetadata } from '../../coordination/metadata/describe/describe-metadata.ts'
+import {
+  describeMetadata,
+  usesUnsupportedTopicId,
+} from '../../coordination/metadata/describe/describe-metadata.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -22,7 +25,7 @@ import { type Call, replyAsync, serve } from './common/handler.ts'
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
   const { broker } = call
   if (!request.allowAutoTopicCreation || request.topics === null) return []
-  if (asksByIdTooEarly(request, call.apiVersion)) return []
+  if (usesUnsupportedTopicId(request, call.apiVersion)) return []
   if (!broker.settings.boolean('auto.create.topics.enable')) return []
   const specs = new Map<string, TopicSpec>()
   for (const { name, topicId } of request.topics) {

@@ -182,7 +182,7 @@ function openMetadataLog(
   if (!stored.isBlank && holder?.metadataLog === 'empty' && votes === null)
     directory?.updateProperties({ ...identity, directoryId: randomUuid(world.random) })
   if (existing !== null && !(isRejoining && holder?.metadataLog === 'present')) return existing
-  if (existing !== null) manager.takeAway(existing, 'stray')
+  if (existing !== null) manager.remove(existing, 'stray')
   const created = manager.create(METADATA_TOPIC, 0, METADATA_TOPIC_ID, identityOf(directory).directoryId)
   if (!created.ok) throw new Error(`The metadata log cannot be created: ${created.message}`)
   if (votes !== null) replaceFileSync(disk, statePath, votes)

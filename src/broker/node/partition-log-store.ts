@@ -40,13 +40,13 @@ export class PartitionLogStore implements LogStore {
       log !== null && !this.#belongsTo(log, topicId);
       log = manager.log(topic, index)
     )
-      manager.takeAway(log, 'stray')
+      manager.remove(log, 'stray')
     if (existed) manager.restoreStray(topic, index, topicId)
     const log = manager.log(topic, index)
     if (log === null) return this.#create(topic, topicId, index, existed)
     if (log.topicId === null && !this.assignTopicId(log, topicId)) return null
     log.updateConfig(config)
-    manager.setNamesakesAside(log)
+    manager.setDuplicatesAside(log)
     return log
   }
 
@@ -60,7 +60,7 @@ export class PartitionLogStore implements LogStore {
 
   setAside(topic: string, index: number): void {
     const log = this.#manager.log(topic, index)
-    if (log !== null) this.#manager.takeAway(log, 'stray')
+    if (log !== null) this.#manager.remove(log, 'stray')
   }
 
   /** Deletes what is left of topics that were deleted while this broker was down. */
@@ -81,7 +81,7 @@ export class PartitionLogStore implements LogStore {
           topic,
           partition,
         })
-        this.#manager.takeAway(log, 'stray')
+        this.#manager.remove(log, 'stray')
       }
     }
   }
@@ -155,6 +155,6 @@ export class PartitionLogStore implements LogStore {
       topic,
       partition,
     })
-    this.#manager.takeAway(log, 'delete')
+    this.#manager.remove(log, 'delete')
   }
 }

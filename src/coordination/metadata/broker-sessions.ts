@@ -8,7 +8,7 @@
  */
 
 /** One incarnation of a broker. */
-export interface BrokerLife {
+export interface BrokerIncarnation {
   readonly brokerId: number
   readonly brokerEpoch: bigint
 }
@@ -18,20 +18,20 @@ export type SessionEvent =
    * The image lists the broker as active. If it has no session yet, it gets one session timeout to send a
    * heartbeat.
    */
-  | { readonly type: 'assumed'; readonly life: BrokerLife; readonly nowMs: number }
+  | { readonly type: 'assumed'; readonly incarnation: BrokerIncarnation; readonly nowMs: number }
   /** The controller received a registration or a heartbeat. */
-  | { readonly type: 'heard'; readonly life: BrokerLife; readonly nowMs: number }
+  | { readonly type: 'heartbeat'; readonly incarnation: BrokerIncarnation; readonly nowMs: number }
   /** The broker was fenced, shut down or unregistered, and needs no session. */
   | { readonly type: 'left'; readonly brokerId: number }
   /** The broker's connection closed. */
-  | { readonly type: 'hinted'; readonly brokerId: number }
+  | { readonly type: 'disconnected'; readonly brokerId: number }
   /** The probe found no listener at the broker's address. */
-  | { readonly type: 'nobody-there'; readonly life: BrokerLife }
+  | { readonly type: 'probe-refused'; readonly incarnation: BrokerIncarnation }
   | { readonly type: 'tick'; readonly nowMs: number }
 
 export type SessionEffect =
-  | { readonly type: 'probe'; readonly life: BrokerLife }
-  | { readonly type: 'fence'; readonly life: BrokerLife }
+  | { readonly type: 'probe'; readonly incarnation: BrokerIncarnation }
+  | { readonly type: 'fence'; readonly incarnation: BrokerIncarnation }
 
 interface Session {
   readonly brokerEpoch: bigint
@@ -61,7 +61,7 @@ export class BrokerSessions {
   }
 
   /** When the next session expires, or null if there are no sessions. */
-  get nextEndMs(): number | null {
+  get nextExpiryMs(): number | null {
     let next: number | null = null
     for (const { lastContactMs } of this.#sessions.values()) {
       const expiryMs = lastContactMs + this.#timeoutMs
@@ -73,30 +73,34 @@ export class BrokerSessions {
   receive(event: SessionEvent): readonly SessionEffect[] {
     switch (event.type) {
       case 'assumed':
-        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch === event.life.brokerEpoch) return NO_EFFECTS
-        this.#touch(event.life, event.nowMs, false)
+        if (this.#sessions.get(event.incarnation.brokerId)?.brokerEpoch === event.incarnation.brokerEpoch)
+          return NO_EFFECTS
+        this.#touch(event.incarnation, event.nowMs, false)
         return NO_EFFECTS
-      case 'heard':
-        this.#touch(event.life, event.nowMs, true)
+      case 'heartbeat':
+        this.#touch(event.incarnation, event.nowMs, true)
         return NO_EFFECTS
       case 'left':
         this.#sessions.delete(event.brokerId)
         return NO_EFFECTS
-      case 'hinted': {
+      case 'disconnected': {
         const session = this.#sessions.get(event.brokerId)
         if (session === undefined) return NO_EFFECTS
-        return [{ type: 'probe', life: { brokerId: event.brokerId, brokerEpoch: session.brokerEpoch } }]
+        return [
+          { type: 'probe', incarnation: { brokerId: event.brokerId, brokerEpoch: session.brokerEpoch } },
+        ]
       }
-      case 'nobody-there':
+      case 'probe-refused':
         // The broker may have registered again since the probe was sent.
-        if (this.#sessions.get(event.life.brokerId)?.brokerEpoch !== event.life.brokerEpoch) return NO_EFFECTS
-        return this.#fence([event.life])
+        if (this.#sessions.get(event.incarnation.brokerId)?.brokerEpoch !== event.incarnation.brokerEpoch)
+          return NO_EFFECTS
+        return this.#fence([event.incarnation])
       case 'tick':
         return this.#fence(this.#expired(event.nowMs))
     }
   }
 
-  #touch({ brokerId, brokerEpoch }: BrokerLife, nowMs: number, isConfirmed: boolean): void {
+  #touch({ brokerId, brokerEpoch }: BrokerIncarnation, nowMs: number, isConfirmed: boolean): void {
     const session = this.#sessions.get(brokerId)
     // Ignore a delayed heartbeat from an earlier incarnation.
     if (session !== undefined && session.brokerEpoch > brokerEpoch) return
@@ -107,14 +111,14 @@ export class BrokerSessions {
     })
   }
 
-  #expired(nowMs: number): BrokerLife[] {
+  #expired(nowMs: number): BrokerIncarnation[] {
     return [...this.#sessions]
       .filter(([, { lastContactMs }]) => nowMs - lastContactMs > this.#timeoutMs)
       .map(([brokerId, { brokerEpoch }]) => ({ brokerId, brokerEpoch }))
   }
 
-  #fence(incarnations: readonly BrokerLife[]): readonly SessionEffect[] {
+  #fence(incarnations: readonly BrokerIncarnation[]): readonly SessionEffect[] {
     for (const { brokerId } of incarnations) this.#sessions.delete(brokerId)
-    return incarnations.map((life) => ({ type: 'fence', life }))
+    return incarnations.map((incarnation) => ({ type: 'fence', incarnation }))
   }
 }

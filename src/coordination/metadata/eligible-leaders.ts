@@ -23,7 +23,7 @@ export function keepsEligibleLeaders(image: MetadataImage): boolean {
  * Returns the config records needed to enable ELR. A missing cluster-level value comes from `node`'s static
  * configs.
  */
-export function eligibleLeaderSettings(image: MetadataImage, node: NodeFacts): readonly MetadataRecord[] {
+export function elrConfigRecords(image: MetadataImage, node: NodeFacts): readonly MetadataRecord[] {
   const records: MetadataRecord[] = []
   if (configsOf(image, { type: configResourceType.broker, name: '' }).get(MIN_INSYNC) === undefined)
     records.push(

@@ -167,7 +167,7 @@ export class PartitionLeader {
     return this.#partition.isr
   }
 
-  get leads(): boolean {
+  get isLeader(): boolean {
     return !this.#hasEnded
   }
 
@@ -195,7 +195,7 @@ export class PartitionLeader {
    * Whether the replica lacks committed records but is electable, or will be once the pending proposal
    * commits. It must neither append nor truncate until the controller has decided.
    */
-  isTrustedWrongly(replica: number, logEndOffset: number): boolean {
+  isElectableDespiteLoss(replica: number, logEndOffset: number): boolean {
     if (this.#hasEnded || logEndOffset >= this.#requiredEndOffset(replica)) return false
     return this.#isInMaximalIsr(replica) || mayBeElected(this.#partition, replica)
   }

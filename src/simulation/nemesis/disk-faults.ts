@@ -133,7 +133,7 @@ export class DiskFaults {
   /** Ends every disk fault. */
   heal(): void {
     this.#patrolled.clear()
-    for (const node of this.#context.simulation.nodes) node.mendDisk()
+    for (const node of this.#context.simulation.nodes) node.repairDisk()
     // Revert in reverse order, because corruptions may overlap.
     for (const { node, disk, path, position, before, trace } of this.#corruptRanges.splice(0).reverse()) {
       if (node.disk !== disk || disk.status(path) === null) continue
@@ -167,7 +167,7 @@ export class DiskFaults {
   }
 
   async #repairAndRestart(node: SimulatedNode, isInjected = true): Promise<boolean> {
-    node.mendDisk()
+    node.repairDisk()
     await this.#context.restart([node])
     return isInjected
   }

@@ -62,7 +62,7 @@ export class NodeChanger {
       await this.#pause()
       if (removed === lost && this.#random.chance(SAME_ID_SHARE)) {
         removed.wipe()
-        removed.mendDisk()
+        removed.repairDisk()
         simulation.readmit(removed)
         leaving.delete(removed.id)
         await this.#add(removed)

@@ -152,7 +152,7 @@ export class CleanupScheduler {
     if (result === null || result.cleanedOffset === null) return false
     this.#manager
       .directoryOf(log)
-      ?.cleanerMoved(partitionDirName(log.topic, log.partition), result.cleanedOffset)
+      ?.setCleanerOffset(partitionDirName(log.topic, log.partition), result.cleanedOffset)
     this.#logger.info('Compacted log', {
       topic: log.topic,
       partition: log.partition,

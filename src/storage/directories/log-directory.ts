@@ -429,7 +429,7 @@ export class LogDirectory {
     )
   }
 
-  cleanerMoved(name: string, offset: number): void {
+  setCleanerOffset(name: string, offset: number): void {
     this.cleanerOffsets.set(name, offset)
     this.#isDirty = true
   }

@@ -210,7 +210,7 @@ export class LogManager {
     if (current !== null && current.logEndOffset > 0) return
     const stray = this.#strays.take(topicId, partition)
     if (stray === null) return
-    if (current !== null) this.takeAway(current, 'stray')
+    if (current !== null) this.remove(current, 'stray')
     const { directory, path } = stray
     const folder = joinPath(directory.path, partitionDirName(topic, partition))
     directory.tryIo(() => {
@@ -358,14 +358,14 @@ export class LogManager {
    * Removes a log that belongs to no partition. A duplicate, if any, takes its place. `stray` keeps the files
    * for an operator, but not those of a future log.
    */
-  takeAway(log: Log, kind: 'delete' | 'stray'): void {
+  remove(log: Log, kind: 'delete' | 'stray'): void {
     this.abandonFuture(log.topic, log.partition)
     this.#retire(log, kind)
     for (const other of this.#duplicatesOf(log)) this.#makeCurrentIfAhead(other)
   }
 
   /** Keeps `log` and sets aside its duplicates, which are outdated or belong to other topics. */
-  setNamesakesAside(log: Log): void {
+  setDuplicatesAside(log: Log): void {
     for (const other of this.#duplicatesOf(log)) this.#retire(other, 'stray')
   }
 

@@ -64,17 +64,17 @@ describe('tls settings', () => {
     [
       'a store of the default type',
       { 'ssl.keystore.location': '/a.jks' },
-      'JKS stores are not read here; convert the store to PEM and set ssl.keystore.type=PEM',
+      'JKS stores are not supported; convert the store to PEM and set ssl.keystore.type=PEM',
     ],
     [
       'PKCS12',
       { ...FILES, 'ssl.keystore.type': 'PKCS12' },
-      'ssl.keystore.type: PKCS12 stores are not read here; convert',
+      'ssl.keystore.type: PKCS12 stores are not supported; convert',
     ],
     [
       'authorities in JKS',
       { ...FILES, 'ssl.truststore.type': 'JKS' },
-      'ssl.truststore.type: JKS stores are not read here',
+      'ssl.truststore.type: JKS stores are not supported',
     ],
     [
       'a store in two places',

@@ -3,9 +3,9 @@ import { deltaSlices } from '../../../src/broker/node/delta-slices.ts'
 import type { MetadataDelta } from '../../../src/coordination/metadata/delta.ts'
 import {
   applied,
+  applyOrThrow,
   cluster,
   creation,
-  fitting,
   requestedTopic,
   withTopic,
 } from '../../coordination/metadata/support.ts'
@@ -13,7 +13,7 @@ import {
 /** The delta that creates a topic. */
 function deltaOf(partitions: number): MetadataDelta {
   const image = cluster(null)
-  return fitting(image, creation(image, [requestedTopic('t', { partitions })]).records).delta
+  return applyOrThrow(image, creation(image, [requestedTopic('t', { partitions })]).records).delta
 }
 
 describe('delta slices', () => {
@@ -40,7 +40,7 @@ describe('delta slices', () => {
       type: 'RemoveTopicRecord' as const,
       value: { topicId },
     }))
-    const { delta } = fitting(image, removal)
+    const { delta } = applyOrThrow(image, removal)
     expect(delta.partitionsChanged).toHaveLength(9)
     expect([...deltaSlices(delta, 2)]).toEqual([delta])
     expect(applied(image, removal).topics.size).toBe(0)

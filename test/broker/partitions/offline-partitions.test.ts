@@ -18,7 +18,7 @@ it('a log whose topic id cannot be written at startup keeps its records', async 
   node.disk.remove('/data/t-0/partition.metadata')
   node.disk.fault = (_, path) => (path.startsWith('/data/t-0/partition.metadata') ? 'ENOSPC' : null)
   await simulation.start()
-  node.mendDisk()
+  node.repairDisk()
   await simulation.pass(20_000)
   expect(sizeBytes).toBeGreaterThan(0)
   expect(node.segmentBytes('t', 0).length).toBe(sizeBytes)

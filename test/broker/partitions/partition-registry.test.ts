@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../../../src/coordination/metadata/record.t
 import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import { defaultLogConfig } from '../../../src/storage/log/log-config.ts'
-import { cluster as clusterOf, fitting, withTopic } from '../../coordination/metadata/support.ts'
+import { applyOrThrow, cluster as clusterOf, withTopic } from '../../coordination/metadata/support.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
 import { SETTINGS } from '../support/partition.ts'
@@ -128,7 +128,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
   registry.applyDelta(before, deltaBetween(emptyImage, before))
   expect(existed).toEqual([true])
   const topicId = topicByName(before, 't')?.id ?? ''
-  const moved = fitting(before, [addedReplica({ topicId, image: before }, 0)])
+  const moved = applyOrThrow(before, [addedReplica({ topicId, image: before }, 0)])
   registry.applyDelta(moved.image, moved.delta)
   expect(existed).toEqual([true, false])
   registry.stop()

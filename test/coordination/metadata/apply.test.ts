@@ -10,7 +10,7 @@ import {
 } from '../../../src/coordination/metadata/image.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { snapshotRecords } from '../../../src/coordination/metadata/snapshot.ts'
-import { applied, cluster, fitting, plain, uuid, withTopic } from './support.ts'
+import { applied, applyOrThrow, cluster, plain, uuid, withTopic } from './support.ts'
 
 const topicRecord: MetadataRecord = { type: 'TopicRecord', value: { name: 't', topicId: uuid(7) } }
 
@@ -61,7 +61,7 @@ function reasonOf(image: MetadataImage, ...records: MetadataRecord[]): string | 
 
 describe('apply, topics and partitions', () => {
   it('creates, changes and deletes a topic with its configs', () => {
-    const made = fitting(emptyImage, [topicRecord, partition(0), partition(1)])
+    const made = applyOrThrow(emptyImage, [topicRecord, partition(0), partition(1)])
     expect(made.delta.topicsCreated.map(({ name }) => name)).toEqual(['t'])
     expect(made.delta.partitionsChanged.map((change) => [change.partition, change.before])).toEqual([
       [0, undefined],
@@ -73,7 +73,7 @@ describe('apply, topics and partitions', () => {
         value: { resourceType: 2, resourceName: 't', name: 'retention.ms', value: '1' },
       },
     ])
-    const gone = fitting(set, [{ type: 'RemoveTopicRecord', value: { topicId: uuid(7) } }])
+    const gone = applyOrThrow(set, [{ type: 'RemoveTopicRecord', value: { topicId: uuid(7) } }])
     expect(gone.delta.topicsDeleted.map(({ partitions }) => partitions.size)).toEqual([2])
     expect(gone.delta.partitionsChanged.map((change) => [change.partition, change.after])).toEqual([
       [0, undefined],
@@ -157,7 +157,7 @@ describe('apply, brokers', () => {
 
   it('fences, unfences and changes directories', () => {
     const image = cluster(null)
-    const fenced = fitting(image, [{ type: 'FenceBrokerRecord', value: { id: 1, epoch: 1n } }])
+    const fenced = applyOrThrow(image, [{ type: 'FenceBrokerRecord', value: { id: 1, epoch: 1n } }])
     expect(fenced.delta.brokersChanged).toMatchObject([
       { id: 1, before: { fenced: false }, after: { fenced: true } },
     ])
@@ -191,7 +191,7 @@ describe('apply, brokers', () => {
     })
     const image = applied(emptyImage, [record(1000n)])
     expect(reasonOf(image, record(999n))).toContain('is below 1000')
-    expect(fitting(image, [record(2000n)]).delta.producerIdsChanged).toBe(true)
+    expect(applyOrThrow(image, [record(2000n)]).delta.producerIdsChanged).toBe(true)
   })
 })
 
@@ -228,7 +228,7 @@ describe('apply, configs and security', () => {
       expirationTimestamp: 2n,
       tokenId: 'x',
     }
-    const made = fitting(emptyImage, [
+    const made = applyOrThrow(emptyImage, [
       { type: 'UserScramCredentialRecord', value: scram },
       { type: 'UserScramCredentialRecord', value: { ...scram, mechanism: 2 } },
       { type: 'AccessControlEntryRecord', value: acl },
@@ -265,8 +265,8 @@ describe('apply, configs and security', () => {
       type: 'ConfigRecord',
       value: { resourceType: 2, resourceName: 't', name: 'a', value },
     })
-    expect(isEmptyDelta(fitting(emptyImage, [config('1'), config(null)]).delta)).toBe(true)
-    expect(isEmptyDelta(fitting(emptyImage, [{ type: 'NoOpRecord', value: {} }]).delta)).toBe(true)
+    expect(isEmptyDelta(applyOrThrow(emptyImage, [config('1'), config(null)]).delta)).toBe(true)
+    expect(isEmptyDelta(applyOrThrow(emptyImage, [{ type: 'NoOpRecord', value: {} }]).delta)).toBe(true)
   })
 })
 
@@ -276,11 +276,11 @@ describe('apply, transactions (KIP-868)', () => {
   const abort: MetadataRecord = { type: 'AbortTransactionRecord', value: { reason: null } }
 
   it('applies nothing before the transaction ends, across calls', () => {
-    const open = fitting(emptyImage, [begin, topicRecord])
+    const open = applyOrThrow(emptyImage, [begin, topicRecord])
     expect(isEmptyDelta(open.delta)).toBe(true)
-    const more = fitting(open.image, [partition(0)])
+    const more = applyOrThrow(open.image, [partition(0)])
     expect(topicByName(more.image, 't')).toBeUndefined()
-    const done = fitting(more.image, [end])
+    const done = applyOrThrow(more.image, [end])
     expect(done.delta.topicsCreated).toHaveLength(1)
     expect(topicByName(done.image, 't')?.partitions.size).toBe(1)
     expect(done.image.openTransaction).toBeNull()

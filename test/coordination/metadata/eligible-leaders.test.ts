@@ -344,11 +344,11 @@ describe('the ELR feature', () => {
       highWatermark: 10,
       nowMs: 0,
     })
-    expect(leader.isTrustedWrongly(2, 5)).toBe(true)
+    expect(leader.isElectableDespiteLoss(2, 5)).toBe(true)
     history.level(0)
     leader.receive({ type: 'partition-committed', partition: partition() ?? expect.unreachable(), nowMs: 0 })
-    expect(leader.isTrustedWrongly(2, 5)).toBe(false)
-    expect(leader.leads).toBe(true)
+    expect(leader.isElectableDespiteLoss(2, 5)).toBe(false)
+    expect(leader.isLeader).toBe(true)
   })
 
   it('turns the ELR of a leaderless partition into its ISR when it is disabled', () => {

@@ -19,11 +19,11 @@ export function uuid(n: number): string {
 
 /** Returns the image after `records`. Throws if they cannot be applied. */
 export function applied(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
-  return fitting(image, records).image
+  return applyOrThrow(image, records).image
 }
 
 /** Returns the image and the delta after `records`. Throws if they cannot be applied. */
-export function fitting(
+export function applyOrThrow(
   image: MetadataImage,
   records: readonly MetadataRecord[],
 ): Extract<Applied, { readonly ok: true }> {

@@ -56,7 +56,8 @@ export class HistoryPromises {
   #beginAnew(brokers: ReadonlyMap<number, HistoryBroker>): void {
     for (const broker of brokers.values()) {
       const { leader, log, partition } = broker.node
-      if (leader?.leads !== true || partition === null || partition.leaderEpoch < this.#uncleanEpoch) continue
+      if (leader?.isLeader !== true || partition === null || partition.leaderEpoch < this.#uncleanEpoch)
+        continue
       this.#uncleanEpoch = Number.POSITIVE_INFINITY
       broker.isStray = false
       // An unclean election also makes unsynced replicated records readable.
@@ -92,7 +93,7 @@ export class HistoryPromises {
   }
 
   #lookAtLeader({ id, incarnation, node }: HistoryBroker): void {
-    if (node.leader?.leads !== true || node.partition === null) return
+    if (node.leader?.isLeader !== true || node.partition === null) return
     const epoch = node.partition.leaderEpoch
     const other = this.#leaders.get(epoch) ?? id
     if (other !== id) this.problems.push(`${id} and ${other} both lead epoch ${epoch}`)

@@ -67,7 +67,7 @@ describe('one replica', () => {
       expect(machine.receive({ type: 'partition-committed', partition: next, nowMs: 0 })).toEqual([
         { type: 'fail-acks', errorCode: 6 },
       ])
-      expect(machine.leads).toBe(false)
+      expect(machine.isLeader).toBe(false)
       expect(machine.receive(persisted(12))).toEqual([])
       expect(machine.receive(fetches(2, 12))).toEqual([])
       expect(machine.receive({ type: 'tick', nowMs: 1e9 })).toEqual([])
@@ -215,7 +215,7 @@ describe('ISR shrink', () => {
       machine.receive(fetches(2, fetchOffset)).filter(({ type }) => type === 'propose-isr')
     expect(proposals(10)).toMatchObject([{ isr: [{}, { brokerId: 2 }], lost: [] }])
     // Its log becomes corrupt while it is joining the ISR.
-    expect([proposals(4), machine.highWatermark, machine.isTrustedWrongly(2, 4)]).toEqual([[], 0, true])
+    expect([proposals(4), machine.highWatermark, machine.isElectableDespiteLoss(2, 4)]).toEqual([[], 0, true])
     const grown = partition({ isr: [1, 2], partitionEpoch: 8 })
     machine.receive({ type: 'partition-committed', partition: grown, nowMs: 2 })
     expect(proposals(4)).toMatchObject([{ isr: [{ brokerId: 1 }], lost: [2] }])

@@ -234,7 +234,7 @@ export class StoryNode {
     const isLogCorrupt = this.log.corruption !== null
     const fetched = { fetchOffset: persisted, logEndOffset: offset, sequence, isLogCorrupt }
     this.lead({ type: 'follower-fetched', replica, brokerEpoch, ...fetched, nowMs })
-    return this.leader?.isTrustedWrongly(replica, offset) === true ? errorCode.INELIGIBLE_REPLICA : 0
+    return this.leader?.isElectableDespiteLoss(replica, offset) === true ? errorCode.INELIGIBLE_REPLICA : 0
   }
 
   #refuse(code: number): NodeAnswer {

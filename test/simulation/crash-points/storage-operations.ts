@@ -119,7 +119,7 @@ export const compaction: Operation = {
     const cleaning = log.cleanup.clean(plan).then((result) => {
       const { cleanedOffset } = result ?? { cleanedOffset: null }
       if (cleanedOffset === null) scene.errors.push('the cleaning was aborted')
-      else scene.world.manager.directoryOf(log)?.cleanerMoved('t-0', cleanedOffset)
+      else scene.world.manager.directoryOf(log)?.setCleanerOffset('t-0', cleanedOffset)
     })
     await scene.pass(60)
     await cleaning

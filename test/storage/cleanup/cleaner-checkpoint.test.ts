@@ -32,7 +32,7 @@ async function clean(world: ManagedWorld, log: Log): Promise<void> {
     world.clock.advance(1)
     await Promise.resolve()
   }
-  directory?.cleanerMoved('t-0', (await cleaning)?.cleanedOffset ?? 0)
+  directory?.setCleanerOffset('t-0', (await cleaning)?.cleanedOffset ?? 0)
 }
 
 async function cleanedLog(): Promise<ManagedWorld> {
@@ -127,7 +127,7 @@ it('records lost after a truncation are not mistaken for a compaction gap', asyn
   await world.start()
   const log = world.create()
   append(world, log, [{ key: 'a' }, { key: 'b' }, { key: 'c' }, { key: 'd' }])
-  world.manager.directoryOf(log)?.cleanerMoved('t-0', 4)
+  world.manager.directoryOf(log)?.setCleanerOffset('t-0', 4)
   await world.checkpoint()
   log.truncateTo(1, () => {})
   world.clock.advance(10)
@@ -170,7 +170,7 @@ it('a truncation above the recovery point lowers the cleaner checkpoint', async 
   // The recovery point cannot advance while the epoch checkpoint fails.
   world.disk.fault = (operation, path) =>
     operation === 'open' && path.includes('leader-epoch') ? 'EMFILE' : null
-  world.manager.directoryOf(log)?.cleanerMoved('t-0', 4)
+  world.manager.directoryOf(log)?.setCleanerOffset('t-0', 4)
   await world.checkpoint()
   const cleaned = (): number | undefined =>
     new DirectoryCheckpoints(world.disk, '/data').read().cleaner?.get('t-0')

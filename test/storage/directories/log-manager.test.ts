@@ -414,7 +414,7 @@ describe('the log manager', () => {
     const loaded = await world.start()
     expect(loaded).toMatchObject({ logCount: 1, duplicates: ['/b/t-0'] })
     expect(world.log().directoryPath).toBe('/a')
-    world.manager.takeAway(world.log(), 'stray')
+    world.manager.remove(world.log(), 'stray')
     expect(world.disk.list('/a').some((entry) => entry.name.endsWith('-stray'))).toBe(true)
   })
 

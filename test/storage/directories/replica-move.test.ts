@@ -302,7 +302,7 @@ describe('a move between log directories', () => {
     world.disk.makeDirectory('/b/t-0')
     world.disk.open('/b/t-0/00000000000000000000.log', 'create').close()
     expect((await world.start()).duplicates).toEqual(['/b/t-0'])
-    world.manager.setNamesakesAside(world.log())
+    world.manager.setDuplicatesAside(world.log())
     world.manager.createFuture('t', 0, '/b')
     new ReplicaMove(world.manager, world.clock, 't', 0, () => {}).start()
     world.clock.advance(5_000)
@@ -395,7 +395,7 @@ describe('a move between log directories', () => {
     await world.start()
     const log = world.create()
     expect(world.manager.createFuture('t', 0, '/b').ok).toBe(true)
-    world.manager.takeAway(log, 'stray')
+    world.manager.remove(log, 'stray')
     expect(world.manager.futureLog('t', 0) === null).toBe(true)
   })
 

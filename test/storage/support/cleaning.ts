@@ -19,7 +19,8 @@ export async function clean(world: ManagedWorld, log: Log): Promise<CompactionRe
   }
   if (!isDone) return null
   const result = await running
-  if (result?.cleanedOffset !== null && result !== null) directory?.cleanerMoved(name, result.cleanedOffset)
+  if (result?.cleanedOffset !== null && result !== null)
+    directory?.setCleanerOffset(name, result.cleanedOffset)
   return result
 }
 

@@ -197,13 +197,13 @@ export class RandomHistory {
       const isOf = (known.topicId ?? (isSynced ? topicId : null)) === topicId
       if (topicId !== null && isOf) {
         if (known.topicId === null) known.assignTopicId(topicId)
-        manager.setNamesakesAside(known)
+        manager.setDuplicatesAside(known)
         return known
       }
       this.#trace(
         `set aside: ${known.logStartOffset}…${known.logEndOffset} of ${known.topicId} in ${known.directoryPath}`,
       )
-      manager.takeAway(known, 'stray')
+      manager.remove(known, 'stray')
     }
     if (topicId === null) return null
     if (durableOffset > 0) throw new Error('the log is gone')

@@ -159,7 +159,7 @@ export class PeerLinks implements SessionOwner {
     if (this.#isClosed) return
     if (reason !== null && reason !== dial.lastReason) {
       const { host, port } = dial.address
-      this.#world.log.info('no stream to a node of the quorum', { peer: id, host, port, reason })
+      this.#world.log.info('No connection to a quorum node', { peer: id, host, port, reason })
     }
     dial.lastReason = reason ?? dial.lastReason
     // A peer that has just gone down will not be back at once, and the remaining nodes are busy with the

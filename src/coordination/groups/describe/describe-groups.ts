@@ -6,7 +6,7 @@
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DescribeGroupsResponseInput } from '../../../protocol/messages/describe-groups.ts'
-import { operationsNotAsked } from '../../authorized-operations.ts'
+import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import { type ClassicGroup, metadataFor, noBytes } from '../classic-group.ts'
 import type { GroupsState } from '../state.ts'
 
@@ -33,7 +33,7 @@ export function describeGroup(
     protocolType: group.protocolType ?? '',
     protocolData: isStable ? (group.protocolName ?? '') : '',
     members: members(group, isStable),
-    authorizedOperations: operations ?? operationsNotAsked,
+    authorizedOperations: operations ?? authorizedOperationsOmitted,
   }
 }
 
@@ -55,7 +55,7 @@ function missingGroup(groupId: string, apiVersion: number, operations: number | 
     errorCode: isError ? errorCode.GROUP_ID_NOT_FOUND : 0,
     errorMessage: isError ? `Group ${groupId} not found.` : null,
     groupState: 'Dead',
-    authorizedOperations: isError ? operationsNotAsked : (operations ?? operationsNotAsked),
+    authorizedOperations: isError ? authorizedOperationsOmitted : (operations ?? authorizedOperationsOmitted),
   }
 }
 
@@ -72,6 +72,6 @@ function emptyDescription(groupId: string): DescribedGroup {
     protocolType: '',
     protocolData: '',
     members: [],
-    authorizedOperations: operationsNotAsked,
+    authorizedOperations: authorizedOperationsOmitted,
   }
 }

@@ -5,7 +5,7 @@
  * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
 import type { NodeFacts } from '../config-layers.ts'
-import { eligibleLeaderSettings } from '../eligible-leaders.ts'
+import { elrConfigRecords } from '../eligible-leaders.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
 import { emptyImage } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
@@ -40,7 +40,7 @@ export function bootstrapRecords(
   return [
     { type: 'BeginTransactionRecord', value: { name: 'Bootstrap records' } },
     ...levels,
-    ...(keepsEligible ? eligibleLeaderSettings(emptyImage, node) : []),
+    ...(keepsEligible ? elrConfigRecords(emptyImage, node) : []),
     { type: 'EndTransactionRecord', value: {} },
   ]
 }

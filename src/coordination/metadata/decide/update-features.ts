@@ -12,7 +12,7 @@ import type {
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { disableElrRecords } from '../elections.ts'
-import { eligibleLeaderSettings } from '../eligible-leaders.ts'
+import { elrConfigRecords } from '../eligible-leaders.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
 import type { MetadataImage } from '../image.ts'
 import type { MetadataRecord } from '../record.ts'
@@ -54,7 +54,7 @@ export function decideUpdateFeatures(
   for (const { feature, maxVersionLevel } of changed) {
     if (feature === ELIGIBLE_LEADERS_FEATURE)
       records.push(
-        ...(maxVersionLevel > 0 ? eligibleLeaderSettings(image, context) : disableElrRecords(image, context)),
+        ...(maxVersionLevel > 0 ? elrConfigRecords(image, context) : disableElrRecords(image, context)),
       )
     records.push({ type: 'FeatureLevelRecord', value: { name: feature, featureLevel: maxVersionLevel } })
   }

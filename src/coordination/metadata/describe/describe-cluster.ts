@@ -4,7 +4,7 @@ import type {
   DescribeClusterRequest,
   DescribeClusterResponseInput,
 } from '../../../protocol/messages/describe-cluster.ts'
-import { operationsNotAsked } from '../../authorized-operations.ts'
+import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import type { MetadataImage } from '../image.ts'
 import { isActive } from '../new-partition.ts'
 import type { MetadataView } from './describe-metadata.ts'
@@ -45,7 +45,7 @@ export function describeCluster(
     brokers,
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? view.clusterOperations
-      : operationsNotAsked,
+      : authorizedOperationsOmitted,
   }
 }
 
@@ -58,6 +58,6 @@ function errorResponse(code: number, errorMessage: string): DescribeClusterRespo
     clusterId: '',
     controllerId: -1,
     brokers: [],
-    clusterAuthorizedOperations: operationsNotAsked,
+    clusterAuthorizedOperations: authorizedOperationsOmitted,
   }
 }

@@ -8,7 +8,7 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
-import { operationsNotAsked } from '../../authorized-operations.ts'
+import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../image.ts'
 import { topicByName } from '../image.ts'
 import { isActive } from '../new-partition.ts'
@@ -40,7 +40,9 @@ export function describeMetadata(
   const topics = topicBodies(image, request, apiVersion, view).map((topic) => ({
     ...topic,
     topicAuthorizedOperations:
-      withOperations && topic.errorCode === 0 ? view.topicOperations(topic.name ?? '') : operationsNotAsked,
+      withOperations && topic.errorCode === 0
+        ? view.topicOperations(topic.name ?? '')
+        : authorizedOperationsOmitted,
   }))
   return {
     throttleTimeMs: 0,
@@ -50,7 +52,7 @@ export function describeMetadata(
     topics,
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? view.clusterOperations
-      : operationsNotAsked,
+      : authorizedOperationsOmitted,
     errorCode: 0,
   }
 }
@@ -66,7 +68,7 @@ function brokerBodies(image: MetadataImage, view: EndpointView): MetadataRespons
 }
 
 /** Whether the request looks up a topic by id in a version that does not support that. */
-export function asksByIdTooEarly(request: MetadataRequest, apiVersion: number): boolean {
+export function usesUnsupportedTopicId(request: MetadataRequest, apiVersion: number): boolean {
   return (
     apiVersion < FIRST_VERSION_BY_ID &&
     (request.topics ?? []).some(({ name, topicId }) => name === null || topicId !== ZERO_UUID)
@@ -82,7 +84,7 @@ function topicBodies(
   const { topics } = request
   // Version 0 has no null array, so an empty list requests all topics.
   if (topics === null || (apiVersion === 0 && topics.length === 0)) return allTopics(image, view)
-  if (asksByIdTooEarly(request, apiVersion))
+  if (usesUnsupportedTopicId(request, apiVersion))
     return topics.map(({ name }) => absentTopic(name ?? '', ZERO_UUID, errorCode.INVALID_REQUEST))
   const byId = new Set<string>()
   const byName = new Set<string>()

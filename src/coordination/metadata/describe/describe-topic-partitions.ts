@@ -9,7 +9,7 @@ import type {
   DescribeTopicPartitionsResponseInput,
 } from '../../../protocol/messages/describe-topic-partitions.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
-import { operationsNotAsked } from '../../authorized-operations.ts'
+import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { type MetadataImage, topicByName } from '../image.ts'
 import { isInternalTopic, topicNameProblem } from '../topic-name.ts'
@@ -30,7 +30,7 @@ export function describeTopicPartitions(
     request.topics.length === 0 ? null : [...new Set(request.topics.map(({ name }) => name))].sort()
   if (cursor !== null && isInvalidCursor(cursor, requested)) {
     const topics = (requested ?? [cursor.topicName]).map((name) =>
-      absentTopic(name, errorCode.INVALID_REQUEST, operationsNotAsked),
+      absentTopic(name, errorCode.INVALID_REQUEST, authorizedOperationsOmitted),
     )
     return { throttleTimeMs: 0, topics, nextCursor: null }
   }

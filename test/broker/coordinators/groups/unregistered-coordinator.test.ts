@@ -18,8 +18,8 @@ it('writes nothing in the leader epoch of its previous incarnation', async () =>
     nodes: 3,
     hostTurn: promiseTurn,
     settings: { 'offsets.topic.num.partitions': '1' },
-    surroundings: {
-      around: (nodeId) => ({
+    hooks: {
+      brokerOptions: (nodeId) => ({
         followed: () => {
           if (nodeId !== coordinator || !hasLostPower) return
           // Isolate the broker once it has caught up with the metadata.
