@@ -2,7 +2,7 @@
  * Sets up the target of a load. Sluice and the skeleton get a new process per run, so that no run inherits
  * files or heap. Another broker gets a new topic.
  */
-import { freePort } from '../test/cluster/free-port.ts'
+import { freePort } from '../test/cluster/support/free-port.ts'
 import { batch, createTopicsFrame, deleteTopicFrame, produceErrorCode, produceFrame } from './frames.ts'
 import { type Measurable, type Server, startBroker, startSkeleton } from './servers.ts'
 import { sendRequest } from './wire.ts'

@@ -14,7 +14,7 @@ import {
   withCluster,
   withClusterFlags,
 } from './context.ts'
-import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './moves.ts'
+import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 const ADDRESS = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/
 

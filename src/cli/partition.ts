@@ -12,8 +12,8 @@ import {
   withCluster,
   withClusterFlags,
 } from './context.ts'
-import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './moves.ts'
 import { countOf, printRows } from './output.ts'
+import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 function parseNumberList(text: string): number[] {
   return text.split(',').map((part) => parseWholeNumber(part.trim()))

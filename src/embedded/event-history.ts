@@ -4,7 +4,7 @@
  * Every node reports elections, and each election is recorded once. Only the latest lines are kept.
  */
 import type { BrokerOptions } from '../broker/node/broker.ts'
-import type { MetadataDelta } from '../coordination/metadata/delta.ts'
+import type { MetadataDelta } from '../coordination/metadata/image/delta.ts'
 import { limits } from '../runtime/limits.ts'
 
 interface Entry {

@@ -8,8 +8,8 @@
 
 import { CurrentLeaders } from '../broker/handlers/common/current-leaders.ts'
 import type { Call, Handler } from '../broker/handlers/common/handler.ts'
-import { codeForVersion } from '../broker/handlers/common/legacy-error-codes.ts'
 import { handlers } from '../broker/handlers/index.ts'
+import { codeForVersion } from '../broker/requests/legacy-error-codes.ts'
 import { errorMessage } from '../protocol/error-messages.ts'
 import { errorCode } from '../protocol/errors.ts'
 import type { FetchRequest } from '../protocol/messages/fetch.ts'

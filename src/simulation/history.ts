@@ -5,7 +5,7 @@
  * records may be in the log. A `refused` send (Jepsen's `fail`) appended nothing. All times are virtual
  * milliseconds on one clock.
  */
-import type { MetadataImage } from '../coordination/metadata/image.ts'
+import type { MetadataImage } from '../coordination/metadata/image/image.ts'
 
 export interface SentRecords {
   readonly writer: string

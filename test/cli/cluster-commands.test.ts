@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { freePortWith } from '../cluster/free-port.ts'
-import { until } from '../faults/script.ts'
+import { freePortWith } from '../cluster/support/free-port.ts'
+import { until } from '../faults/support/script.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const NODES = 3

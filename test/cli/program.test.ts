@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 

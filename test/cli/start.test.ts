@@ -6,7 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
-import { freePort, freePortWith } from '../cluster/free-port.ts'
+import { freePort, freePortWith } from '../cluster/support/free-port.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 /** Offsets of the client, observability and controller ports of three nodes. */

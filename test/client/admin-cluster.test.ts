@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { reassign } from '../../src/client/admin-cluster.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
-import { connectTo } from '../faults/test-client.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
+import { connectTo } from '../faults/support/test-client.ts'
 
 let broker: BrokerProcess
 

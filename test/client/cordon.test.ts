@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { cordon } from '../../src/client/node-changes.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
-import { connectTo } from '../faults/test-client.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
+import { connectTo } from '../faults/support/test-client.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'sluice-cordon-'))
 let broker: BrokerProcess

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
 import { Producer } from '../../src/client/producer.ts'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { connectTo } from '../faults/test-client.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { connectTo } from '../faults/support/test-client.ts'
 
 let brokers: BrokerCluster
 

@@ -5,10 +5,10 @@ import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
 } from '../../src/protocol/messages/describe-topic-partitions.ts'
-import { until } from '../faults/script.ts'
-import { BrokerCluster } from './broker-cluster.ts'
-import { kafkaOf, readTopic } from './kafkajs-client.ts'
-import { RawConnection } from './raw-connection.ts'
+import { until } from '../faults/support/script.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
+import { RawConnection } from './support/raw-connection.ts'
 
 type Partitions = DescribeTopicPartitionsResponse['topics'][number]['partitions']
 

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type BrokerProcess, startBroker } from './broker-process.ts'
-import { freePort } from './free-port.ts'
-import { kafkaOf } from './kafkajs-client.ts'
+import { type BrokerProcess, startBroker } from './support/broker-process.ts'
+import { freePort } from './support/free-port.ts'
+import { kafkaOf } from './support/kafkajs-client.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const RECORDS = 100

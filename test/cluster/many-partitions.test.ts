@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
-import { BrokerCluster } from './broker-cluster.ts'
-import { RawConnection } from './raw-connection.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { RawConnection } from './support/raw-connection.ts'
 
 const PARTITIONS = 1_500
 

@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { BrokerCluster } from './broker-cluster.ts'
-import { Authority, type Certificate } from './certificates.ts'
-import { freePort } from './free-port.ts'
-import { kafkaOf } from './kafkajs-client.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { Authority, type Certificate } from './support/certificates.ts'
+import { freePort } from './support/free-port.ts'
+import { kafkaOf } from './support/kafkajs-client.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const SECURE = {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { freePort } from './free-port.ts'
+import { freePort } from './support/free-port.ts'
 
 const SLUICE = resolve(import.meta.dirname, '../../bin/sluice.js')
 const directory = mkdtempSync(join(tmpdir(), 'sluice-test-'))

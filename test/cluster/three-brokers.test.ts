@@ -10,10 +10,10 @@ import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { measureFailover } from '../faults/failover.ts'
-import { until } from '../faults/script.ts'
-import { BrokerCluster } from './broker-cluster.ts'
-import { kafkaOf, readTopic } from './kafkajs-client.ts'
-import { RawConnection } from './raw-connection.ts'
+import { until } from '../faults/support/script.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
+import { RawConnection } from './support/raw-connection.ts'
 
 let cluster: BrokerCluster
 

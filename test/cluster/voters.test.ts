@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addRaftVoter } from '../../src/protocol/messages/add-raft-voter.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
-import { until } from '../faults/script.ts'
-import { BrokerCluster } from './broker-cluster.ts'
-import { RawConnection } from './raw-connection.ts'
+import { until } from '../faults/support/script.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { RawConnection } from './support/raw-connection.ts'
 
 const INVALID_REQUEST = 42
 const DUPLICATE_VOTER = 126

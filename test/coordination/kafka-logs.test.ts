@@ -9,9 +9,9 @@ import {
   emptyImage,
   type MetadataImage,
   topicByName,
-} from '../../src/coordination/metadata/image.ts'
+} from '../../src/coordination/metadata/image/image.ts'
+import { snapshotRecords } from '../../src/coordination/metadata/image/snapshot.ts'
 import type { MetadataRecord } from '../../src/coordination/metadata/record.ts'
-import { snapshotRecords } from '../../src/coordination/metadata/snapshot.ts'
 import {
   BATCH_HEADER_BYTES,
   baseOffset,

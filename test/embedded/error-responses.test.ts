@@ -12,7 +12,7 @@ import {
   encodeRequest,
   encodeResponse,
 } from '../../src/protocol/header.ts'
-import { typicalRequests } from '../cluster/typical-requests.ts'
+import { typicalRequests } from '../cluster/support/typical-requests.ts'
 
 const subject = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAg', group: 'readers' }
 const code = errorCode.POLICY_VIOLATION

@@ -1,6 +1,6 @@
 /** The event history: deduplicated, timestamped and bounded. */
 import { expect, it } from 'vitest'
-import type { MetadataDelta } from '../../src/coordination/metadata/delta.ts'
+import type { MetadataDelta } from '../../src/coordination/metadata/image/delta.ts'
 import { EventHistory } from '../../src/embedded/event-history.ts'
 import { limits } from '../../src/runtime/limits.ts'
 

@@ -8,11 +8,11 @@
  * acknowledgements. At the end the replicas are compared byte by byte.
  */
 import { rmSync } from 'node:fs'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { ClusterLoad, LOADED_TOPICS } from './cluster-load.ts'
-import { seededRandom } from './dice.ts'
-import { compareReplicas, healed } from './healed-cluster.ts'
-import { conclude, isProgram, numberArgument, pause } from './script.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { ClusterLoad, LOADED_TOPICS } from './support/cluster-load.ts'
+import { compareReplicas, healed } from './support/healed-cluster.ts'
+import { conclude, isProgram, numberArgument, pause } from './support/script.ts'
+import { seededRandom } from './support/seeded-random.ts'
 
 const NODES = 3
 const SETTINGS = { 'offsets.topic.num.partitions': '4' }

@@ -9,11 +9,11 @@
  * which shows that the script detects loss.
  */
 import { join } from 'node:path'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { ClusterLedger, LEDGER_PARTITIONS, LEDGER_TOPIC } from './cluster-ledger.ts'
-import { agreed, compareReplicas, healed } from './healed-cluster.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { LoopDisk, whyNoDisks } from './loop-disk.ts'
-import { conclude, isProgram, numberArgument, pause } from './script.ts'
+import { ClusterLedger, LEDGER_PARTITIONS, LEDGER_TOPIC } from './support/cluster-ledger.ts'
+import { agreed, compareReplicas, healed } from './support/healed-cluster.ts'
+import { conclude, isProgram, numberArgument, pause } from './support/script.ts'
 
 const NODE_IDS = [1, 2, 3] as const
 const DISK_MIB = 2_048

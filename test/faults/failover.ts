@@ -17,15 +17,20 @@
  */
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { RawConnection } from '../cluster/raw-connection.ts'
-import { AcknowledgedTimes } from './acknowledged-times.ts'
-import { DiskWatch } from './disk-watch.ts'
-import { GapWriter } from './gap-writer.ts'
-import { leadersBy, leadersOf, type TopicView } from './leaders-of.ts'
-import { type Direction, NodeNetworks } from './node-networks.ts'
-import { conclude, isProgram, numberArgument, pause, until, wordArgument } from './script.ts'
-import { busySettings, promptSettings, StockGapWriter, type StockSettings } from './stock-gap-writer.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { RawConnection } from '../cluster/support/raw-connection.ts'
+import { AcknowledgedTimes } from './support/acknowledged-times.ts'
+import { DiskWatch } from './support/disk-watch.ts'
+import { GapWriter } from './support/gap-writer.ts'
+import { leadersBy, leadersOf, type TopicView } from './support/leaders-of.ts'
+import { type Direction, NodeNetworks } from './support/node-networks.ts'
+import { conclude, isProgram, numberArgument, pause, until, wordArgument } from './support/script.ts'
+import {
+  busySettings,
+  promptSettings,
+  StockGapWriter,
+  type StockSettings,
+} from './support/stock-gap-writer.ts'
 
 const TOPIC = 'failover'
 const PARTITIONS = 6

@@ -15,12 +15,12 @@ import { createTopic, describeTopics } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { SmallDisk, whyNoDisks } from './loop-disk.ts'
-import { NumberedWriter, parseNumbered, senderTo } from './numbered-writer.ts'
-import { readPartition } from './read-partition.ts'
-import { conclude, isProgram, until } from './script.ts'
-import { connectTo, outcomeOf } from './test-client.ts'
+import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'
+import { readPartition } from './support/read-partition.ts'
+import { conclude, isProgram, until } from './support/script.ts'
+import { connectTo, outcomeOf } from './support/test-client.ts'
 
 export interface FullDiskReport {
   readonly lines: readonly string[]

@@ -12,8 +12,8 @@ import { encodeRequest } from '../../src/protocol/header.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
-import { goldenFrames } from './golden-frames.ts'
-import { pause } from './script.ts'
+import { goldenFrames } from './support/golden-frames.ts'
+import { pause } from './support/script.ts'
 
 export const BULK_TOPIC = 'bulk'
 export const BULK_PARTITIONS = 4

@@ -12,11 +12,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { BULK_PARTITIONS, BULK_TOPIC, type HostileKind, KINDS } from './hostile-load.ts'
-import { NormalClient } from './normal-client.ts'
-import { conclude, isProgram, numberArgument, textArgument, within } from './script.ts'
-import { connectTo } from './test-client.ts'
+import { NormalClient } from './support/normal-client.ts'
+import { conclude, isProgram, numberArgument, textArgument, within } from './support/script.ts'
+import { connectTo } from './support/test-client.ts'
 
 const RSS_GROWTH_BYTES_MAX = 256 * 1024 * 1024
 const P99_FACTOR_MAX = 3

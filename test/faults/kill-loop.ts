@@ -18,8 +18,8 @@ import { Producer } from '../../src/client/producer.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
-import { conclude, isProgram, numberArgument, pause } from './script.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
+import { conclude, isProgram, numberArgument, pause } from './support/script.ts'
 
 const TOPIC = 'survivors'
 const PARTITIONS = 4

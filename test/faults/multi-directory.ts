@@ -18,12 +18,12 @@ import {
   type DescribeLogDirsResponse,
   describeLogDirs,
 } from '../../src/protocol/messages/describe-log-dirs.ts'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { LoopDisk, whyNoDisks } from './loop-disk.ts'
-import { NumberedWriter, parseNumbered, senderTo } from './numbered-writer.ts'
-import { readPartition } from './read-partition.ts'
-import { conclude, isProgram, until } from './script.ts'
-import { connectTo, outcomeOf } from './test-client.ts'
+import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'
+import { readPartition } from './support/read-partition.ts'
+import { conclude, isProgram, until } from './support/script.ts'
+import { connectTo, outcomeOf } from './support/test-client.ts'
 
 export interface MultiDirectoryReport {
   readonly lines: readonly string[]

@@ -8,12 +8,12 @@
  * `ClusterLoad`. After each round the network heals and all nodes must return the same metadata. At the end
  * the replicas are compared byte by byte. `--log` also prints the nodes' logs.
  */
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { ClusterLoad, LOADED_TOPICS } from './cluster-load.ts'
-import { seededRandom } from './dice.ts'
-import { agreed, compareReplicas, healed } from './healed-cluster.ts'
-import { type Direction, NodeNetworks, whyNoNetworks } from './node-networks.ts'
-import { conclude, isProgram, numberArgument, pause, textArgument } from './script.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { ClusterLoad, LOADED_TOPICS } from './support/cluster-load.ts'
+import { agreed, compareReplicas, healed } from './support/healed-cluster.ts'
+import { type Direction, NodeNetworks, whyNoNetworks } from './support/node-networks.ts'
+import { conclude, isProgram, numberArgument, pause, textArgument } from './support/script.ts'
+import { seededRandom } from './support/seeded-random.ts'
 
 const NODE_IDS = [1, 2, 3] as const
 const SETTINGS = { 'offsets.topic.num.partitions': '4' }

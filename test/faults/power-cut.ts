@@ -10,10 +10,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join, resolve } from 'node:path'
-import { type BrokerProcess, startBroker } from '../cluster/broker-process.ts'
-import { ClusterLedger } from './cluster-ledger.ts'
+import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { LoopDisk, whyNoDisks } from './loop-disk.ts'
-import { conclude, isProgram, numberArgument, pause } from './script.ts'
+import { ClusterLedger } from './support/cluster-ledger.ts'
+import { conclude, isProgram, numberArgument, pause } from './support/script.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const DISK_MIB = 4_096

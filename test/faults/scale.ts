@@ -11,10 +11,10 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { RawConnection } from '../cluster/raw-connection.ts'
-import { GapWriter } from './gap-writer.ts'
-import { isProgram, numberArgument, pause, until } from './script.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { RawConnection } from '../cluster/support/raw-connection.ts'
+import { GapWriter } from './support/gap-writer.ts'
+import { isProgram, numberArgument, pause, until } from './support/script.ts'
 
 const TOPIC_PARTITIONS = 50
 const TOPICS_PER_REQUEST = process.argv.includes('--at-once') ? Number.POSITIVE_INFINITY : 10

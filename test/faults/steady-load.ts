@@ -5,10 +5,10 @@
  */
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { Producer } from '../../src/client/producer.ts'
-import { BrokerCluster } from '../cluster/broker-cluster.ts'
-import { freePort } from '../cluster/free-port.ts'
-import { connectTo } from '../faults/test-client.ts'
-import { conclude, numberArgument, pause } from './script.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { freePort } from '../cluster/support/free-port.ts'
+import { conclude, numberArgument, pause } from './support/script.ts'
+import { connectTo } from './support/test-client.ts'
 
 const TOPIC = 'steady'
 const PARTITIONS = 12

@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
-import { freePort } from '../cluster/free-port.ts'
+import { freePort } from '../cluster/support/free-port.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 

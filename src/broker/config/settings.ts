@@ -18,7 +18,7 @@ import {
 } from '../../coordination/configs/resolve.ts'
 import { booleanValue, listValue, numberValue, textValue } from '../../coordination/configs/typed-value.ts'
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
-import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
+import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { CompressionType, LogConfig } from '../../storage/log/log-config.ts'

@@ -5,7 +5,7 @@
  * retried until its outcome is known. An accepted one arrives with the metadata, and only a definite
  * rejection is reported to the leader.
  */
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type AlterPartitionRequest,

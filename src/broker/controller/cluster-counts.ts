@@ -1,7 +1,7 @@
 /**
  * Broker and partition counts for metrics. Images are immutable, so each is counted at most once, on demand.
  */
-import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
 
 export interface Counts {
   readonly activeBrokers: number

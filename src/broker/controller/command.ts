@@ -6,7 +6,7 @@
  */
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import { limits } from '../../runtime/limits.ts'

@@ -9,9 +9,12 @@
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import { bootstrapRecords } from '../../coordination/metadata/decide/bootstrap.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
-import { elrConfigRecords, keepsEligibleLeaders } from '../../coordination/metadata/eligible-leaders.ts'
 import { supportedFeatures } from '../../coordination/metadata/features.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import {
+  elrConfigRecords,
+  keepsEligibleLeaders,
+} from '../../coordination/metadata/partitions/eligible-leaders.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 

@@ -1,6 +1,6 @@
 /** Logs every committed ISR change of the partitions that this broker leads, with its reason. */
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image.ts'
+import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
+import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
 import type { IsrChangeReason } from '../../coordination/replication/partition-leader.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { IsrProposal } from '../partitions/partition-controller.ts'

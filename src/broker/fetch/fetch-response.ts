@@ -1,7 +1,7 @@
 /** Builds the topics of a Fetch response from the partitions that were read. */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import { codeForVersion } from '../handlers/common/legacy-error-codes.ts'
+import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 

@@ -5,8 +5,8 @@
 import { decideDeleteTopics } from '../../coordination/metadata/decide/delete-topics.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { serveByController } from './common/handler.ts'
-import { codeForVersion } from './common/legacy-error-codes.ts'
 
 export const deleteTopicsCommand = decisionCommand(deleteTopics, {
   decide: (image, request, { node }) => decideDeleteTopics(image, request, node),

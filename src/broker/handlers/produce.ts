@@ -20,9 +20,9 @@ import {
 } from '../../storage/log/append-validation.ts'
 import { validateHeaders } from '../../storage/log/header-validation.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { type Call, continueAfter, serve } from './common/handler.ts'
-import { codeForVersion } from './common/legacy-error-codes.ts'
 
 type TopicData = ProduceRequest['topicData'][number]
 type PartitionResponse = NonNullable<ProduceResponseInput['responses'][number]['partitionResponses']>[number]

@@ -4,7 +4,7 @@ import {
   configWarnings,
   unreplicatedTopicWarnings,
 } from '../../coordination/metadata/config-warnings.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 

@@ -4,7 +4,7 @@
  * Each new partition creates a directory and files. Thousands at once would block votes, heartbeats and
  * requests for seconds. Changes to existing partitions are cheap and do not start a new slice.
  */
-import type { MetadataDelta, PartitionChange } from '../../coordination/metadata/delta.ts'
+import type { MetadataDelta, PartitionChange } from '../../coordination/metadata/image/delta.ts'
 
 const EMPTY_DELTA: MetadataDelta = {
   topicsCreated: [],

@@ -4,9 +4,9 @@
  * Clients are admitted only when everything they may request is ready. A shutdown transfers leadership, completes pending
  * requests and writes the clean shutdown marker. All I/O goes through `world`.
  */
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import { isEmptyDelta } from '../../coordination/metadata/delta.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
+import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Listener } from '../../runtime/network.ts'

@@ -5,8 +5,8 @@
  * replaces its log with that snapshot. The other configured voters join as they catch up.
  */
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
-import { apply } from '../../coordination/metadata/apply.ts'
-import { emptyImage, type MetadataImage } from '../../coordination/metadata/image.ts'
+import { apply } from '../../coordination/metadata/image/apply.ts'
+import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
   type PartitionOutcome,
   partitionOutcome,

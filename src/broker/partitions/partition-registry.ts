@@ -5,8 +5,12 @@
  * Only the registry opens and deletes logs, and starts and stops replica fetching. Request handlers only look
  * partitions up. The registry also passes clock ticks and broker changes to the partition leaders.
  */
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import { type MetadataImage, type PartitionImage, topicByName } from '../../coordination/metadata/image.ts'
+import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
+import {
+  type MetadataImage,
+  type PartitionImage,
+  topicByName,
+} from '../../coordination/metadata/image/image.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'

@@ -19,10 +19,10 @@ import { type AppendOptions, type AppendOutcome, appendFailure } from '../../sto
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'
-import { FollowerLogStarts } from './follower-marks.ts'
-import { type PendingAck, PendingAcks } from './parked-acks.ts'
+import { FollowerLogStarts } from './follower-log-starts.ts'
 import type { PartitionController } from './partition-controller.ts'
 import { type FollowerListener, PartitionWatchers } from './partition-watchers.ts'
+import { type PendingAck, PendingAcks } from './pending-acks.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
 
 export interface PartitionOptions {

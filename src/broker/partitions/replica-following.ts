@@ -3,7 +3,7 @@
  *
  * The registry calls it while it applies a metadata image, in the order of the changes.
  */
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Partition } from './partition.ts'
 
 export interface ReplicaFollowing {

@@ -6,7 +6,7 @@
  * waits for the refill. ISR members are never throttled. The configs are dynamic only, so they come from the
  * metadata image.
  */
-import { configsOf, type MetadataImage } from '../../coordination/metadata/image.ts'
+import { configsOf, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Partition } from './partition.ts'
 

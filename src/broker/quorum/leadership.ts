@@ -7,6 +7,7 @@
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { RaftStatus } from '../../coordination/raft/raft-node.ts'
+import { AppliedWaiters } from './applied-waiters.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
 import { NotController } from './errors.ts'
 import { LeadershipTransfer } from './leadership-transfer.ts'
@@ -16,7 +17,6 @@ import type { RaftLog } from './log/raft-log.ts'
 import type { LeadershipListener, MetadataCommand } from './metadata-quorum.ts'
 import { Proposals } from './proposals.ts'
 import type { QuorumWorld } from './raft-quorum-options.ts'
-import { AppliedWaiters } from './served-waiters.ts'
 import { VoterChanges } from './voters/voter-changes.ts'
 
 export interface LeadershipHost {

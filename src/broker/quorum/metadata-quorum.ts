@@ -7,8 +7,8 @@
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { ReplicaKey, Voter, VoterEndpoint } from '../../coordination/raft/message.ts'
 import type { RaftRole, RaftStatus } from '../../coordination/raft/raft-machine.ts'
 

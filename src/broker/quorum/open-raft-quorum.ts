@@ -6,7 +6,7 @@
  * operator-facing error if continuing could undo committed state.
  */
 import { continues } from '../../coordination/cluster-history.ts'
-import { emptyImage } from '../../coordination/metadata/image.ts'
+import { emptyImage } from '../../coordination/metadata/image/image.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftInitialState } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'

@@ -6,9 +6,9 @@
  * rolled back, its command and all later ones fail. A response is released when everything before it is
  * committed and applied.
  */
-import { apply } from '../../coordination/metadata/apply.ts'
-import type { MetadataDelta } from '../../coordination/metadata/delta.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import { apply } from '../../coordination/metadata/image/apply.ts'
+import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetadataUnavailable, NotController } from './errors.ts'

@@ -5,7 +5,7 @@
  * (`Leadership`).
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
 import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
@@ -30,7 +30,7 @@ import { RaftDriver, type RaftDriverOwner } from './raft-driver.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
 import { RaftTimers } from './raft-timers.ts'
 import { ControllerCalls } from './transport/controller-calls.ts'
-import { DialTargets } from './transport/dialled-nodes.ts'
+import { DialTargets } from './transport/dial-targets.ts'
 import { discoverPeer } from './transport/peer-discovery.ts'
 import type { PeerCodec, PeerContext } from './transport/peer-frames.ts'
 import { PeerLinks } from './transport/peer-links.ts'

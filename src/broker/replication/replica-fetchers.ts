@@ -1,7 +1,7 @@
 /**
  * Assigns each followed partition to a fetcher for its leader. A fetcher exists as long as it has partitions.
  */
-import type { MetadataImage } from '../../coordination/metadata/image.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { SlabPool } from '../network/slab-pool.ts'

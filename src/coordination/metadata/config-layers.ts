@@ -17,7 +17,7 @@ import {
   resolveGroupConfig,
   resolveTopicConfig,
 } from '../configs/resolve.ts'
-import { configsOf, type MetadataImage } from './image.ts'
+import { configsOf, type MetadataImage } from './image/image.ts'
 
 /** The default replication factor of a cluster with at least this many brokers. */
 export const DEFAULT_REPLICAS = 3

@@ -4,7 +4,7 @@ import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { numberValue } from '../configs/typed-value.ts'
 import { dynamicBrokerConfigWarning, topicConfigWarning } from '../configs/unsupported-configs.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
-import type { MetadataImage } from './image.ts'
+import type { MetadataImage } from './image/image.ts'
 import { isInternalTopic } from './topic-name.ts'
 
 export interface ConfiguredNode extends NodeFacts {

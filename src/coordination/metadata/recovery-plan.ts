@@ -1,11 +1,12 @@
 /** Plans the metadata that a cluster continues with after the majority of its voters is lost. */
-import { apply } from './apply.ts'
+
 import { decideFenceBroker } from './decide/fence-broker.ts'
-import { keepsEligibleLeaders } from './eligible-leaders.ts'
-import type { MetadataImage, PartitionImage } from './image.ts'
-import { NO_LEADER } from './partition-change.ts'
+import { apply } from './image/apply.ts'
+import type { MetadataImage, PartitionImage } from './image/image.ts'
+import { partitionRecord, snapshotRecords } from './image/snapshot.ts'
+import { keepsEligibleLeaders } from './partitions/eligible-leaders.ts'
+import { NO_LEADER } from './partitions/partition-change.ts'
 import type { MetadataRecord } from './record.ts'
-import { partitionRecord, snapshotRecords } from './snapshot.ts'
 
 /**
  * The survivor may lack the last metadata changes. Clients and other brokers may have seen later leader epochs and producer

@@ -6,7 +6,7 @@
  */
 import { configResourceType } from '../configs/definition.ts'
 import { DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
-import { configsOf, type MetadataImage } from './image.ts'
+import { configsOf, type MetadataImage } from './image/image.ts'
 import type { MetadataRecord } from './record.ts'
 import { isInternalTopic } from './topic-name.ts'
 

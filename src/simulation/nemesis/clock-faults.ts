@@ -1,6 +1,6 @@
 /** Clock faults: the wall clock jumps or stops, and the monotonic clock drifts. */
 import type { SimulatedNode } from '../simulated-node.ts'
-import type { FaultContext } from './arsenal.ts'
+import type { FaultContext } from './fault-context.ts'
 
 export const CLOCK_FAULTS = ['clock jump', 'clock freeze', 'clock drift'] as const
 

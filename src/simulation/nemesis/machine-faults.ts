@@ -1,6 +1,6 @@
 /** Process and machine faults: kills, power losses, pauses, graceful shutdowns and wiped disks. */
 import type { SimulatedNode } from '../simulated-node.ts'
-import type { FaultContext } from './arsenal.ts'
+import type { FaultContext } from './fault-context.ts'
 
 export const MACHINE_FAULTS = [
   'kill',

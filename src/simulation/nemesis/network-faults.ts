@@ -4,7 +4,7 @@
  */
 import type { SimulatedNode } from '../simulated-node.ts'
 import { HEALTHY_DELAYS } from '../virtual-links.ts'
-import type { FaultContext } from './arsenal.ts'
+import type { FaultContext } from './fault-context.ts'
 
 export const NETWORK_FAULTS = [
   'partition',

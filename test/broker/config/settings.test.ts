@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { configResourceType } from '../../../src/coordination/configs/definition.ts'
-import { apply } from '../../../src/coordination/metadata/apply.ts'
-import { emptyImage } from '../../../src/coordination/metadata/image.ts'
+import { apply } from '../../../src/coordination/metadata/image/apply.ts'
+import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 
 function imageWith(name: string, value: string) {
   const resource = { resourceType: configResourceType.broker, resourceName: '7' }

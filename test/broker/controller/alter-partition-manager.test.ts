@@ -4,8 +4,8 @@ import type { alterPartitionCommand } from '../../../src/broker/controller/alter
 import { AlterPartitionManager } from '../../../src/broker/controller/alter-partition-manager.ts'
 import type { Controller } from '../../../src/broker/controller/controller.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
-import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
-import { topicByName } from '../../../src/coordination/metadata/image.ts'
+import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
+import { topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import type {
   AlterPartitionRequest,
   AlterPartitionResponseInput,

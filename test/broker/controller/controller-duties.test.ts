@@ -7,8 +7,8 @@ import type {
   LeadershipListener,
   MetadataListener,
 } from '../../../src/broker/quorum/metadata-quorum.ts'
-import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
-import { deltaBetween } from '../../../src/coordination/metadata/image-delta.ts'
+import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
+import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import type { Network } from '../../../src/runtime/network.ts'
 import { cluster } from '../../coordination/metadata/support.ts'

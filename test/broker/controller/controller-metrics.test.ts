@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { ClusterCounts } from '../../../src/broker/controller/cluster-counts.ts'
 import { electionOutcome } from '../../../src/broker/controller/controller-metrics.ts'
-import type { PartitionImage } from '../../../src/coordination/metadata/image.ts'
+import type { PartitionImage } from '../../../src/coordination/metadata/image/image.ts'
+import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
-import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
 import { applied, cluster, withTopic } from '../../coordination/metadata/support.ts'
 
 const base: PartitionImage = {

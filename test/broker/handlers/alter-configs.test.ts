@@ -6,7 +6,7 @@ import { incrementalAlterConfigsCommand } from '../../../src/broker/handlers/inc
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide/broker-heartbeat.ts'
 import { decideFenceBroker } from '../../../src/coordination/metadata/decide/fence-broker.ts'
-import { type MetadataImage, topicByName } from '../../../src/coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, heartbeat, node, withTopic } from '../../coordination/metadata/support.ts'
 
 const BROKER = 4

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { offsetsTopic } from '../../../src/broker/handlers/common/auto-topic-creation.ts'
 import type { BrokerServices } from '../../../src/broker/handlers/common/services.ts'
-import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
+import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import { cluster, creation, requestedTopic } from '../../coordination/metadata/support.ts'
 
 function withCordon(image: MetadataImage, id: number): MetadataImage {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { deltaSlices } from '../../../src/broker/node/delta-slices.ts'
-import type { MetadataDelta } from '../../../src/coordination/metadata/delta.ts'
+import type { MetadataDelta } from '../../../src/coordination/metadata/image/delta.ts'
 import {
   applied,
   applyOrThrow,

@@ -2,10 +2,10 @@
 
 import { afterEach, expect, it } from 'vitest'
 import { type LogStore, PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
-import { emptyImage, topicByName } from '../../../src/coordination/metadata/image.ts'
-import { deltaBetween } from '../../../src/coordination/metadata/image-delta.ts'
+import { emptyImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
+import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
+import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
-import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import { defaultLogConfig } from '../../../src/storage/log/log-config.ts'
 import { applyOrThrow, cluster as clusterOf, withTopic } from '../../coordination/metadata/support.ts'

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { MetadataUnavailable } from '../../../src/broker/quorum/errors.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { Proposals } from '../../../src/broker/quorum/proposals.ts'
-import { emptyImage } from '../../../src/coordination/metadata/image.ts'
+import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 
 /** Sets a config, and writes no record if it is already set. */
 const set: MetadataCommand<string> = (image) =>

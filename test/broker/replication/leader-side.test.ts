@@ -6,7 +6,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { nearestReplica } from '../../../src/broker/fetch/nearest-replica.ts'
 import { throttledPartitions } from '../../../src/broker/partitions/replication-throttle.ts'
-import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
+import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-leader-epoch.ts'

@@ -23,12 +23,16 @@ import { ReplicaFetchers } from '../../../src/broker/replication/replica-fetcher
 import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
 import { Dispatcher } from '../../../src/broker/requests/dispatcher.ts'
 import { BrokerConnection } from '../../../src/client/connection.ts'
-import { apply } from '../../../src/coordination/metadata/apply.ts'
-import type { MetadataDelta } from '../../../src/coordination/metadata/delta.ts'
-import { emptyImage, type MetadataImage, topicByName } from '../../../src/coordination/metadata/image.ts'
+import { apply } from '../../../src/coordination/metadata/image/apply.ts'
+import type { MetadataDelta } from '../../../src/coordination/metadata/image/delta.ts'
+import {
+  emptyImage,
+  type MetadataImage,
+  topicByName,
+} from '../../../src/coordination/metadata/image/image.ts'
+import { snapshotRecords } from '../../../src/coordination/metadata/image/snapshot.ts'
+import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
-import { snapshotRecords } from '../../../src/coordination/metadata/snapshot.ts'
-import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import type { World } from '../../../src/runtime/world.ts'

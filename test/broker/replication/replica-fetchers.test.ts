@@ -1,7 +1,7 @@
 /** Follower replication, with real handlers, connections and logs on an in-memory network and clock. */
 
 import { afterEach, describe, expect, it } from 'vitest'
-import { unchangedPartition } from '../../../src/coordination/metadata/unchanged-partition.ts'
+import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import { ReplicaCluster } from './replica-cluster.ts'
 import { batch, produceTo } from './replication-requests.ts'
 

@@ -6,10 +6,14 @@
  * controller cannot know of a replica that has them.
  */
 
-import { topicElection } from '../../../src/coordination/metadata/election-rules.ts'
-import { keepsEligibleLeaders } from '../../../src/coordination/metadata/eligible-leaders.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../../../src/coordination/metadata/image.ts'
-import { isActive, isStopping } from '../../../src/coordination/metadata/new-partition.ts'
+import type {
+  MetadataImage,
+  PartitionImage,
+  TopicImage,
+} from '../../../src/coordination/metadata/image/image.ts'
+import { topicElection } from '../../../src/coordination/metadata/partitions/election-rules.ts'
+import { keepsEligibleLeaders } from '../../../src/coordination/metadata/partitions/eligible-leaders.ts'
+import { isActive, isStopping } from '../../../src/coordination/metadata/partitions/new-partition.ts'
 import { insyncReplicasNeeded } from '../../../src/coordination/replication/insync-replicas.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { node } from './support.ts'

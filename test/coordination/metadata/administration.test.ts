@@ -1,7 +1,7 @@
 /** Runs many random administration histories. A failure prints its history. */
 import { expect, it } from 'vitest'
-import { emptyImage } from '../../../src/coordination/metadata/image.ts'
-import { snapshotRecords } from '../../../src/coordination/metadata/snapshot.ts'
+import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
+import { snapshotRecords } from '../../../src/coordination/metadata/image/snapshot.ts'
 import { Administration } from './administration.ts'
 import { applied, plain } from './support.ts'
 

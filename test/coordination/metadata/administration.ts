@@ -20,7 +20,11 @@ import { decideRegisterBroker } from '../../../src/coordination/metadata/decide/
 import { decideUnregisterBroker } from '../../../src/coordination/metadata/decide/unregister-broker.ts'
 import { decideUpdateFeatures } from '../../../src/coordination/metadata/decide/update-features.ts'
 import type { MetadataDecision } from '../../../src/coordination/metadata/decision.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../../../src/coordination/metadata/image.ts'
+import type {
+  MetadataImage,
+  PartitionImage,
+  TopicImage,
+} from '../../../src/coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { Random } from '../random.ts'
 import { AdministrationChecks, type BrokerState, keyOf, type PartitionRef } from './administration-checks.ts'

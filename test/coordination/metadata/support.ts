@@ -1,11 +1,12 @@
 /** Builders for metadata images with brokers and topics. */
-import { type Applied, apply } from '../../../src/coordination/metadata/apply.ts'
+
 import { bootstrapRecords } from '../../../src/coordination/metadata/decide/bootstrap.ts'
 import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide/broker-heartbeat.ts'
 import { decideCreateTopics } from '../../../src/coordination/metadata/decide/create-topics.ts'
 import { decideRegisterBroker } from '../../../src/coordination/metadata/decide/register-broker.ts'
 import { supportedFeatures } from '../../../src/coordination/metadata/features.ts'
-import { emptyImage, type MetadataImage } from '../../../src/coordination/metadata/image.ts'
+import { type Applied, apply } from '../../../src/coordination/metadata/image/apply.ts'
+import { emptyImage, type MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { OrderedMap } from '../../../src/coordination/ordered-map.ts'
 

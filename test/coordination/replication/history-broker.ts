@@ -2,7 +2,7 @@
  * One broker in a random history. It applies metadata image by image. Like the real broker, it keeps one ISR
  * proposal in flight and retries it until the outcome is known.
  */
-import type { MetadataImage } from '../../../src/coordination/metadata/image.ts'
+import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import type { LeaderEffect } from '../../../src/coordination/replication/partition-leader.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { type Proposal, partitionOf, rulesOf } from './history-controller.ts'

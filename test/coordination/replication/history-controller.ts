@@ -10,12 +10,12 @@ import { decideFenceBroker } from '../../../src/coordination/metadata/decide/fen
 import { decideIncrementalAlterConfigs } from '../../../src/coordination/metadata/decide/incremental-alter-configs.ts'
 import { decideRegisterBroker } from '../../../src/coordination/metadata/decide/register-broker.ts'
 import type { MetadataDecision } from '../../../src/coordination/metadata/decision.ts'
-import { topicElection } from '../../../src/coordination/metadata/election-rules.ts'
 import {
   type MetadataImage,
   type PartitionImage,
   topicByName,
-} from '../../../src/coordination/metadata/image.ts'
+} from '../../../src/coordination/metadata/image/image.ts'
+import { topicElection } from '../../../src/coordination/metadata/partitions/election-rules.ts'
 import type { LeaderEffect } from '../../../src/coordination/replication/partition-leader.ts'
 import {
   applied,

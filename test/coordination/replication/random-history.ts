@@ -6,7 +6,7 @@
 import { Random } from '../random.ts'
 import { HistoryBroker } from './history-broker.ts'
 import { HistoryController, type Proposal, rulesOf } from './history-controller.ts'
-import { HistoryPromises } from './history-promises.ts'
+import { HistoryPromises } from './history-invariants.ts'
 import { codeText, type Position } from './story-node.ts'
 
 const BROKERS = [1, 2, 3, 4]

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ComposeProject, docker } from '../../integration/docker/docker-cli.ts'
-import { until } from '../script.ts'
+import { until } from '../support/script.ts'
 
 export const DEFAULT_PORT = 9092
 const TIMEOUT_MS = 180_000

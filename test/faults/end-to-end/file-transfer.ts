@@ -1,5 +1,5 @@
 /** Sends a file through one client as numbered records, and compares what its consumer group reads back. */
-import { until } from '../script.ts'
+import { until } from '../support/script.ts'
 import type { Client } from './clients.ts'
 
 const RECORD_BYTES = 1024

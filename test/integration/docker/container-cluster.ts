@@ -13,7 +13,7 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers'
-import { freePort } from '../../cluster/free-port.ts'
+import { freePort } from '../../cluster/support/free-port.ts'
 import { buildImage, IMAGE } from './docker-engine.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')

@@ -2,7 +2,7 @@
 import { execFile, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { promisify } from 'node:util'
-import { until } from '../../faults/script.ts'
+import { until } from '../../faults/support/script.ts'
 
 const execute = promisify(execFile)
 const HEALTHY_TIMEOUT_MS = 120_000

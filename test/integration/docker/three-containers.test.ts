@@ -4,8 +4,8 @@
  */
 import type { Kafka } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { kafkaOf, readTopic } from '../../cluster/kafkajs-client.ts'
-import { until } from '../../faults/script.ts'
+import { kafkaOf, readTopic } from '../../cluster/support/kafkajs-client.ts'
+import { until } from '../../faults/support/script.ts'
 import { ContainerCluster, type NodeId } from './container-cluster.ts'
 import { BUILD_TIMEOUT_MS, hasDocker } from './docker-engine.ts'
 

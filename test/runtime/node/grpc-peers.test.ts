@@ -12,7 +12,7 @@ import {
   type PeerStream,
   type PeerTls,
 } from '../../../src/runtime/peers.ts'
-import { Authority, type Certificate } from '../../cluster/certificates.ts'
+import { Authority, type Certificate } from '../../cluster/support/certificates.ts'
 
 const HOST = '127.0.0.1'
 

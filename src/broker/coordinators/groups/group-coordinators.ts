@@ -1,6 +1,6 @@
 /** The group coordinators of this broker: one for each `__consumer_offsets` partition that it leads. */
 import type { GroupReply, GroupsContext, TopicLookup } from '../../../coordination/groups/decision.ts'
-import { type MetadataImage, topicByName } from '../../../coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import { CoordinatorRegistry, type CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 

@@ -2,7 +2,7 @@
  * Runs one coordinator for each partition of an internal topic that this broker leads, and routes keys to them.
  */
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
-import { type MetadataImage, topicByName } from '../../../coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { Settings } from '../../config/settings.ts'

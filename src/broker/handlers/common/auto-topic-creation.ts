@@ -5,8 +5,8 @@
  * callers get the same topic.
  */
 
-import { topicByName } from '../../../coordination/metadata/image.ts'
-import { placementBrokers } from '../../../coordination/metadata/placement.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'

@@ -6,7 +6,7 @@
  * listener. A leaderless partition gets no address.
  */
 import { clientEndpoint } from '../../../coordination/metadata/describe/endpoint.ts'
-import { topicByName } from '../../../coordination/metadata/image.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { clientView } from './client-view.ts'
 import type { Call } from './handler.ts'
 

@@ -5,10 +5,10 @@
  * Other nodes read the records from the log. A snapshot from the leader replaces the image, and the listeners
  * receive the difference.
  */
-import { apply } from '../../../coordination/metadata/apply.ts'
-import type { MetadataDelta } from '../../../coordination/metadata/delta.ts'
-import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image.ts'
-import { deltaBetween } from '../../../coordination/metadata/image-delta.ts'
+import { apply } from '../../../coordination/metadata/image/apply.ts'
+import type { MetadataDelta } from '../../../coordination/metadata/image/delta.ts'
+import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { deltaBetween } from '../../../coordination/metadata/image/image-delta.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { MetadataListener } from '../metadata-quorum.ts'
 import type { Proposals } from '../proposals.ts'

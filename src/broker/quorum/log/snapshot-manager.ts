@@ -6,9 +6,9 @@
  * and a snapshot is kept while it is being sent.
  */
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
-import { apply } from '../../../coordination/metadata/apply.ts'
-import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image.ts'
-import { snapshotRecords } from '../../../coordination/metadata/snapshot.ts'
+import { apply } from '../../../coordination/metadata/image/apply.ts'
+import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { snapshotRecords } from '../../../coordination/metadata/image/snapshot.ts'
 import type { SnapshotId, Voter } from '../../../coordination/raft/message.ts'
 import { encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
 import { limits } from '../../../runtime/limits.ts'

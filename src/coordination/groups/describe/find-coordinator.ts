@@ -12,7 +12,7 @@ import type {
 } from '../../../protocol/messages/find-coordinator.ts'
 import { coordinatorPartition } from '../../coordinator-partition.ts'
 import { clientEndpoint, type EndpointView, isReachable } from '../../metadata/describe/endpoint.ts'
-import { type MetadataImage, topicByName } from '../../metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../metadata/image/image.ts'
 
 /** The protocol's key types. */
 export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const

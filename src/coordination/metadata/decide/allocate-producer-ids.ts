@@ -11,7 +11,7 @@ import type {
 } from '../../../protocol/messages/allocate-producer-ids.ts'
 import { coordinationLimits } from '../../limits.ts'
 import type { MetadataDecision } from '../decision.ts'
-import type { MetadataImage } from '../image.ts'
+import type { MetadataImage } from '../image/image.ts'
 
 /** Producer ids are int64. */
 const PRODUCER_ID_MAX = 9_223_372_036_854_775_807n

@@ -6,7 +6,7 @@ import type {
 import type { Problem } from '../../problem.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { configsOf, type MetadataImage } from '../image.ts'
+import { configsOf, type MetadataImage } from '../image/image.ts'
 import type { MetadataRecord } from '../record.ts'
 import { configChangeRecords } from './config-change.ts'
 import {

@@ -16,12 +16,17 @@ import type { Problem } from '../../problem.ts'
 import { repeatedPartitions } from '../../repeated-partitions.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { automaticElection, topicElection } from '../election-rules.ts'
-import { type MetadataImage, type PartitionImage, type TopicImage, topicByName } from '../image.ts'
-import { assignmentProblem } from '../new-partition.ts'
-import { changePartition } from '../partition-change.ts'
+import { type MetadataImage, type PartitionImage, type TopicImage, topicByName } from '../image/image.ts'
+import { automaticElection, topicElection } from '../partitions/election-rules.ts'
+import { assignmentProblem } from '../partitions/new-partition.ts'
+import { changePartition } from '../partitions/partition-change.ts'
+import {
+  isReassigning,
+  planCancellation,
+  planReassignment,
+  type Reassignment,
+} from '../partitions/reassignment.ts'
 import type { MetadataRecord } from '../record.ts'
-import { isReassigning, planCancellation, planReassignment, type Reassignment } from '../replica-move.ts'
 
 type Response = AlterPartitionReassignmentsResponseInput
 

@@ -14,15 +14,15 @@ import type {
   AlterPartitionRequest,
   AlterPartitionResponseInput,
 } from '../../../protocol/messages/alter-partition.ts'
-import { apply } from '../apply.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { automaticElection, topicElection } from '../election-rules.ts'
-import type { BrokerImage, MetadataImage, PartitionImage } from '../image.ts'
-import { isActive } from '../new-partition.ts'
-import { changePartition, RECOVERED, RECOVERING } from '../partition-change.ts'
+import { apply } from '../image/apply.ts'
+import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
+import { automaticElection, topicElection } from '../partitions/election-rules.ts'
+import { isActive } from '../partitions/new-partition.ts'
+import { changePartition, RECOVERED, RECOVERING } from '../partitions/partition-change.ts'
+import { unchangedPartition } from '../partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../record.ts'
-import { unchangedPartition } from '../unchanged-partition.ts'
 
 type PartitionRequest = AlterPartitionRequest['topics'][number]['partitions'][number]
 type TopicResponse = AlterPartitionResponseInput['topics'][number]

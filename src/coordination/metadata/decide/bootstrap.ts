@@ -5,9 +5,9 @@
  * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
 import type { NodeFacts } from '../config-layers.ts'
-import { elrConfigRecords } from '../eligible-leaders.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
-import { emptyImage } from '../image.ts'
+import { emptyImage } from '../image/image.ts'
+import { elrConfigRecords } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
 
 export interface FeatureLevel {

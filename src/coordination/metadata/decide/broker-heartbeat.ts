@@ -12,9 +12,9 @@ import type {
 } from '../../../protocol/messages/broker-heartbeat.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { electionRecords, nothingLost } from '../elections.ts'
-import type { BrokerImage, MetadataImage } from '../image.ts'
-import { isActive } from '../new-partition.ts'
+import type { BrokerImage, MetadataImage } from '../image/image.ts'
+import { electionRecords, nothingLost } from '../partitions/elections.ts'
+import { isActive } from '../partitions/new-partition.ts'
 import type { MetadataRecord } from '../record.ts'
 
 type Decision = MetadataDecision<BrokerHeartbeatResponseInput>

@@ -13,12 +13,12 @@ import type {
 import { coordinationLimits } from '../../limits.ts'
 import { isProblem, type Problem } from '../../problem.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
-import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../new-partition.ts'
-import { placementBrokers, placePartitions } from '../placement.ts'
+import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
+import { partitionRecord } from '../image/snapshot.ts'
+import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../partitions/new-partition.ts'
+import { placementBrokers, placePartitions } from '../partitions/placement.ts'
+import { targetReplicas } from '../partitions/reassignment.ts'
 import type { MetadataRecord } from '../record.ts'
-import { targetReplicas } from '../replica-move.ts'
-import { partitionRecord } from '../snapshot.ts'
 import { isInternalTopic } from '../topic-name.ts'
 
 type RequestedTopic = CreatePartitionsRequest['topics'][number]

@@ -13,7 +13,7 @@ import { booleanValue } from '../../configs/typed-value.ts'
 import { invalidRequest, type Problem } from '../../problem.ts'
 import { brokerConfig, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
+import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
 import type { MetadataRecord } from '../record.ts'
 
 type TopicResponse = NonNullable<DeleteTopicsResponseInput['responses']>[number]

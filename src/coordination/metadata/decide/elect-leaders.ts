@@ -11,9 +11,9 @@ import type {
 } from '../../../protocol/messages/elect-leaders.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { topicElection } from '../election-rules.ts'
-import { type MetadataImage, type PartitionImage, type TopicImage, topicByName } from '../image.ts'
-import { changePartition, NO_LEADER } from '../partition-change.ts'
+import { type MetadataImage, type PartitionImage, type TopicImage, topicByName } from '../image/image.ts'
+import { topicElection } from '../partitions/election-rules.ts'
+import { changePartition, NO_LEADER } from '../partitions/partition-change.ts'
 import type { MetadataRecord } from '../record.ts'
 
 const PREFERRED = 0

@@ -1,7 +1,7 @@
 /** Fences a broker whose session expired, which removes it from its leaderships and ISRs. */
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import type { MetadataImage } from '../image.ts'
+import type { MetadataImage } from '../image/image.ts'
 import { changeRecords } from './broker-heartbeat.ts'
 
 /** The broker incarnation whose session expired. */

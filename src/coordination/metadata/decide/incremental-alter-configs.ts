@@ -20,7 +20,7 @@ import {
 import type { Problem } from '../../problem.ts'
 import { brokerLayers, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { type ConfigResource, configsOf, type MetadataImage } from '../image.ts'
+import { type ConfigResource, configsOf, type MetadataImage } from '../image/image.ts'
 import type { MetadataRecord } from '../record.ts'
 import { configChangeRecords } from './config-change.ts'
 import {

@@ -12,9 +12,9 @@ import type {
 } from '../../../protocol/messages/broker-registration.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { electionRecords } from '../elections.ts'
-import type { BrokerImage, MetadataImage } from '../image.ts'
-import { lossAfterRestart } from '../lost-data.ts'
+import type { BrokerImage, MetadataImage } from '../image/image.ts'
+import { lossAfterRestart } from '../partitions/data-loss.ts'
+import { electionRecords } from '../partitions/elections.ts'
 import type { MetadataRecord } from '../record.ts'
 
 export interface RegisterBrokerContext extends NodeFacts {

@@ -12,8 +12,8 @@ import type {
 import { configResourceType } from '../../configs/definition.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { electionRecords, nothingLost } from '../elections.ts'
-import { configsOf, type MetadataImage } from '../image.ts'
+import { configsOf, type MetadataImage } from '../image/image.ts'
+import { electionRecords, nothingLost } from '../partitions/elections.ts'
 import type { MetadataRecord } from '../record.ts'
 
 const CORDON = 'cordoned.log.dirs'

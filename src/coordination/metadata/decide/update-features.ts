@@ -11,10 +11,10 @@ import type {
 } from '../../../protocol/messages/update-features.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { disableElrRecords } from '../elections.ts'
-import { elrConfigRecords } from '../eligible-leaders.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
-import type { MetadataImage } from '../image.ts'
+import type { MetadataImage } from '../image/image.ts'
+import { disableElrRecords } from '../partitions/elections.ts'
+import { elrConfigRecords } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
 
 type Update = UpdateFeaturesRequest['featureUpdates'][number]

@@ -5,8 +5,8 @@ import type {
   DescribeClusterResponseInput,
 } from '../../../protocol/messages/describe-cluster.ts'
 import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
-import type { MetadataImage } from '../image.ts'
-import { isActive } from '../new-partition.ts'
+import type { MetadataImage } from '../image/image.ts'
+import { isActive } from '../partitions/new-partition.ts'
 import type { MetadataView } from './describe-metadata.ts'
 import { clientEndpoint } from './endpoint.ts'
 

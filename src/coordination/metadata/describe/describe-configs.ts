@@ -28,7 +28,7 @@ import {
 } from '../../configs/resolve.ts'
 import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { brokerLayers } from '../config-layers.ts'
-import { configsOf, type MetadataImage, topicByName } from '../image.ts'
+import { configsOf, type MetadataImage, topicByName } from '../image/image.ts'
 import { topicNameProblem } from '../topic-name.ts'
 
 /** The node that handles the request. */

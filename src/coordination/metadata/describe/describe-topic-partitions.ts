@@ -11,7 +11,7 @@ import type {
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { type MetadataImage, topicByName } from '../image.ts'
+import { type MetadataImage, topicByName } from '../image/image.ts'
 import { isInternalTopic, topicNameProblem } from '../topic-name.ts'
 import { type MetadataView, partitionBody } from './describe-metadata.ts'
 

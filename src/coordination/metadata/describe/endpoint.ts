@@ -4,8 +4,8 @@
  * This is normally the registered endpoint. A node without an advertised address returns, for itself, the
  * address that the client connected to.
  */
-import type { BrokerImage, MetadataImage } from '../image.ts'
-import { isActive } from '../new-partition.ts'
+import type { BrokerImage, MetadataImage } from '../image/image.ts'
+import { isActive } from '../partitions/new-partition.ts'
 
 export interface EndpointView {
   /** The node that handles the request. */

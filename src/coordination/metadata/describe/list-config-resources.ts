@@ -9,7 +9,7 @@ import type {
   ListConfigResourcesResponseInput,
 } from '../../../protocol/messages/list-config-resources.ts'
 import { configResourceType } from '../../configs/definition.ts'
-import type { MetadataImage } from '../image.ts'
+import type { MetadataImage } from '../image/image.ts'
 
 type Resource = ListConfigResourcesResponseInput['configResources'][number]
 

@@ -3,8 +3,8 @@ import type {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponseInput,
 } from '../../../protocol/messages/list-partition-reassignments.ts'
-import { type MetadataImage, type TopicImage, topicByName } from '../image.ts'
-import { isReassigning } from '../replica-move.ts'
+import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
+import { isReassigning } from '../partitions/reassignment.ts'
 
 type TopicRow = ListPartitionReassignmentsResponseInput['topics'][number]
 

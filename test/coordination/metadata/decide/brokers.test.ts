@@ -11,7 +11,7 @@ import {
   emptyImage,
   type MetadataImage,
   topicByName,
-} from '../../../../src/coordination/metadata/image.ts'
+} from '../../../../src/coordination/metadata/image/image.ts'
 import {
   applied,
   CLUSTER_ID,

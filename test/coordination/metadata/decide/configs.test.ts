@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest'
 import { decideAlterConfigs } from '../../../../src/coordination/metadata/decide/alter-configs.ts'
 import { decideIncrementalAlterConfigs } from '../../../../src/coordination/metadata/decide/incremental-alter-configs.ts'
-import { configsOf, type MetadataImage } from '../../../../src/coordination/metadata/image.ts'
+import { configsOf, type MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, node, withoutEligible, withTopic } from '../support.ts'
 
 const TOPIC = 2

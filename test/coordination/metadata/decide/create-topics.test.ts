@@ -1,7 +1,7 @@
 /** CreateTopics: Kafka's error codes and messages, placement, defaults and the configs in the response. */
 import { describe, expect, it } from 'vitest'
 import { decideCreateTopics } from '../../../../src/coordination/metadata/decide/create-topics.ts'
-import { topicByName } from '../../../../src/coordination/metadata/image.ts'
+import { topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, creation, requestedTopic, uuid, withTopic } from '../support.ts'
 
 type Options = Parameters<typeof requestedTopic>[1]

@@ -1,7 +1,7 @@
 /** Internal topics gain replicas as the cluster grows. */
 import { describe, expect, it } from 'vitest'
 import { decideGrowInternalTopics } from '../../../../src/coordination/metadata/decide/grow-internal-topics.ts'
-import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, node, withTopic } from '../support.ts'
 
 function replicas(image: MetadataImage, topic: string) {

@@ -6,7 +6,7 @@ import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/dec
 import { decideElectLeaders } from '../../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
 import { listPartitionReassignments } from '../../../../src/coordination/metadata/describe/list-partition-reassignments.ts'
-import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, heartbeat, node, withTopic } from '../support.ts'
 
 function only(image: MetadataImage, index = 0) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { decideAlterPartitionReassignments } from '../../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
 import { decideCreatePartitions } from '../../../../src/coordination/metadata/decide/create-partitions.ts'
 import { decideDeleteTopics } from '../../../../src/coordination/metadata/decide/delete-topics.ts'
-import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image.ts'
+import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, node, uuid, withTopic } from '../support.ts'
 
 const zero = uuid(0)

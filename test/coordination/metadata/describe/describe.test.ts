@@ -10,8 +10,8 @@ import {
 } from '../../../../src/coordination/metadata/describe/describe-metadata.ts'
 import { describeTopicPartitions } from '../../../../src/coordination/metadata/describe/describe-topic-partitions.ts'
 import { listConfigResources } from '../../../../src/coordination/metadata/describe/list-config-resources.ts'
-import type { MetadataImage } from '../../../../src/coordination/metadata/image.ts'
-import { topicByName } from '../../../../src/coordination/metadata/image.ts'
+import type { MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
+import { topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, CLUSTER_ID, cluster, node, uuid, withTopic } from '../support.ts'
 
 const view: MetadataView = {

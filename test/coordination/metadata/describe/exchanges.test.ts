@@ -13,7 +13,7 @@ import { describeConfigs } from '../../../../src/coordination/metadata/describe/
 import { describeMetadata } from '../../../../src/coordination/metadata/describe/describe-metadata.ts'
 import { describeTopicPartitions } from '../../../../src/coordination/metadata/describe/describe-topic-partitions.ts'
 import { listConfigResources } from '../../../../src/coordination/metadata/describe/list-config-resources.ts'
-import type { MetadataImage } from '../../../../src/coordination/metadata/image.ts'
+import type { MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../../../src/coordination/metadata/record.ts'
 import { compile } from '../../../../src/protocol/codec/compile.ts'
 import { createPartitions } from '../../../../src/protocol/messages/create-partitions.ts'

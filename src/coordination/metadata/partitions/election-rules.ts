@@ -1,0 +1,37 @@
+/**
+ * Collects the inputs to a topic's leader elections: broker states, topic configs and feature levels.
+ *
+ * They are read once per decision. `partition-change.ts` runs the elections.
+ */
+import { booleanValue, numberValue } from '../../configs/typed-value.ts'
+import { type NodeFacts, topicConfig } from '../config-layers.ts'
+import type { MetadataImage } from '../image/image.ts'
+import { keepsEligibleLeaders } from './eligible-leaders.ts'
+import { directoryOn, isActive, isStopping } from './new-partition.ts'
+import type { ChangeFacts, Election } from './partition-change.ts'
+
+export type TopicElection = Pick<
+  ChangeFacts,
+  'isActive' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
+> & {
+  readonly isStopping: (broker: number) => boolean
+  /** `unclean.leader.election.enable` */
+  readonly allowsUnclean: boolean
+}
+
+/** Resolves the topic's configs as `node` sees them. */
+export function topicElection(image: MetadataImage, node: NodeFacts, topic: string): TopicElection {
+  return {
+    isActive: (broker) => isActive(image.brokers.get(broker)),
+    isStopping: (broker) => isStopping(image.brokers.get(broker)),
+    insyncReplicasMin: numberValue(topicConfig(image, node, topic, 'min.insync.replicas')),
+    keepsEligible: keepsEligibleLeaders(image),
+    directoryOf: (broker) => directoryOn(image.brokers.get(broker)),
+    allowsUnclean: booleanValue(topicConfig(image, node, topic, 'unclean.leader.election.enable')),
+  }
+}
+
+/** The election type to use when no operator requested one. */
+export function automaticElection(rules: TopicElection): Election {
+  return rules.allowsUnclean ? 'unclean' : 'online'
+}

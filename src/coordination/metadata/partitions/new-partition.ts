@@ -1,0 +1,88 @@
+/**
+ * Builds the initial state of a partition: its leader, ISR and replica directories.
+ *
+ * The replicas come from placement or from the client's manual assignment.
+ */
+
+import { errorCode } from '../../../protocol/errors.ts'
+import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import type { Problem } from '../../problem.ts'
+import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
+
+/** The broker will choose the replica's log directory (KIP-858). */
+const DIRECTORY_UNASSIGNED = ZERO_UUID
+
+/** Whether the broker may be a leader or an ISR member. */
+export function isActive(broker: BrokerImage | undefined): boolean {
+  return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
+}
+
+/** Whether the broker is in controlled shutdown and not yet fenced. */
+export function isStopping(broker: BrokerImage | undefined): boolean {
+  return broker !== undefined && !broker.fenced && broker.inControlledShutdown
+}
+
+/** The first active replica becomes the leader. Returns undefined if no replica is active. */
+export function newPartition(image: MetadataImage, replicas: readonly number[]): PartitionImage | undefined {
+  const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
+  const [leader] = isr
+  if (leader === undefined) return undefined
+  return {
+    replicas,
+    directories: replicas.map((id) => directoryOn(image.brokers.get(id))),
+    isr,
+    removingReplicas: [],
+    addingReplicas: [],
+    eligibleLeaderReplicas: [],
+    lastKnownEligibleLeaderReplicas: [],
+    leader,
+    leaderRecoveryState: 0,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+  }
+}
+
+/** Returns the broker's only log directory, or DIRECTORY_UNASSIGNED if the broker must choose. */
+export function directoryOn(broker: BrokerImage | undefined): string {
+  const [only, ...others] = broker?.directories ?? []
+  return only !== undefined && others.length === 0 ? only : DIRECTORY_UNASSIGNED
+}
+
+/** Validates a manual replica assignment. `factor` is the required replication factor, if known. */
+export function assignmentProblem(
+  image: MetadataImage,
+  replicas: readonly number[],
+  factor: number | undefined,
+): Problem | undefined {
+  if (replicas.length === 0)
+    return invalidAssignment('The manual partition assignment includes an empty replica list.')
+  const seen = new Set<number>()
+  for (const id of [...replicas].sort((a, b) => a - b)) {
+    if (!image.brokers.has(id)) {
+      return invalidAssignment(
+        `The manual partition assignment includes broker ${id}, but no such broker is registered.`,
+      )
+    }
+    if (seen.has(id)) {
+      return invalidAssignment(`The manual partition assignment includes the broker ${id} more than once.`)
+    }
+    seen.add(id)
+  }
+  if (factor !== undefined && replicas.length !== factor) {
+    const others = `which have ${factor} replica(s).`
+    return invalidAssignment(
+      `The manual partition assignment includes a partition with ${replicas.length} replica(s), but this is not consistent with previous partitions, ${others}`,
+    )
+  }
+  return undefined
+}
+
+export function noActiveReplicaProblem(partition: number): Problem {
+  return invalidAssignment(
+    `All brokers specified in the manual partition assignment for partition ${partition} are fenced or in controlled shutdown.`,
+  )
+}
+
+function invalidAssignment(errorMessage: string): Problem {
+  return { errorCode: errorCode.INVALID_REPLICA_ASSIGNMENT, errorMessage }
+}

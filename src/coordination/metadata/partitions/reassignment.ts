@@ -1,0 +1,65 @@
+/** Plans a partition's replica sets when a reassignment starts or is cancelled (KIP-455). */
+import type { PartitionImage } from '../image/image.ts'
+
+/** The replica sets of a partition during a reassignment. */
+export interface Reassignment {
+  readonly isr: readonly number[]
+  readonly replicas: readonly number[]
+  readonly addingReplicas: readonly number[]
+  readonly removingReplicas: readonly number[]
+}
+
+export function isReassigning(partition: PartitionImage): boolean {
+  return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
+}
+
+/** The assignment from before the current reassignment. */
+function originalReplicas(partition: PartitionImage): readonly number[] {
+  return partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
+}
+
+/** The assignment after the current reassignment completes. */
+export function targetReplicas({
+  replicas,
+  removingReplicas,
+}: Pick<PartitionImage, 'replicas' | 'removingReplicas'>): readonly number[] {
+  return replicas.filter((id) => !removingReplicas.includes(id))
+}
+
+/**
+ * Plans a reassignment to `target`. The replica list is `target` followed by the removing replicas.
+ *
+ * This supersedes a reassignment in progress. Replicas that it added and `target` omits are dropped
+ * immediately, unless the ISR would fall below the minimum. In that case those in the ISR or ELR stay until
+ * completion. They are listed as both removing and adding, because they were not in the original assignment.
+ */
+export function planReassignment(
+  partition: PartitionImage,
+  target: readonly number[],
+  insyncReplicasMin: number,
+): Reassignment {
+  const original = originalReplicas(partition)
+  const ascending = (ids: readonly number[]): number[] => [...ids].sort((a, b) => a - b)
+  const isUnwanted = (id: number): boolean => !original.includes(id) && !target.includes(id)
+  const upToDate = [...partition.isr, ...partition.eligibleLeaderReplicas]
+  // Count only ISR members. An ELR member may be permanently down, so it cannot justify dropping other
+  // replicas.
+  const isEnough = partition.isr.filter((id) => !isUnwanted(id)).length >= insyncReplicasMin
+  const kept = isEnough ? [] : upToDate.filter(isUnwanted)
+  const addingReplicas = ascending([...target.filter((id) => !original.includes(id)), ...kept])
+  const removingReplicas = ascending([...original.filter((id) => !target.includes(id)), ...kept])
+  const replicas = [...target, ...removingReplicas]
+  const isr = partition.isr.filter((id) => replicas.includes(id))
+  return { isr, replicas, addingReplicas, removingReplicas }
+}
+
+/**
+ * Reverts to the original assignment. If no original replica is in the ISR, all of them become the ISR, and
+ * records that only the adding replicas have are lost.
+ */
+export function planCancellation(partition: PartitionImage, insyncReplicasMin: number): Reassignment {
+  const replicas = originalReplicas(partition)
+  if (replicas.some((id) => partition.isr.includes(id)))
+    return planReassignment(partition, replicas, insyncReplicasMin)
+  return { isr: replicas, replicas, addingReplicas: [], removingReplicas: [] }
+}

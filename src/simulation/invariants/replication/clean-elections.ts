@@ -1,0 +1,51 @@
+/**
+ * A new leader comes from the ISR or the eligible leader replicas (KIP-966), and no fenced broker is in the
+ * ISR.
+ *
+ * A partition without a leader is exempt, because it keeps its last ISR.
+ */
+import type { MetadataImage, PartitionImage } from '../../../coordination/metadata/image/image.ts'
+import type { History } from '../../history.ts'
+
+export function cleanElections({ metadataStates }: History): string[] {
+  return metadataStates.flatMap(({ image, endOffset }, index) => {
+    const before = metadataStates[index - 1]?.image
+    return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
+      const was = before?.topics.get(topicId)?.partitions.get(number)
+      if (was === partition && before?.brokers === image.brokers) return []
+      const wrong = unclean(image, partition, was)
+      return wrong === null ? [] : [`${place} at metadata offset ${endOffset - 1}: ${wrong}`]
+    })
+  })
+}
+
+function* partitions(image: MetadataImage): Generator<readonly [string, PartitionImage, string, number]> {
+  for (const topic of image.topics.values())
+    for (const [number, partition] of topic.partitions)
+      yield [`${topic.name}-${number}`, partition, topic.id, number]
+}
+
+const partitionsOf = (image: MetadataImage) => [...partitions(image)]
+
+function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage | undefined): string | null {
+  const { leader, isr } = now
+  if (leader < 0) return null
+  const fenced = isr.filter((node) => image.brokers.get(node)?.fenced !== false)
+  if (fenced.length > 0) return `ISR ${isr.join(', ')} contains fenced brokers ${fenced.join(', ')}`
+  if (!isr.includes(leader)) return `leader ${leader} is not in the ISR`
+  if (now.leaderRecoveryState !== 0) return `leader ${leader} was elected uncleanly`
+  if (was === undefined || was.leader === leader) return null
+  // One record may both add a replica to the ISR and complete the reassignment that waited for it.
+  const isReassigning = was.addingReplicas.length + was.removingReplicas.length > 0
+  // A restarted leader may transfer leadership to any replica with a fuller log. Other invariants check that log.
+  const isTransfer =
+    image.brokers.get(was.leader)?.fenced === false && was.isr.length === 1 && !isr.includes(was.leader)
+  const mayLead = [
+    ...was.isr,
+    ...was.eligibleLeaderReplicas,
+    ...(isReassigning || isTransfer ? was.replicas : []),
+  ]
+  return mayLead.includes(leader)
+    ? null
+    : `leader ${leader} was elected, but only ${mayLead.join(', ')} were eligible`
+}

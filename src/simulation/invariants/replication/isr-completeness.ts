@@ -1,0 +1,52 @@
+/**
+ * Every ISR member and eligible leader replica has synced all records that a client knows to be committed.
+ *
+ * A member counts until a change that removes it is observed on any disk. Unregistered log directories and
+ * partitions recovering from an unclean election are exempt.
+ */
+import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import type { History, ReplicaObservation } from '../../history.ts'
+import { batchAt } from '../batch-at.ts'
+import { committedAt, committedByPartition } from '../committed.ts'
+import { isCorrupted } from '../is-corrupted.ts'
+import { metadataAt } from '../metadata-at.ts'
+
+export function isrCompleteness(history: History): string[] {
+  const violations: string[] = []
+  const committed = committedByPartition(history.sends, history.reads)
+  const finals = new Map(
+    history.finalLogs.map(({ topic, partition, batches }) => [`${topic}-${partition}`, batches]),
+  )
+  const stateAt = metadataAt(history.metadataStates)
+  for (const { atMs, replicas } of history.observations) {
+    const state = stateAt(atMs)
+    if (state === undefined) continue
+    for (const replica of replicas) {
+      const key = `${replica.topic}-${replica.partition}`
+      const endOffset = committedAt(committed.get(key) ?? [], atMs)
+      if (endOffset <= replica.startOffset || !replica.isIntact || !mustBeComplete(state.image, replica))
+        continue
+      if (isCorrupted(history, replica, atMs)) continue
+      const wanted = batchAt(finals.get(key) ?? [], endOffset - 1)
+      const found = batchAt(replica.batches, endOffset - 1, replica.count)
+      if (found === undefined)
+        violations.push(`${key} on in-sync node ${replica.node} lacked offset ${endOffset - 1} at ${atMs} ms`)
+      else if (wanted !== undefined && wanted.checksum !== found.checksum)
+        violations.push(
+          `${key} on in-sync node ${replica.node} had a different record at offset ${endOffset - 1} at ${atMs} ms`,
+        )
+    }
+  }
+  return violations
+}
+
+function mustBeComplete(
+  image: MetadataImage,
+  { topic, partition, node, directoryId }: ReplicaObservation,
+): boolean {
+  const assigned = topicByName(image, topic)?.partitions.get(partition)
+  if (assigned === undefined || assigned.leaderRecoveryState !== 0 || directoryId === null) return false
+  if (!image.brokers.get(node)?.directories.includes(directoryId)) return false
+  return assigned.isr.includes(node) || assigned.eligibleLeaderReplicas.includes(node)
+}

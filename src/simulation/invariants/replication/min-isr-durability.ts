@@ -1,0 +1,45 @@
+/**
+ * A record acknowledged with acks=all stays on at least `min.insync.replicas` disks.
+ *
+ * A replica counts as holding the record if its disk was replaced or its log is corrupt. A corrupt replica
+ * truncates at the corruption and fetches the rest again, even if the other replicas are down.
+ */
+import type { History } from '../../history.ts'
+import { batchAt } from '../batch-at.ts'
+import { committedAt, committedByPartition } from '../committed.ts'
+import { isCorrupted } from '../is-corrupted.ts'
+
+export function minIsrDurability(history: History): string[] {
+  const { sends, observations, topics } = history
+  const violations: string[] = []
+  const committed = committedByPartition(sends, [])
+  const lastSeen = new Map<string, { readonly directoryId: string; readonly held: boolean }>()
+  /** Replicas whose disk was replaced. */
+  const replaced = new Set<string>()
+  for (const { atMs, replicas } of observations) {
+    const lacking = new Map<string, number>()
+    for (const { topic, partition, node, directoryId, batches, count, isIntact } of replicas) {
+      if (directoryId === null) continue
+      const key = `${topic}-${partition}`
+      const replica = `${key} on node ${node}`
+      const before = lastSeen.get(replica)
+      if (before?.held === true && before.directoryId !== directoryId) replaced.add(replica)
+      lastSeen.set(replica, { directoryId, held: count > 0 || !isIntact })
+      const endOffset = committedAt(committed.get(key) ?? [], atMs)
+      if (endOffset === 0 || !isIntact || replaced.has(replica)) continue
+      if (batchAt(batches, endOffset - 1, count) !== undefined) continue
+      if (isCorrupted(history, { topic, partition, node }, atMs)) continue
+      const lack = (lacking.get(key) ?? 0) + 1
+      lacking.set(key, lack)
+      const disksMin = topics.get(topic)?.disksMin ?? 0
+      if (disksMin > 0 && nodeCount(replicas, key) - lack === disksMin - 1)
+        violations.push(`${key} had acknowledged offset ${endOffset - 1} on too few disks at ${atMs} ms`)
+    }
+  }
+  return violations
+}
+
+/** The number of nodes that could hold the partition. */
+function nodeCount(replicas: readonly { topic: string; partition: number }[], key: string): number {
+  return replicas.filter(({ topic, partition }) => `${topic}-${partition}` === key).length
+}

@@ -1,0 +1,76 @@
+/**
+ * A replica never loses a committed record that it has synced, even if it could fetch the record again.
+ *
+ * Replicas that were reassigned or corrupted are exempt. The leader epochs of the final log identify the
+ * committed records, since a deposed leader must truncate its divergent ones.
+ */
+import { endOf, type History, type ReplicaObservation, type StoppedReplica } from '../../history.ts'
+import { batchAt } from '../batch-at.ts'
+import { committedAt, committedByPartition } from '../committed.ts'
+import { isCorrupted } from '../is-corrupted.ts'
+
+export function noCommittedTruncation(history: History): string[] {
+  const violations: string[] = []
+  const committed = committedByPartition(history.sends, history.reads, history.keyedSends)
+  const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
+  const released = firstReleases(history.metadataStates)
+  /** The committed end offset that each disk has held. */
+  const kept = new Map<string, number>()
+  for (const { atMs, replicas } of history.observations) {
+    for (const replica of replicas) {
+      const { node, directoryId, isIntact } = replica
+      const key = keyOf(replica)
+      if (directoryId === null || !isIntact || isCorrupted(history, replica, atMs)) continue
+      if (atMs >= (released.get(`${key} ${node}`) ?? Number.POSITIVE_INFINITY)) continue
+      const disk = `${key} on node ${node} (${directoryId})`
+      const before = kept.get(disk) ?? 0
+      const endOffset = endOf(replica)
+      if (endOffset < before)
+        violations.push(`${disk} held offset ${before - 1} but ended at ${endOffset} at ${atMs} ms`)
+      const known = Math.min(endOffset, committedAt(committed.get(key) ?? [], atMs))
+      if (endOffset < before || hasFinal(replica, epochs.get(key) ?? [], known - 1)) kept.set(disk, known)
+    }
+  }
+  return violations
+}
+
+/**
+ * When each node was first removed from a partition. It may delete its log from then on, even if it is added
+ * back.
+ */
+function firstReleases(states: History['metadataStates']): Map<string, number> {
+  const released = new Map<string, number>()
+  const had = new Map<string, readonly number[]>()
+  for (const { seenMs, image } of states) {
+    for (const { name, partitions } of image.topics.values()) {
+      for (const [partition, { replicas }] of partitions) {
+        const key = keyOf({ topic: name, partition })
+        const before = had.get(key) ?? []
+        had.set(key, replicas)
+        if (before === replicas) continue
+        for (const node of before)
+          if (!replicas.includes(node) && !released.has(`${key} ${node}`))
+            released.set(`${key} ${node}`, seenMs)
+      }
+    }
+  }
+  return released
+}
+
+function keyOf({ topic, partition }: Pick<ReplicaObservation, 'topic' | 'partition'>): string {
+  return `${topic}-${partition}`
+}
+
+/**
+ * Whether the replica's record at `offset` is the one in the final log. Uses the epochs of all replicas,
+ * since compaction may have removed an epoch's first record from one.
+ */
+function hasFinal(
+  { batches, count }: ReplicaObservation,
+  finals: readonly StoppedReplica[],
+  offset: number,
+): boolean {
+  const begun = finals.flatMap(({ epochs }) => epochs.filter(({ startOffset }) => startOffset <= offset))
+  const epoch = Math.max(...begun.map((start) => start.epoch))
+  return batchAt(batches, offset, count)?.leaderEpoch === epoch
+}

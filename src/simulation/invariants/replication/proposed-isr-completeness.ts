@@ -1,0 +1,53 @@
+/**
+ * When a leader proposes an ISR, every member has synced all records that a client knows to be committed.
+ *
+ * Proposals with a stale leader, partition or broker epoch are exempt, because the controller rejects them.
+ */
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import type { History, IsrProposal, MetadataState, ReplicaObservation } from '../../history.ts'
+import { batchAt } from '../batch-at.ts'
+import { committedAt, committedByPartition } from '../committed.ts'
+import { metadataAt } from '../metadata-at.ts'
+
+export function proposedIsrCompleteness({
+  sends,
+  reads,
+  observations,
+  proposals,
+  metadataStates,
+}: History): string[] {
+  const violations: string[] = []
+  const committed = committedByPartition(sends, reads)
+  const stateAt = metadataAt(metadataStates)
+  let next = 0
+  for (const proposal of proposals) {
+    const state = stateAt(proposal.atMs)
+    while ((observations[next]?.atMs ?? Number.POSITIVE_INFINITY) < proposal.atMs) next++
+    const observation = observations[next]
+    if (state === undefined || observation?.atMs !== proposal.atMs) continue
+    for (const replica of observation.replicas) {
+      const key = `${replica.topic}-${replica.partition}`
+      const endOffset = committedAt(committed.get(key) ?? [], proposal.atMs)
+      if (endOffset <= replica.startOffset || !replica.isIntact || !isProposed(state, proposal, replica))
+        continue
+      if (batchAt(replica.batches, endOffset - 1, replica.count) === undefined)
+        violations.push(
+          `${key} on node ${replica.node} lacked offset ${endOffset - 1} at ${proposal.atMs} ms, when it was proposed for the ISR`,
+        )
+    }
+  }
+  return violations
+}
+
+function isProposed({ image }: MetadataState, proposal: IsrProposal, replica: ReplicaObservation): boolean {
+  const topic = topicByName(image, replica.topic)
+  if (topic?.id !== proposal.topicId || replica.partition !== proposal.partition) return false
+  const now = topic.partitions.get(proposal.partition)
+  if (now?.leaderEpoch !== proposal.leaderEpoch || now.partitionEpoch !== proposal.partitionEpoch)
+    return false
+  const member = proposal.isr.find(({ brokerId }) => brokerId === replica.node)
+  const broker = image.brokers.get(replica.node)
+  if (member === undefined || broker?.epoch !== member.brokerEpoch || replica.directoryId === null)
+    return false
+  return now.leaderRecoveryState === 0 && broker.directories.includes(replica.directoryId)
+}

@@ -1,0 +1,52 @@
+/**
+ * Retention and compaction remove only committed records: every ISR member's log reaches the highest offset
+ * that any replica has deleted or cleaned.
+ *
+ * Unregistered log directories and corrupt replicas are exempt.
+ */
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
+import { isCorrupted } from '../is-corrupted.ts'
+import { metadataAt } from '../metadata-at.ts'
+
+export function cleanupBelowHighWatermark(history: History): string[] {
+  const violations: string[] = []
+  const stateAt = metadataAt(history.metadataStates)
+  for (const { atMs, replicas } of history.observations) {
+    const state = stateAt(atMs)
+    if (state === undefined) continue
+    const furthestCleaned = new Map<string, ReplicaObservation>()
+    for (const replica of replicas) {
+      const most = furthestCleaned.get(keyOf(replica))
+      if (most === undefined || cleanedBelow(replica) > cleanedBelow(most))
+        furthestCleaned.set(keyOf(replica), replica)
+    }
+    for (const replica of replicas) {
+      const most = furthestCleaned.get(keyOf(replica))
+      if (most === undefined || !replica.isIntact || !isInSync(state, replica)) continue
+      const endOffset = endOf(replica)
+      if (endOffset >= cleanedBelow(most) || isCorrupted(history, replica, atMs)) continue
+      violations.push(
+        `${keyOf(replica)} was deleted or cleaned below ${cleanedBelow(most)} on node ${most.node} at ${atMs} ms, but ISR member ${replica.node} ended at ${endOffset}`,
+      )
+    }
+  }
+  return violations
+}
+
+function keyOf({ topic, partition }: ReplicaObservation): string {
+  return `${topic}-${partition}`
+}
+
+function cleanedBelow({ startOffset, cleanedOffset }: ReplicaObservation): number {
+  return Math.max(startOffset, cleanedOffset)
+}
+
+function isInSync(
+  { image }: MetadataState,
+  { topic, partition, node, directoryId }: ReplicaObservation,
+): boolean {
+  const assigned = topicByName(image, topic)?.partitions.get(partition)
+  if (assigned === undefined || assigned.leaderRecoveryState !== 0 || directoryId === null) return false
+  return assigned.isr.includes(node) && image.brokers.get(node)?.directories.includes(directoryId) === true
+}

@@ -1,0 +1,109 @@
+/**
+ * Samples every node's disk: the synced part of selected partitions, and the metadata log.
+ *
+ * It reads the files directly and does not affect the brokers. It can miss states that exist only between two
+ * samples.
+ */
+import { joinPath } from '../../runtime/disk.ts'
+import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
+import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
+import type { History, ReplicaObservation } from '../history.ts'
+import type { SimulatedNode } from '../simulated-node.ts'
+import { contentOf, ReplicaTracker, withoutFaults } from './replica-tracker.ts'
+
+const DATA = '/data'
+export const METADATA_TOPIC = '__cluster_metadata'
+
+const CLEANER_FILE = 'cleaner-offset-checkpoint'
+
+interface ObservedPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly isCompacted: boolean
+}
+
+/** The contents of the log directory's checkpoint and `meta.properties`. */
+interface DirectoryFiles {
+  readonly lastChange: number | null
+  readonly cleaned: readonly PartitionOffset[]
+  readonly directoryId: string | null
+}
+
+export class DiskObserver {
+  readonly #nodes: readonly SimulatedNode[]
+  readonly #history: History
+  readonly #partitions: readonly ObservedPartition[]
+  readonly #trackers = new Map<string, ReplicaTracker>()
+  readonly #files = new Map<number, DirectoryFiles>()
+  readonly #metadataSeenMs = new Map<string, number>()
+
+  constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly ObservedPartition[]) {
+    this.#nodes = nodes
+    this.#history = history
+    this.#partitions = [{ topic: METADATA_TOPIC, partition: 0, isCompacted: false }, ...partitions]
+  }
+
+  /** When a metadata batch was first observed on any disk, or Infinity. */
+  metadataSeenMs(baseOffset: number, epoch: number): number {
+    return this.#metadataSeenMs.get(`${baseOffset}@${epoch}`) ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Adds the current state of all disks to the history. */
+  observe(atMs: number): void {
+    const replicas = this.#nodes.flatMap((node) =>
+      withoutFaults(node.disk, () => {
+        const { cleaned, directoryId } = this.#filesOf(node)
+        return this.#partitions.map((watched) => ({
+          ...this.#replica(node, watched, cleaned, atMs),
+          directoryId,
+        }))
+      }),
+    )
+    this.#history.observations.push({ atMs, replicas })
+  }
+
+  #filesOf(node: SimulatedNode): DirectoryFiles {
+    const lastChange = node.disk.lastChangeIn(DATA)
+    const seen = this.#files.get(node.id)
+    if (seen?.lastChange === lastChange) return seen
+    const files = { lastChange, cleaned: cleanedOffsetsOf(node), directoryId: directoryOf(node) }
+    this.#files.set(node.id, files)
+    return files
+  }
+
+  #replica(
+    node: SimulatedNode,
+    { topic, partition, isCompacted }: ObservedPartition,
+    cleaned: readonly PartitionOffset[],
+    atMs: number,
+  ): Omit<ReplicaObservation, 'directoryId'> {
+    const key = `${node.id} ${topic}-${partition}`
+    const directory = joinPath(DATA, `${topic}-${partition}`)
+    const isSyncedOnly = topic !== METADATA_TOPIC
+    const tracker = this.#trackers.get(key) ?? new ReplicaTracker(directory, { isSyncedOnly, isCompacted })
+    this.#trackers.set(key, tracker)
+    const { batches, fresh, startOffset, isIntact } = tracker.scan(node.disk, node.isRunning)
+    const count = batches.length
+    // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
+    for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {
+      this.#history.writtenBatches.push({ ...batch, atMs, topic, partition, node: node.id })
+      const place = `${batch.baseOffset}@${batch.leaderEpoch}`
+      if (topic === METADATA_TOPIC && !this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
+    }
+    const isThisPartition = (line: PartitionOffset): boolean =>
+      line.topic === topic && line.partition === partition
+    const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
+    const held = { batches, count, startOffset, cleanedOffset, isIntact }
+    return { topic, partition, node: node.id, ...held }
+  }
+}
+
+function cleanedOffsetsOf({ disk }: SimulatedNode): readonly PartitionOffset[] {
+  const content = contentOf(disk, joinPath(DATA, CLEANER_FILE))
+  return (content === null ? null : decodePartitionOffsets(content)) ?? []
+}
+
+function directoryOf({ disk }: SimulatedNode): string | null {
+  const content = contentOf(disk, joinPath(DATA, 'meta.properties'))
+  return content === null ? null : (decodeMetaProperties(content)?.directoryId ?? null)
+}

@@ -1,0 +1,42 @@
+/** Reads each node's synced vote and metadata log end: the state that would survive a power loss. */
+import { decodeQuorumState } from '../../broker/quorum/log/quorum-state-file.ts'
+import { joinPath } from '../../runtime/disk.ts'
+import { endOf, type ObservedVote } from '../history.ts'
+import { DATA, type SimulatedNode } from '../simulated-node.ts'
+import { METADATA_TOPIC } from './disk-observer.ts'
+import { contentOf, ReplicaTracker, readingSynced } from './replica-tracker.ts'
+
+const DIRECTORY = joinPath(DATA, `${METADATA_TOPIC}-0`)
+const STATE_FILE = joinPath(DIRECTORY, 'quorum-state')
+
+export class QuorumDisks {
+  readonly #nodes: () => readonly SimulatedNode[]
+  readonly #logs = new Map<number, ReplicaTracker>()
+
+  /** `nodes` returns the current nodes, running or not. */
+  constructor(nodes: () => readonly SimulatedNode[]) {
+    this.#nodes = nodes
+  }
+
+  #disk(nodeId: number): SimulatedNode['disk'] | undefined {
+    return this.#nodes().find(({ id }) => id === nodeId)?.disk
+  }
+
+  /** The node's synced vote, or null. */
+  voteOf(nodeId: number): ObservedVote['onDisk'] {
+    const disk = this.#disk(nodeId)
+    const content = disk === undefined ? null : readingSynced(disk, () => contentOf(disk, STATE_FILE))
+    const state = content === null ? null : decodeQuorumState(content)
+    return state === null ? null : { epoch: state.epoch, candidate: state.votedFor?.id ?? null }
+  }
+
+  /** The synced end offset of the node's metadata log. */
+  logEndOf(nodeId: number): number {
+    const disk = this.#disk(nodeId)
+    if (disk === undefined) return 0
+    const log =
+      this.#logs.get(nodeId) ?? new ReplicaTracker(DIRECTORY, { isSyncedOnly: true, isCompacted: false })
+    this.#logs.set(nodeId, log)
+    return endOf(log.scan(disk, true))
+  }
+}

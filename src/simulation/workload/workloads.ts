@@ -1,0 +1,247 @@
+/**
+ * Builds the workloads of one seed. Some always run, and the seed selects the rest (swarm testing).
+ *
+ * Each workload has its own client and random stream, so adding one does not change the draws of another.
+ */
+import type { Cluster } from '../../client/cluster.ts'
+import { EARLIEST } from '../../client/fetcher.ts'
+import type { History } from '../history.ts'
+import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
+import type { Simulation } from '../simulation.ts'
+import { CommittingGroup } from './committing-group.ts'
+import { ErraticMember } from './erratic-member.ts'
+import { GroupConsumer } from './group-consumer.ts'
+import { KeyedProducer } from './keyed-producer.ts'
+import { NodeChanger } from './node-changer.ts'
+import { NumberedProducer, type NumberedProducerOptions } from './numbered-producer.ts'
+import { OffsetPoller } from './offset-poller.ts'
+import { PipelinedProducer } from './pipelined-producer.ts'
+import { Reassigner } from './reassigner.ts'
+import { RecordDeleter } from './record-deleter.ts'
+import { SharedTopics } from './shared-topics.ts'
+import { TailConsumer } from './tail-consumer.ts'
+import { TopicAdmin } from './topic-admin.ts'
+import { type SimulatedTopic, TOPIC } from './topics.ts'
+
+export interface Workload {
+  /** The kind of workload, for reports. */
+  readonly name: string
+  /** A consumer outlives the other workloads, until it has read everything. */
+  readonly isConsumer: boolean
+  /** Runs until `isOver` returns true, then resolves once no request is in flight. */
+  run(isOver: () => boolean): Promise<void>
+}
+
+export const GROUP = 'group'
+const MEMBER_GROUP = 'team'
+const ON_SHARE = 0.35
+const CHANGED_SHARE = 0.25
+/** A smaller cluster cannot spare a node. */
+const CHANGED_NODES_MIN = 3
+const REASSIGNMENT_NODES = 3
+/** Low enough that the pinned seeds keep their histories. */
+const SHARED_SHARE = 0.13
+const GROUP_READERS = ['r0', 'r1', 'r2']
+const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
+const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
+const RETRYING = { acks: -1, idempotent: true, retries: 'enough' } as const
+/** This producer's acknowledged records may be lost with the leader. */
+const ACKS_ONE = { acks: 1, idempotent: false, retries: 'none' } as const
+/**
+ * Busy and idle partitions expose different bugs. Busy seeds cost three times as much and have found fewer,
+ * so they are rarer.
+ */
+const PAUSE_MS_MAX = [40, 160, 160, 640, 640, 640, 640, 640] as const
+const WRITERS: readonly Pick<NumberedProducerOptions, 'acks' | 'idempotent' | 'retries'>[] = [
+  RETRYING,
+  RETRYING,
+  { acks: -1, idempotent: false, retries: 'none' },
+  { acks: -1, idempotent: true, retries: 'some' },
+  ACKS_ONE,
+  { acks: 0, idempotent: false, retries: 'none' },
+]
+
+/**
+ * Creates workloads. A workload's name selects its random stream, so renaming one changes what a seed does.
+ */
+class WorkloadFactory {
+  readonly #simulation: Simulation
+  readonly #history: History
+  /** Nodes that must not receive new replicas. */
+  readonly #leaving = new Set<number>()
+  readonly #pauseMsMax: number
+
+  constructor(simulation: Simulation, history: History) {
+    this.#simulation = simulation
+    this.#history = history
+    this.#pauseMsMax = simulation.random.stream('pace').pick(PAUSE_MS_MAX)
+  }
+
+  #client(name: string, retries: keyof typeof RETRY_MS): Cluster {
+    return this.#simulation.client(name, { retryMs: RETRY_MS[retries], ...TIMEOUTS })
+  }
+
+  #random(name: string) {
+    return this.#simulation.random.stream(name)
+  }
+
+  writer(name: string, options: Omit<NumberedProducerOptions, 'name' | 'pauseMsMax'>): Workload {
+    const client = this.#client(name, options.retries)
+    const settings = { name, pauseMsMax: this.#pauseMsMax, ...options }
+    const writer = new NumberedProducer(client, this.#history, this.#random(name), settings)
+    return named(`producer with acks=${options.acks}${options.idempotent ? ', idempotent' : ''}`, writer)
+  }
+
+  pipelinedWriter(name: string, topic: string, partition: number): Workload {
+    const client = this.#client(name, 'some')
+    const where = { name, topic, partition }
+    return named(
+      'pipelined producer',
+      new PipelinedProducer(client, this.#history, this.#random(name), where),
+    )
+  }
+
+  /** A consumer and a ListOffsets poller. */
+  readers({ name, partitions, policy }: SimulatedTopic): readonly Workload[] {
+    const resetTo = policy === 'short-retention' ? EARLIEST : null
+    const reader = new TailConsumer(this.#client(`reader of ${name}`, 'enough'), this.#history, {
+      name: `reader of ${name}`,
+      topic: name,
+      partitions,
+      resetTo,
+    })
+    const ends = `ends of ${name}`
+    const poller = new OffsetPoller(
+      this.#client(ends, 'none'),
+      this.#history,
+      this.#random(ends),
+      name,
+      partitions,
+    )
+    return [named('consumer', reader), named('ListOffsets poller', poller)]
+  }
+
+  committingGroup(): Workload {
+    const client = this.#client('groups', 'none')
+    return named(
+      'group without members',
+      new CommittingGroup(client, this.#history, this.#random('groups'), GROUP, TOPIC),
+    )
+  }
+
+  member(name: string): Workload {
+    const client = this.#client(name, 'some')
+    return named(
+      'group member',
+      new ErraticMember(client, this.#history, this.#random(name), MEMBER_GROUP, TOPIC),
+    )
+  }
+
+  /** The consumers of one group, and the producer for their topics. */
+  groupReaders(): readonly Workload[] {
+    const topics = new SharedTopics(this.#client('shared', 'enough'), this.#history, this.#random('shared'))
+    const world = {
+      clock: this.#simulation.clientClock(),
+      spawn: (name: string) => this.#simulation.clientProcess(name, { retryMs: RETRY_MS.some, ...TIMEOUTS }),
+    }
+    const readers = GROUP_READERS.map((name) => {
+      const reader = new GroupConsumer(name, world, this.#history, this.#random(name), topics)
+      return named('group consumer', reader)
+    })
+    return [named('producer for a group', topics), ...readers]
+  }
+
+  topicAdmin(name: string): Workload {
+    const admin = new TopicAdmin(this.#client(name, 'none'), this.#history, this.#random(name), name)
+    return named('topic admin', admin)
+  }
+
+  reassigner(topic: string): Workload {
+    const nodes = (): readonly number[] => {
+      const staying = this.#simulation.nodes.filter(({ id }) => !this.#leaving.has(id))
+      return staying.slice(0, REASSIGNMENT_NODES).map(({ id }) => id)
+    }
+    return named(
+      'reassignments',
+      new Reassigner(this.#client('mover', 'none'), this.#random('mover'), topic, nodes),
+    )
+  }
+
+  nodeChanger(atlas: FaultAtlas): Workload {
+    const world = { simulation: this.#simulation, atlas, leaving: this.#leaving }
+    const changer = new NodeChanger(this.#client('operator', 'none'), this.#random('operator'), world)
+    return named('node changes', changer)
+  }
+
+  keyedWriter(name: string, topic: string, acks: 1 | -1): Workload {
+    const client = this.#client(name, acks === -1 ? 'enough' : 'none')
+    const writer = new KeyedProducer(client, this.#history, this.#random(name), { name, topic, acks })
+    return named(`keyed producer with acks=${acks}`, writer)
+  }
+
+  recordDeleter(topic: string): Workload {
+    return named(
+      'record deletions',
+      new RecordDeleter(this.#client('cutter', 'none'), this.#history, this.#random('cutter'), topic),
+    )
+  }
+}
+
+function named(name: string, load: Pick<Workload, 'run'>): Workload {
+  return {
+    name,
+    isConsumer: load instanceof TailConsumer || load instanceof GroupConsumer,
+    run: (isOver) => load.run(isOver),
+  }
+}
+
+export function workloadsOf(
+  simulation: Simulation,
+  history: History,
+  topics: readonly SimulatedTopic[],
+  atlas: FaultAtlas,
+): readonly Workload[] {
+  const loads = new WorkloadFactory(simulation, history)
+  const drawn = simulation.random.stream('loads')
+  const changesNodes =
+    simulation.nodes.length >= CHANGED_NODES_MIN &&
+    simulation.random.stream('node changes').chance(CHANGED_SHARE)
+  const sharesTopics = simulation.random.stream('groups that read').chance(SHARED_SHARE)
+  return [
+    loads.committingGroup(),
+    ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
+    ...(drawn.chance(ON_SHARE) ? ['blue', 'red'].map((name) => loads.topicAdmin(name)) : []),
+    ...topics.flatMap((topic) => workloadsOn(topic, loads)),
+    ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
+    ...(sharesTopics ? loads.groupReaders() : []),
+  ]
+}
+
+function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Workload[] {
+  const { name, partitions, policy } = topic
+  switch (policy) {
+    case 'plain':
+      return [
+        ...WRITERS.map((options, index) =>
+          loads.writer(`w${index}`, { topic: name, partition: index % partitions, ...options }),
+        ),
+        loads.pipelinedWriter('wp', name, 0),
+        ...loads.readers(topic),
+      ]
+    case 'reassigned':
+      return [
+        loads.writer('wm', { topic: name, partition: 0, ...RETRYING }),
+        ...loads.readers(topic),
+        loads.reassigner(name),
+      ]
+    case 'short-retention':
+      return [
+        loads.writer('wn', { topic: name, partition: 0, ...RETRYING }),
+        loads.writer('wo', { topic: name, partition: 0, ...ACKS_ONE }),
+        ...loads.readers(topic),
+        loads.recordDeleter(name),
+      ]
+    case 'compacted':
+      return [loads.keyedWriter('keys', name, -1), loads.keyedWriter('keys of one', name, 1)]
+  }
+}

@@ -1,0 +1,449 @@
+/** Shows that every invariant can fail, where possible with a history that violates no other. */
+import { describe, expect, it } from 'vitest'
+import type { History } from '../../../src/simulation/history.ts'
+import { invariants } from '../../../src/simulation/invariants/index.ts'
+import {
+  batch,
+  changed,
+  deletionAt,
+  failedSession,
+  firstImage,
+  logOf,
+  observationOf,
+  partitionChange,
+  proposalOf,
+  read,
+  segmentOn,
+  sent,
+  sessionOf,
+  stoppedOn,
+  validHistory,
+  violated,
+} from './valid-history.ts'
+
+const breaks: readonly (readonly [string, (history: History) => void])[] = [
+  ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
+  ['no phantom records', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x']))],
+  ['offsets are consistent', (history) => history.reads.push(read(0, 'w:1', 's'))],
+  [
+    'offsets are contiguous',
+    (history) => {
+      history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1 }))
+      history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', 'w:3'], [0, 1, 2, 4]))
+    },
+  ],
+  [
+    'producer order is preserved',
+    (history) => {
+      history.sends.reverse()
+    },
+  ],
+  ['no duplicates', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', 'w:2']))],
+  ['reads are monotonic and skip nothing', (history) => history.reads.push(read(1, 'w:1'))],
+  [
+    'no dirty reads',
+    (history) => {
+      history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1 }))
+      history.reads.push({ ...read(3, 'w:3', 's'), atMs: 60 })
+    },
+  ],
+  [
+    'at-least-once delivery',
+    (history) => history.expectedRecords.push({ topic: 't', partition: 0, baseOffset: 2, labels: ['w:2'] }),
+  ],
+  [
+    'groups resume at their committed offsets',
+    (history) => history.consumerSessions.push(sessionOf(0, ['w:0'], { committed: new Map([['t-0', 1]]) })),
+  ],
+  [
+    'group consumers survive faults',
+    (history) => history.consumerSessions.push(failedSession(true), failedSession(false)),
+  ],
+  ['replicas are equal', (history) => history.finalLogs[0]?.replicas.get(2)?.fill(0)],
+  [
+    'no aborted reads',
+    (history) => {
+      history.sends.splice(1, 1, sent(['w:2'], { outcome: 'refused', isRetrying: false, baseOffset: -1 }))
+    },
+  ],
+  [
+    'retrying producers succeed',
+    (history) => {
+      const error = { code: 'OUT_OF_ORDER_SEQUENCE_NUMBER', isRetriable: false }
+      history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1, error }))
+    },
+  ],
+  [
+    'high watermarks are monotonic',
+    (history) =>
+      history.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 28, endedMs: 29 }),
+  ],
+  [
+    'ISR members have all committed records',
+    (history) => history.observations.splice(1, 0, observationOf(30, [batch(0, 2), batch(2)], [1, 2])),
+  ],
+  [
+    'proposed ISR members have all committed records',
+    (history) => {
+      const observationAt = (atMs: number) => observationOf(atMs, [batch(0, 2), batch(2)], [1, 2])
+      history.observations.splice(1, 1, observationAt(40), observationAt(41))
+      history.proposals.push(proposalOf(41, [1, 2, 3]))
+    },
+  ],
+  [
+    'cleanup stays below the high watermark',
+    (history) => {
+      const observation = observationOf(41, [batch(0, 2), batch(2)])
+      const replicas = observation.replicas.map((replica) =>
+        replica.topic === 't' && replica.node === 3 ? { ...replica, cleanedOffset: 4 } : replica,
+      )
+      history.observations.push({ ...observation, replicas })
+    },
+  ],
+  [
+    'ISR expansions were proposed',
+    (history) => {
+      const wider = (nodes: readonly number[]) =>
+        changed(history.metadataStates.at(-1)?.image ?? firstImage, partitionChange({ isr: nodes }))
+      history.leaders.push({ epoch: 2, leader: 3, follower: 1, highWatermark: 2, atMs: 41 })
+      history.metadataStates = [
+        ...history.metadataStates,
+        { endOffset: 3, epoch: 2, seenMs: 42, image: wider([1, 2, 3]) },
+      ]
+    },
+  ],
+  [
+    'no unsolicited votes',
+    (history) =>
+      history.votes.push({
+        epoch: 1,
+        voter: 'node 3 on another disk',
+        anyDisk: 'node 3',
+        candidate: 1,
+        onDisk: { epoch: 1, candidate: 1 },
+      }),
+  ],
+  [
+    'checkpoints and snapshots match the log',
+    (history) =>
+      history.stoppedReplicas.splice(1, 1, stoppedOn(2, { epochs: [{ epoch: 1, startOffset: 2 }] })),
+  ],
+  [
+    'indexes match their segments',
+    (history) =>
+      history.stoppedSegments.splice(1, 1, segmentOn(2, { offsetEntries: [{ offset: 5, position: 90 }] })),
+  ],
+  [
+    'log matching',
+    (history) =>
+      history.writtenBatches.push({ ...batch(2), checksum: 1, atMs: 40, topic: 't', partition: 0, node: 3 }),
+  ],
+  [
+    'leader epochs are monotonic',
+    (history) => {
+      const [first] = history.metadataStates
+      if (first !== undefined)
+        history.metadataStates = [...history.metadataStates, { ...first, endOffset: 3 }]
+    },
+  ],
+  [
+    'acknowledged records are on min.insync.replicas disks',
+    (history) => {
+      // With only node 1 in the ISR and no proposals, only the number of disks is wrong.
+      history.proposals.splice(0)
+      const image = changed(firstImage, partitionChange({ isr: [1] }))
+      history.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image }]
+      history.observations.splice(1, 1, observationOf(40, [batch(0, 2), batch(2)], [1]))
+    },
+  ],
+  [
+    'no truncation of committed records',
+    // Node 3 has left the ISR by then, and two disks are enough.
+    (history) => history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [1, 2])),
+  ],
+  ['no unclean elections', (history) => elect(history, [1, 2], 3)],
+  [
+    'no acks from stale leaders',
+    (history) => {
+      history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2'], [0, 1, 2], [batch(0, 2, 1), batch(2)]))
+      history.sends.splice(1, 1, sent(['w:2'], { baseOffset: 2, invokedMs: 21, endedMs: 25 }))
+    },
+  ],
+  [
+    'one vote per epoch',
+    (history) => {
+      history.voteRequests.push({ epoch: 1, voter: 'node 2', candidate: 3 })
+      const onDisk = { epoch: 1, candidate: 3 }
+      history.votes.push({ epoch: 1, voter: 'node 2 on its disk', anyDisk: 'node 2', candidate: 3, onDisk })
+    },
+  ],
+  [
+    'votes are synced before they are sent',
+    (history) => {
+      history.voteRequests.push({ epoch: 2, voter: 'node 2', candidate: 3 })
+      const onDisk = { epoch: 1, candidate: 1 }
+      history.votes.push({ epoch: 2, voter: 'node 2 on its disk', anyDisk: 'node 2', candidate: 3, onDisk })
+    },
+  ],
+  [
+    'metadata is synced before it is acknowledged',
+    (history) => history.metadataAccepted.push({ node: 2, endOffset: 3, endOnDisk: 2 }),
+  ],
+  [
+    'quorum leaders commit in their own epoch',
+    (history) =>
+      history.leaders.splice(1, 1, { epoch: 2, leader: 2, follower: 1, highWatermark: 2, atMs: 36 }),
+  ],
+  [
+    'one quorum leader per epoch',
+    (history) => history.leaders.push({ epoch: 1, leader: 3, follower: 1, highWatermark: 0, atMs: 37 }),
+  ],
+  [
+    'committed metadata is durable',
+    (history) => history.leaders.push({ epoch: 1, leader: 1, follower: 2, highWatermark: 1, atMs: 38 }),
+  ],
+  [
+    'one partition owner per generation',
+    ({ joins }) =>
+      joins.push({ group: 'g', member: 'c', generation: 2, assignment: ['t-0'], invokedMs: 4, endedMs: 5 }),
+  ],
+  [
+    'no commits from stale generations',
+    ({ commits }) =>
+      commits.push({ group: 'g t-0', offset: 2, invokedMs: 5, acknowledgedMs: 6, generation: 1 }),
+  ],
+  [
+    'rebalances complete',
+    ({ joins }) =>
+      joins.push({ group: 'g', member: 'c', generation: 3, assignment: [], invokedMs: 4, endedMs: 27_000 }),
+  ],
+  [
+    'liveness',
+    ({ milestones }) => milestones.push({ what: 'every partition has a leader', tookMs: 11, limitMs: 10 }),
+  ],
+  [
+    'timestamp lookups match the log',
+    ({ timeLookups }) => timeLookups.push({ topic: 't', partition: 0, timestampMs: 1_002, offset: 1 }),
+  ],
+  [
+    'deleted records stay deleted',
+    ({ deletions, startReads }) => {
+      deletions.push(deletionAt(1_000, 2))
+      startReads.push({ topic: 't', partition: 0, startOffset: 1, invokedMs: 1_001, endedMs: 1_002 })
+    },
+  ],
+  [
+    'compaction keeps the latest value',
+    ({ keyedLogs }) =>
+      keyedLogs.push({ topic: 'k', partition: 0, node: 2, records: [{ offset: 0, key: 'a', label: 'v0' }] }),
+  ],
+  [
+    'metadata changes are linearizable',
+    ({ metadataChanges }) =>
+      metadataChanges.push({ what: { kind: 'delete', topic: 't' }, invokedMs: 2, confirmedMs: 3 }),
+  ],
+  [
+    'committed offsets are durable',
+    (history) => history.offsetReads.push({ group: 'g', offset: 2, invokedMs: 9 }),
+  ],
+]
+
+/** Elects `leader` while the ISR is `isr`. */
+function elect(history: History, isr: readonly number[], leader: number): void {
+  const before = changed(firstImage, partitionChange({ isr }))
+  const after = changed(before, partitionChange({ leader, isr: [leader] }))
+  history.metadataStates = [
+    { endOffset: 1, epoch: 1, seenMs: 1, image: before },
+    { endOffset: 2, epoch: 1, seenMs: 2, image: after },
+  ]
+}
+
+describe('invariants', () => {
+  it('hold for a valid history', () => {
+    expect(violated(validHistory())).toEqual([])
+  })
+
+  it.each(breaks)('%s', (name, spoil) => {
+    const history = validHistory()
+    spoil(history)
+    expect(violated(history)).toEqual([name])
+  })
+
+  it('are all shown to fail', () => {
+    expect(breaks.map(([name]) => name).sort()).toEqual(Object.keys(invariants).sort())
+  })
+
+  it('report a fetched offset that was never committed', () => {
+    const history = validHistory()
+    history.offsetReads.push({ group: 'g', offset: 7, invokedMs: 9 })
+    expect(violated(history)).toEqual(['committed offsets are durable'])
+  })
+
+  it('report a read beyond the high watermark, and OFFSET_OUT_OF_RANGE', () => {
+    const beyond = validHistory()
+    beyond.reads.push({ ...read(2, 'w:2'), highWatermark: 2 })
+    expect(violated(beyond)).toEqual(['high watermarks are monotonic'])
+    const behind = validHistory()
+    behind.endReads.length = 0
+    behind.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 28, endedMs: 29 })
+    expect(violated(behind)).toEqual([])
+    behind.endReads.push({ topic: 't', partition: 0, endOffset: 2, invokedMs: 11_001, endedMs: 11_002 })
+    expect(violated(behind)).toEqual(['high watermarks are monotonic'])
+    const away = validHistory()
+    away.lostPositions.push({ reader: 'r', message: 'offset 1 is out of range' })
+    expect(violated(away)).toEqual(['high watermarks are monotonic'])
+  })
+
+  it('report an ISR member with a different record', () => {
+    const history = validHistory()
+    history.observations.splice(1, 0, observationOf(30, [batch(0, 2), { ...batch(2), checksum: 1 }]))
+    expect(violated(history)).toEqual(['ISR members have all committed records'])
+  })
+
+  it('report a retrying producer that fails after recovery', () => {
+    const history = validHistory()
+    const error = { code: 'TIMED_OUT', isRetriable: true }
+    history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1, endedMs: 30_500, error }))
+    expect(violated(history)).toEqual([])
+    history.sends.push(sent(['w:4'], { outcome: 'unknown', baseOffset: -1, endedMs: 31_500, error }))
+    expect(violated(history)).toEqual(['retrying producers succeed'])
+  })
+
+  it('report fenced ISR members and unclean elections', () => {
+    const fenced = validHistory()
+    const image = changed(firstImage, { type: 'FenceBrokerRecord', value: { id: 3, epoch: 3n } })
+    fenced.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image }]
+    expect(violated(fenced)).toEqual(['no unclean elections'])
+    const recovering = validHistory()
+    const recovered = changed(firstImage, partitionChange({ leader: 2, leaderRecoveryState: 1 }))
+    recovering.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image: recovered }]
+    expect(violated(recovering)).toEqual(['no unclean elections'])
+  })
+
+  it('report committed metadata that is lost or diverges', () => {
+    const gone = validHistory()
+    for (const node of [1, 2, 3]) gone.metadataLogs.set(node, [batch(0, 1, 1)])
+    expect(violated(gone)).toEqual(['committed metadata is durable'])
+    const differing = validHistory()
+    differing.metadataLogs.set(3, [batch(0, 1, 1), { ...batch(1, 1, 1), checksum: 1 }])
+    expect(violated(differing)).toEqual(['committed metadata is durable'])
+  })
+
+  it('exempt a corrupted replica from log matching', () => {
+    const corrupted = validHistory()
+    const stray = { ...batch(2), checksum: 1, atMs: 40, topic: 't', partition: 0, node: 3 }
+    corrupted.writtenBatches.push(stray)
+    corrupted.corruptions = [{ atMs: 39, node: 3, topicPartition: 't-0' }]
+    expect(violated(corrupted)).toEqual([])
+    corrupted.writtenBatches.push({ ...stray, atMs: 38 })
+    expect(violated(corrupted)).toEqual(['log matching'])
+  })
+
+  it('exempt a replaced disk only if the old one held the replica', () => {
+    const batches = [batch(0, 2), batch(2)]
+    /** Node 3 has a new, empty disk, and node 2 lacks the partition. */
+    const onOneDisk = (atMs: number) => {
+      const { replicas } = observationOf(atMs, batches, [1])
+      return {
+        atMs,
+        replicas: replicas.map((one) => (one.node === 3 ? { ...one, directoryId: 'new' } : one)),
+      }
+    }
+    const wiped = validHistory()
+    wiped.observations.push(observationOf(40, batches), onOneDisk(90))
+    expect(invariants['acknowledged records are on min.insync.replicas disks']?.(wiped)).toEqual([])
+    const drained = validHistory()
+    drained.observations.push(observationOf(40, batches, [1, 2]), onOneDisk(90))
+    expect(invariants['acknowledged records are on min.insync.replicas disks']?.(drained)).toHaveLength(1)
+  })
+
+  it('report a decreasing generation', () => {
+    const history = validHistory()
+    history.joins.push({ group: 'g', member: 'c', generation: 1, assignment: [], invokedMs: 6, endedMs: 7 })
+    expect(violated(history)).toEqual(['one partition owner per generation'])
+  })
+
+  it('report keys that are lost, resurrected or never sent', () => {
+    const modified = [
+      [],
+      [
+        { offset: 1, key: 'a', label: 'v1' },
+        { offset: 0, key: 'b', label: 'v0' },
+      ],
+      [
+        { offset: 1, key: 'a', label: 'v1' },
+        { offset: 3, key: 'c', label: 'v9' },
+      ],
+      [{ offset: 1, key: 'a', label: 'v0' }],
+    ]
+    for (const records of modified) {
+      const history = validHistory()
+      history.keyedLogs.push({ topic: 'k', partition: 0, node: 2, records })
+      expect(violated(history)).toEqual(['compaction keeps the latest value'])
+    }
+  })
+
+  it('report a log start offset above the high watermark', () => {
+    const history = validHistory()
+    const place = { topic: 't', partition: 0 }
+    history.startReads.push({ ...place, startOffset: 4, invokedMs: 24, endedMs: 25 })
+    expect(violated(history)).toEqual(['high watermarks are monotonic'])
+    history.endReads.splice(0, 1, { ...place, endOffset: 4, invokedMs: 26, endedMs: 27 })
+    expect(violated(history)).toEqual([])
+  })
+
+  it('accept an ISR expansion only with a proposal for the current partition epoch', () => {
+    const history = validHistory()
+    const image = changed(
+      history.metadataStates.at(-1)?.image ?? firstImage,
+      partitionChange({ isr: [1, 2, 3] }),
+    )
+    history.metadataStates = [...history.metadataStates, { endOffset: 3, epoch: 2, seenMs: 42, image }]
+    history.leaders.push({ epoch: 2, leader: 3, follower: 1, highWatermark: 2, atMs: 41 })
+    history.proposals.push({ ...proposalOf(40, [1, 2, 3]), partitionEpoch: 0 })
+    expect(violated(history)).toEqual(['ISR expansions were proposed'])
+    history.proposals.push(proposalOf(40, [1, 2, 3]))
+    expect(violated(history)).toEqual([])
+  })
+
+  it('allow a corrupted replica to lose records', () => {
+    const history = validHistory()
+    history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [3]))
+    expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
+    history.corruptions = [{ atMs: 41, node: 1, topicPartition: 't-0' }]
+    expect(violated(history)).not.toContain('acknowledged records are on min.insync.replicas disks')
+    history.corruptions = [{ atMs: 42, node: 1, topicPartition: 't-0' }]
+    expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
+  })
+
+  it('report reordered metadata changes, and brokers that lack them', () => {
+    const unordered = validHistory()
+    const set = { kind: 'set', topic: 't', value: '7' } as const
+    const config = { resourceType: 2, resourceName: 't', name: 'retention.ms', value: '7' }
+    const image = changed(firstImage, { type: 'ConfigRecord', value: config })
+    unordered.metadataStates = [...unordered.metadataStates, { endOffset: 3, epoch: 1, seenMs: 40, image }]
+    unordered.metadataChanges.push({ what: set, invokedMs: 2, confirmedMs: 3 })
+    expect(violated(unordered)).not.toContain('metadata changes are linearizable')
+    unordered.metadataChanges.push({
+      what: { kind: 'create', topic: 't' },
+      invokedMs: 4,
+      confirmedMs: 5,
+    })
+    expect(violated(unordered)).toContain('metadata changes are linearizable')
+    const untold = validHistory()
+    untold.advertisedTopics.set(2, [])
+    expect(violated(untold)).toEqual(['metadata changes are linearizable'])
+  })
+
+  it('allow records deleted by retention to be missing', () => {
+    const history = validHistory()
+    history.topics.set('t', { disksMin: 0, hasShortRetention: true })
+    const kept = logOf(['w:2'], [2], [batch(2)])
+    history.finalLogs.splice(0, 1, { ...kept, startOffset: 2 })
+    history.timeLookups.splice(0, 1)
+    history.reads.push(read(2, 'w:2', 's'))
+    expect(violated(history)).toEqual([])
+    history.finalLogs.splice(0, 1, { ...kept, startOffset: 1 })
+    expect(violated(history)).toEqual(['no lost writes', 'no dirty reads'])
+  })
+})
