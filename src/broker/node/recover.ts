@@ -121,7 +121,10 @@ async function recoverNode(
   const previous = stored.history ?? bound
   // The start after a recovery binds the directories to the new history.
   const pending = previous.id === bound.id ? null : previous.recovery
-  const otherVoters = stored.voters.map(({ id }) => id).filter((id) => id !== nodeId)
+  const otherVoters = stored.voters
+    .map(({ id }) => id)
+    .filter((id) => id !== nodeId)
+    .sort((a, b) => a - b)
   const unknown = keep.find((id) => !otherVoters.includes(id))
   if (pending === null && unknown !== undefined)
     throw new Error(`--keep ${unknown}: the other voters are ${otherVoters.join(', ') || 'none'}`)

@@ -6,7 +6,7 @@
  * set once it knows the id.
  */
 import { type ClusterHistory, decodeHistory, encodeHistory } from '../../../coordination/cluster-history.ts'
-import { UNKNOWN_DIRECTORY, type Voter } from '../../../coordination/raft/message.ts'
+import type { Voter } from '../../../coordination/raft/message.ts'
 import type { ControlRecordInput } from '../../../protocol/records/control.ts'
 import type { VotersRecord } from '../../../protocol/records/control-schemas.ts'
 
@@ -17,17 +17,13 @@ const RENEWAL_TAG = 10_001
 /** Sluice's tagged field for the encoded cluster history. */
 const HISTORY_TAG = 10_002
 
-export function knowsDirectories(voters: readonly Voter[]): boolean {
-  return voters.every(({ directoryId }) => directoryId !== UNKNOWN_DIRECTORY)
-}
-
-/** The Raft node does not keep who granted its votes, so all voters are listed as granting. */
+/**
+ * Always version 0: Kafka reads the record as that version, and fails to start on a log with another. The Raft node does not
+ * keep who granted its votes, so all voters are listed as granting.
+ */
 export function leaderChangeRecord(leaderId: number, voters: readonly Voter[]): ControlRecordInput {
-  const version = knowsDirectories(voters) ? 1 : 0
-  const named = voters.map(({ id, directoryId }) =>
-    version === 1 ? { voterId: id, voterDirectoryId: directoryId } : { voterId: id },
-  )
-  return { type: 'leaderChange', value: { version, leaderId, voters: named, grantingVoters: named } }
+  const named = voters.map(({ id }) => ({ voterId: id }))
+  return { type: 'leaderChange', value: { version: 0, leaderId, voters: named, grantingVoters: named } }
 }
 
 /** The records of a voter set, for the log or the head of a snapshot. */
