@@ -20,8 +20,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: "new segments' directory entries are not synced",
     file: 'src/storage/log/log-syncer.ts',
-    from: '    if (names) jobs.push(',
-    to: '    if (names && folder) jobs.push(',
+    from: '    if (dirEntries) jobs.push(',
+    to: '    if (dirEntries && parentDir) jobs.push(',
   },
   {
     name: 'acks=all does not wait for replication',
@@ -38,7 +38,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the high watermark counts the leader only',
     file: 'src/coordination/replication/partition-leader.ts',
-    from: '      if (!this.#isWaitedFor(replica)) continue\n',
+    from: '      if (!this.#isInMaximalIsr(replica)) continue\n',
     to: '      if (replica >= 0) continue\n',
   },
   {
@@ -80,8 +80,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a follower truncates to its high watermark',
     file: 'src/coordination/replication/partition-follower.ts',
-    from: '    return this.#log.damage === null ? this.#fetch() : this.#confess(this.#log.damage.offset)',
-    to: '    return this.#log.damage === null && this.#log.logEndOffset <= this.#log.highWatermark ? this.#fetch() : this.#cutTo(this.#log.damage?.offset ?? this.#log.highWatermark)',
+    from: '    return this.#log.corruption === null ? this.#fetch() : this.#reportCorruption(this.#log.corruption.offset)',
+    to: '    return this.#log.corruption === null && this.#log.logEndOffset <= this.#log.highWatermark ? this.#fetch() : this.#truncateTo(this.#log.corruption?.offset ?? this.#log.highWatermark)',
   },
   {
     name: "a follower ignores the leader's epoch end offset",
@@ -164,8 +164,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a voter votes twice in an epoch',
     file: 'src/coordination/raft/voting.ts',
-    from: '    answer(node, request, isAsFarAsHere && isSameReplica(votedFor, request.candidate))\n',
-    to: '    answer(node, request, votedFor.id >= 0)\n',
+    from: '    respond(node, request, isLogUpToDate && isSameReplica(votedFor, request.candidate))\n',
+    to: '    respond(node, request, votedFor.id >= 0)\n',
   },
   {
     name: 'a vote is granted to a candidate with a stale log',
@@ -176,8 +176,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the quorum counts unsynced entries',
     file: 'src/coordination/raft/log-receiver.ts',
-    from: '    return Math.min(this.#agreedOffset, this.#node.persistedOffset)\n',
-    to: '    return this.#agreedOffset\n',
+    from: '    return Math.min(this.#matchedOffset, this.#node.persistedOffset)\n',
+    to: '    return this.#matchedOffset\n',
   },
   {
     name: 'entries of earlier epochs are committed by counting',
@@ -200,14 +200,14 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an unclean shutdown is treated as clean',
     file: 'src/storage/recovery/recovery-policy.ts',
-    from: '  if (facts.wasClean) return null\n',
-    to: '  if (facts.wasClean || firstOffset >= 0) return null\n',
+    from: '  if (shutdown.wasClean) return null\n',
+    to: '  if (shutdown.wasClean || firstOffset >= 0) return null\n',
   },
   {
     name: 'producer state survives truncation',
     file: 'src/storage/log/log-truncation.ts',
-    from: '  const isKnown = !plan.removesFiles && state.producers.cutTo(endOffset)\n',
-    to: '  const isKnown = true\n',
+    from: '  const isUndone = !plan.removesFiles && state.producers.truncateTo(endOffset)\n',
+    to: '  const isUndone = true\n',
   },
   {
     name: 'truncation clears all leader epochs',
@@ -224,14 +224,14 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the producer window is four batches',
     file: 'src/storage/producers/producer-entry.ts',
-    from: 'export const BATCHES_REMEMBERED = 5\n',
-    to: 'export const BATCHES_REMEMBERED = 4\n',
+    from: 'export const RECENT_BATCHES_MAX = 5\n',
+    to: 'export const RECENT_BATCHES_MAX = 4\n',
   },
   {
     name: 'a sequence gap is accepted',
     file: 'src/storage/producers/producer-state.ts',
-    from: '    if (batch.baseSequence === expected) return this.#examineTransaction(batch, entry)\n',
-    to: '    if (batch.baseSequence >= expected) return this.#examineTransaction(batch, entry)\n',
+    from: '    if (batch.baseSequence === expected) return this.#checkTransaction(batch, entry)\n',
+    to: '    if (batch.baseSequence >= expected) return this.#checkTransaction(batch, entry)\n',
   },
   {
     name: 'an epoch ends one offset late',
@@ -241,13 +241,13 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'offsets are acknowledged before they are committed',
-    file: 'src/broker/coordinators/groups/group-coordinator.ts',
+    file: 'src/broker/coordinators/runtime/coordinator.ts',
     from: '    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })\n',
     to: '    this.#partition.whenWritten({ endOffset: this.#lastEndOffset, settle })\n',
   },
   {
     name: 'a coordinator serves before it has loaded',
-    file: 'src/broker/coordinators/groups/load-groups.ts',
+    file: 'src/broker/coordinators/runtime/loader.ts',
     from: '    if (this.#offset >= this.#log.writtenOffset) {\n',
     to: '    if (this.#offset >= 0) {\n',
   },
@@ -266,7 +266,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'compaction passes the last stable offset',
     file: 'src/storage/cleanup/compaction-plan.ts',
-    from: '  let endOffset = Math.min(facts.stableOffset, activeBaseOffset)\n',
+    from: '  let endOffset = Math.min(input.stableOffset, activeBaseOffset)\n',
     to: '  let endOffset = activeBaseOffset\n',
   },
   {
@@ -296,7 +296,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a sealed segment lacks its last time index entry',
     file: 'src/storage/segment/segment.ts',
-    from: '  seal(): void {\n    if (this.writtenBytes === 0) return\n    this.#noteMaxTimestamp()\n',
+    from: '  seal(): void {\n    if (this.writtenBytes === 0) return\n    this.#indexMaxTimestamp()\n',
     to: '  seal(): void {\n    if (this.writtenBytes === 0) return\n',
   },
   {
