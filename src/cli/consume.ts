@@ -4,7 +4,7 @@
  * Without `--follow`, it stops at the end offsets that it saw at startup. With a group, it commits after
  * printing.
  */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { Cluster } from '../client/cluster.ts'
 import { Consumer } from '../client/consumer.ts'
 import { EARLIEST, type FetchedPartition, LATEST, lookUpOffset } from '../client/fetcher.ts'
@@ -30,6 +30,7 @@ interface ConsumeFlags extends ClusterFlags {
   readonly format: string
   readonly follow?: boolean
   readonly max?: number
+  readonly isolationLevel: 'read_committed' | 'read_uncommitted'
   readonly readCommitted?: boolean
 }
 
@@ -250,8 +251,18 @@ export function addConsumeCommand(program: Command, context: CliContext): void {
     )
     .option('-F, --follow', 'keep waiting for new records')
     .option('-n, --max <n>', 'exit after this many records', parseWholeNumber)
-    .option('--read-committed', 'skip records of open and aborted transactions')
-    .action((topic: string, flags: ConsumeFlags) =>
-      withCluster(context, flags, (cluster) => consume(context, cluster, topic, flags)),
+    .addOption(
+      new Option('--isolation-level <level>', 'read_committed skips records of open and aborted transactions')
+        .choices(['read_committed', 'read_uncommitted'])
+        .default('read_uncommitted'),
     )
+    .addOption(
+      new Option('--read-committed', 'same as --isolation-level read_committed').conflicts('isolationLevel'),
+    )
+    .action((topic: string, flags: ConsumeFlags) => {
+      const readCommitted = flags.readCommitted ?? flags.isolationLevel === 'read_committed'
+      return withCluster(context, flags, (cluster) =>
+        consume(context, cluster, topic, { ...flags, readCommitted }),
+      )
+    })
 }

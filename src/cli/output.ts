@@ -10,9 +10,20 @@ export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
+/**
+ * Clients choose names such as group and transactional ids. Control characters in them could forge table rows or
+ * send commands to the operator's terminal.
+ */
+export function escapeControls(name: string): string {
+  return name.replace(
+    /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
+
 function text(cell: Cell | undefined): string {
   if (cell === null || cell === undefined) return '-'
-  return String(cell)
+  return escapeControls(String(cell))
 }
 
 /** Numeric columns are right-aligned. */

@@ -19,6 +19,7 @@ import { addProduceCommand } from './produce.ts'
 import { addRecoverCommand, type Recover } from './recover.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addTopicCommands } from './topic.ts'
+import { addTransactionCommands } from './transaction.ts'
 import { addWireCommands } from './wire.ts'
 
 export type StartBroker = (options: StartOptions) => Promise<void>
@@ -42,6 +43,7 @@ export async function runProgram(
   addProduceCommand(program, context)
   addConsumeCommand(program, context)
   addGroupCommands(program, context)
+  addTransactionCommands(program, context)
   addConfigCommands(program, context)
   addClusterCommands(program, context)
   addPartitionCommands(program, context)

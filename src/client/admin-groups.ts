@@ -10,7 +10,7 @@ import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { describeGroups } from '../protocol/messages/describe-groups.ts'
 import { listGroups } from '../protocol/messages/list-groups.ts'
 import { offsetCommit } from '../protocol/messages/offset-commit.ts'
-import { brokerError, ClientError, type ClientErrorCode } from './client-error.ts'
+import { brokerError, ClientError, isOutcomeUnknown } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 import { committedOffsets } from './consumer.ts'
 import { LATEST, lookUpOffset } from './fetcher.ts'
@@ -44,8 +44,6 @@ export interface GroupDescription {
 
 const COMMIT_VERSION_BY_NAME = 9
 const DESCRIBE_VERSION_CLASSIC = 5
-/** After these errors, the broker may or may not have executed the request. */
-const OUTCOME_UNKNOWN: readonly ClientErrorCode[] = ['CONNECTION_LOST', 'TIMED_OUT']
 
 /** Retries, so that a broker that has just died or is loading its groups does not fail the listing. */
 export function listAllGroups(cluster: Cluster): Promise<GroupListing[]> {
@@ -187,7 +185,7 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
     const { results } = await cluster
       .request(node, deleteGroups, { groupsNames: [groupId] })
       .catch((error: unknown) => {
-        if (error instanceof ClientError && OUTCOME_UNKNOWN.includes(error.code)) mayBeDone = true
+        if (isOutcomeUnknown(error)) mayBeDone = true
         throw error
       })
     const code = results[0]?.errorCode ?? 0

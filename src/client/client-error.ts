@@ -1,5 +1,5 @@
 /**
- * The client's single error type, with a code for programs and a message for people.
+ * The client's error type, with a code for programs and a message for people.
  *
  * `retriable` means that the same call may succeed later. A code is Kafka's error name if it came from a
  * broker, and one of the client's own codes otherwise.
@@ -26,6 +26,27 @@ export class ClientError extends Error {
   }
 }
 
+/** A newer producer has taken over the transactional id, or the transaction timed out. Create a new producer. */
+export class ProducerFencedError extends ClientError {
+  constructor({ code, message }: ClientError) {
+    super(code, message, false)
+    this.name = 'ProducerFencedError'
+  }
+}
+
+/** The transaction cannot commit. After `abort`, the producer can begin another one. */
+export class AbortableTransactionError extends ClientError {
+  constructor({ code, message }: ClientError) {
+    super(code, message, false)
+    this.name = 'AbortableTransactionError'
+  }
+}
+
+/** True if the broker may have executed the request, or may still execute it. */
+export function isOutcomeUnknown(error: unknown): boolean {
+  return error instanceof ClientError && (error.code === 'CONNECTION_LOST' || error.code === 'TIMED_OUT')
+}
+
 /** Explanations for the errors whose name alone is unclear. */
 const HINTS: Partial<Record<ErrorName, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 'the topic or partition does not exist',
@@ -39,6 +60,10 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   KAFKA_STORAGE_ERROR: "the broker's disk failed or is full",
   NOT_ENOUGH_REPLICAS: 'too few replicas are in sync',
   TOPIC_AUTHORIZATION_FAILED: 'not authorized to access the topic',
+  PRODUCER_FENCED: 'a newer producer uses the transactional id, or the transaction timed out',
+  INVALID_PRODUCER_EPOCH: 'the producer epoch is not the current one',
+  TRANSACTIONAL_ID_NOT_FOUND: 'the transactional id does not exist',
+  UNSTABLE_OFFSET_COMMIT: 'an open transaction has committed offsets for the partition',
   INVALID_REPLICATION_FACTOR: 'the replication factor is larger than the number of brokers',
 }
 

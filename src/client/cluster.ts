@@ -49,7 +49,11 @@ export interface Leadership {
 
 export type TopicMetadata = MetadataResponse['topics'][number]
 
-const GROUP = 0
+/** FindCoordinator's key types. */
+const KEY_TYPES = { group: 0, transaction: 1 } as const
+
+export type CoordinatorType = keyof typeof KEY_TYPES
+
 const BACKOFF_MS_INITIAL = 50
 const BACKOFF_MS_MAX = 1_000
 /**
@@ -288,47 +292,51 @@ export class Cluster {
     if (this.#topics.delete(topic)) this.#rotation++
   }
 
-  /** Returns the id of a group's coordinator. */
-  async coordinator(group: string): Promise<number> {
-    const known = this.#coordinators.get(group)
+  /** Returns the id of the coordinator of a group or a transactional id. */
+  async coordinator(key: string, type: CoordinatorType = 'group'): Promise<number> {
+    const known = this.#coordinators.get(`${type} ${key}`)
     if (known !== undefined) return known
     return this.retrying(async () => {
       const response = await this.request(
         null,
         findCoordinator,
-        { key: group, keyType: GROUP },
+        { key, keyType: KEY_TYPES[type] },
         { versionMax: 3 },
       )
       if (response.errorCode !== 0)
-        throw brokerError(response.errorCode, `group ${group}`, response.errorMessage)
+        throw brokerError(response.errorCode, `${type} ${key}`, response.errorMessage)
       this.#nodes.set(response.nodeId, {
         nodeId: response.nodeId,
         host: response.host,
         port: response.port,
         rack: null,
       })
-      this.#coordinators.set(group, response.nodeId)
+      this.#coordinators.set(`${type} ${key}`, response.nodeId)
       return response.nodeId
     })
   }
 
   /**
-   * Runs `send` against a group's coordinator. Any failure may mean a coordinator change, so it invalidates
+   * Runs `send` against a coordinator. Any failure may mean a coordinator change, so it invalidates
    * the cached one.
    */
-  async atCoordinator<T>(group: string, send: (node: number) => Promise<T>): Promise<T> {
-    const node = await this.coordinator(group)
+  async atCoordinator<T>(
+    key: string,
+    send: (node: number) => Promise<T>,
+    type: CoordinatorType = 'group',
+  ): Promise<T> {
+    const node = await this.coordinator(key, type)
     try {
       return await send(node)
     } catch (error) {
-      this.forgetCoordinator(group)
+      this.forgetCoordinator(key, type)
       throw error
     }
   }
 
-  /** Invalidates a group's cached coordinator. */
-  forgetCoordinator(group: string): void {
-    this.#coordinators.delete(group)
+  /** Invalidates a cached coordinator. */
+  forgetCoordinator(key: string, type: CoordinatorType = 'group'): void {
+    this.#coordinators.delete(`${type} ${key}`)
     this.#rotation++
   }
 

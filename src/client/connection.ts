@@ -41,6 +41,7 @@ export class BrokerConnection {
   readonly #options: ConnectionOptions
   readonly #pending = new Map<number, PendingRequest>()
   readonly #brokerVersions = new Map<number, VersionRange>()
+  readonly #featureLevels = new Map<string, number>()
   #nextCorrelationId = 1
   #buffer: Buffer<ArrayBufferLike> = Buffer.allocUnsafe(limits.receiveSlabBytes)
   /**
@@ -123,6 +124,11 @@ export class BrokerConnection {
     return version < Math.max(api.versions.min, supported.min) ? null : version
   }
 
+  /** The finalized level of a feature when the connection was opened, or 0 (KIP-584). */
+  featureLevel(name: string): number {
+    return this.#featureLevels.get(name) ?? 0
+  }
+
   /** Sends a request at the highest common version. */
   async request<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
@@ -163,16 +169,13 @@ export class BrokerConnection {
 
   async #negotiateVersions(): Promise<void> {
     const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_VERSION }
-    let response = await this.#exchange(
-      apiVersions,
-      HANDSHAKE_VERSION,
-      body,
-      this.#options.requestTimeoutMs,
-    )
+    let response = await this.#exchange(apiVersions, HANDSHAKE_VERSION, body, this.#options.requestTimeoutMs)
     if (response.errorCode !== 0)
       response = await this.#exchange(apiVersions, 0, body, this.#options.requestTimeoutMs)
     for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
       this.#brokerVersions.set(apiKey, { min: minVersion, max: maxVersion })
+    for (const { name, maxVersionLevel } of response.finalizedFeatures)
+      this.#featureLevels.set(name, maxVersionLevel)
   }
 
   #exchange<Q extends Fields, R extends Fields>(

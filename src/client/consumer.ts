@@ -21,6 +21,7 @@ export interface ConsumerOptions {
   readonly fromBeginning?: boolean
   readonly maxWaitMs?: number
   readonly maxBytes?: number
+  /** Skips open and aborted transactions. A group member also waits for pending transactional offsets. */
   readonly readCommitted?: boolean
   readonly sessionTimeoutMs?: number
   readonly rebalanceTimeoutMs?: number
@@ -60,11 +61,15 @@ function fetcherOptions(options: ConsumerOptions): FetcherOptions {
   }
 }
 
-/** Null `partitions` means all. A partition without a committed offset has -1. */
+/**
+ * Null `partitions` means all. A partition without a committed offset has -1. With `requireStable`, the call
+ * retries while an open transaction has pending offsets (KIP-447).
+ */
 export async function committedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly AssignedPartition[] | null,
+  requireStable = false,
 ): Promise<{ topic: string; partition: number; offset: number; metadata: string }[]> {
   const byTopic = new Map<string, number[]>()
   for (const { topic, partition } of partitions ?? [])
@@ -75,7 +80,7 @@ export async function committedOffsets(
     const response = await cluster.request(
       node,
       offsetFetch,
-      { groupId, topics },
+      { groupId, topics, requireStable },
       { versionMax: OFFSET_FETCH_VERSION },
     )
     // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
@@ -280,7 +285,7 @@ export class Consumer {
 
   async #committed(groupId: string, assignment: readonly AssignedPartition[]): Promise<Position[]> {
     if (assignment.length === 0) return []
-    const offsets = await committedOffsets(this.#cluster, groupId, assignment)
+    const offsets = await committedOffsets(this.#cluster, groupId, assignment, this.#options.readCommitted)
     return offsets.filter(({ offset }) => offset !== NO_OFFSET)
   }
 

@@ -40,11 +40,22 @@ export interface SentBatch {
   readonly count: number
 }
 
-interface Identity {
+export interface Identity {
   readonly producerId: bigint
   readonly producerEpoch: number
   /** The next sequence of each partition. */
   readonly sequences: Map<string, number>
+}
+
+/** Makes a producer's batches part of a transaction. `TransactionalProducer` implements it. */
+export interface TransactionHooks {
+  readonly transactionalId: string
+  /** The Produce version selects the transaction protocol. */
+  produceVersionMax(): number
+  /** Resolves when the transaction may write to the partition. */
+  addPartition(topic: string, partition: number): Promise<Identity>
+  /** Called before the partition's next batch is built. */
+  onBatchFailed(error: unknown): void
 }
 
 /** The last version that names topics, which avoids looking up topic ids. */
@@ -72,6 +83,7 @@ function sizeOf({ key, value, headers = [] }: NewRecord): number {
 export class Producer {
   readonly #cluster: Cluster
   readonly #options: Required<ProducerOptions>
+  readonly #transaction: TransactionHooks | null
   /** The last send of each partition, which the next send waits for. */
   readonly #tails = new Map<string, Promise<unknown>>()
   /** Metadata lookups in flight, by topic. */
@@ -79,8 +91,9 @@ export class Producer {
   #identity: Promise<Identity> | null = null
   #nextPartition = 0
 
-  constructor(cluster: Cluster, options: ProducerOptions = {}) {
+  constructor(cluster: Cluster, options: ProducerOptions = {}, transaction: TransactionHooks | null = null) {
     this.#cluster = cluster
+    this.#transaction = transaction
     this.#options = {
       acks: options.acks ?? -1,
       compression: options.compression ?? 'none',
@@ -108,6 +121,8 @@ export class Producer {
       })
     }
     const sent = [...byPartition].map(([partition, list]) => this.#enqueue(topic, partition, list))
+    // A transaction must not end while a batch is in flight, even if another partition has failed.
+    if (this.#transaction !== null) await Promise.allSettled(sent)
     return (await Promise.all(sent)).flat()
   }
 
@@ -164,7 +179,9 @@ export class Producer {
   }
 
   async #sendBatch(topic: string, partition: number, records: readonly NewRecord[]): Promise<SentBatch> {
-    const opening = this.#options.idempotent ? this.#producerIdentity() : null
+    const opening =
+      this.#transaction?.addPartition(topic, partition) ??
+      (this.#options.idempotent ? this.#producerIdentity() : null)
     const identity = await opening
     const key = `${topic}\0${partition}`
     const baseSequence = identity?.sequences.get(key) ?? 0
@@ -176,6 +193,7 @@ export class Producer {
       identity?.sequences.set(key, (baseSequence + records.length) % 2 ** 31)
       return { partition, baseOffset, count: records.length }
     } catch (error) {
+      this.#transaction?.onBatchFailed(error)
       if (identity !== null && this.#identity === opening) this.#identity = nextEpoch(identity)
       throw error
     }
@@ -186,13 +204,17 @@ export class Producer {
       identity === null
         ? {}
         : { producerId: identity.producerId, producerEpoch: identity.producerEpoch, baseSequence }
-    return buildBatch(records, { compression: this.#options.compression, ...sequenced })
+    return buildBatch(records, {
+      compression: this.#options.compression,
+      isTransactional: this.#transaction !== null,
+      ...sequenced,
+    })
   }
 
   async #produce(leader: number, topic: string, partition: number, batch: Buffer): Promise<number> {
     const { acks, timeoutMs } = this.#options
     const body = {
-      transactionalId: null,
+      transactionalId: this.#transaction?.transactionalId ?? null,
       acks,
       timeoutMs,
       topicData: [{ name: topic, partitionData: [{ index: partition, records: batch }] }],
@@ -203,7 +225,7 @@ export class Producer {
       return -1
     }
     const response = await connection.request(produce, body, {
-      versionMax: VERSION_BY_NAME,
+      versionMax: this.#transaction?.produceVersionMax() ?? VERSION_BY_NAME,
       timeoutMs: timeoutMs + 5_000,
     })
     const result = response.responses[0]?.partitionResponses[0]

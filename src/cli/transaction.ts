@@ -1,0 +1,207 @@
+/** `sluice transaction …`: list, describe, describe-producers, find-hanging, abort. Modelled on kafka-transactions. */
+import type { Command } from 'commander'
+import {
+  type ActiveProducer,
+  abortTransaction,
+  activeProducers,
+  describeTransaction,
+  findHangingTransactions,
+  listAllTransactions,
+} from '../client/admin-transactions.ts'
+import { brokerError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { AssignedPartition } from '../client/group-member.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  collectText,
+  parseWholeNumber,
+  withCluster,
+  withClusterFlags,
+} from './context.ts'
+import { type Cell, printRows, type Row } from './output.ts'
+
+interface ListFlags extends ClusterFlags {
+  readonly state?: readonly string[]
+  readonly durationFilter?: number
+  readonly transactionalIdPattern?: string
+}
+
+interface ProducersFlags extends ClusterFlags, AssignedPartition {
+  readonly brokerId?: number
+}
+
+interface FindFlags extends ClusterFlags, Partial<AssignedPartition> {
+  readonly brokerId?: number
+  readonly maxTransactionTimeout: number
+}
+
+interface AbortFlags extends ClusterFlags, AssignedPartition {
+  readonly startOffset: number
+}
+
+const MINUTE_MS = 60_000
+/** The default of `transaction.max.timeout.ms`. */
+const TIMEOUT_MINUTES_MAX = 15
+const RUNNING_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
+
+/** A client can choose any int64 as its producer id, and a JSON number would round a large one. */
+function idCell(producerId: bigint): Cell {
+  return Number.isSafeInteger(Number(producerId)) ? Number(producerId) : String(producerId)
+}
+
+function producerRow({ lastTimestampMs, ...producer }: ActiveProducer): Row {
+  return { ...producer, producerId: idCell(producer.producerId), lastTimestamp: lastTimestampMs }
+}
+
+async function list({ terminal }: CliContext, cluster: Cluster, flags: ListFlags): Promise<void> {
+  const listings = await listAllTransactions(cluster, {
+    states: flags.state ?? [],
+    ...(flags.durationFilter !== undefined && { durationMs: flags.durationFilter }),
+    ...(flags.transactionalIdPattern !== undefined && { pattern: flags.transactionalIdPattern }),
+  })
+  const rows = listings.map((listing) => ({ ...listing, producerId: idCell(listing.producerId) }))
+  await printRows(terminal, flags.output, rows, ['transactionalId', 'coordinator', 'producerId', 'state'])
+}
+
+async function describe(
+  { terminal, world }: CliContext,
+  cluster: Cluster,
+  transactionalId: string,
+  flags: ClusterFlags,
+): Promise<void> {
+  const { partitions, ...described } = await describeTransaction(cluster, transactionalId)
+  // The coordinator keeps the start time after the transaction has completed.
+  const runningSinceMs = RUNNING_STATES.includes(described.state) ? described.startTimeMs : null
+  const row = {
+    ...described,
+    producerId: idCell(described.producerId),
+    durationMs: runningSinceMs === null ? null : world.clock.wallMs() - runningSinceMs,
+    partitions: partitions.map(({ topic, partition }) => `${topic}-${partition}`).join(','),
+  }
+  await printRows(terminal, flags.output, [row], Object.keys(row))
+}
+
+async function describeProducers(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  flags: ProducersFlags,
+): Promise<void> {
+  const producers = await activeProducers(cluster, flags, flags.brokerId)
+  await printRows(terminal, flags.output, producers.map(producerRow), [
+    'producerId',
+    'producerEpoch',
+    'coordinatorEpoch',
+    'lastSequence',
+    'lastTimestamp',
+    'startOffset',
+  ])
+}
+
+async function partitionsToSearch(
+  cluster: Cluster,
+  { topic, partition, brokerId }: FindFlags,
+): Promise<AssignedPartition[]> {
+  if (partition !== undefined) {
+    if (topic === undefined) throw new Error('--partition requires --topic')
+    return [{ topic, partition }]
+  }
+  const topics =
+    topic === undefined
+      ? (await cluster.retrying(() => cluster.refresh(null))).topics
+      : [await cluster.topic(topic)]
+  // A mistyped id must not look like a broker without hanging transactions.
+  if (brokerId !== undefined && !cluster.nodes.some(({ nodeId }) => nodeId === brokerId))
+    throw new Error(`broker ${brokerId} is not in the cluster metadata`)
+  return topics.flatMap(({ name, errorCode, partitions }) => {
+    if (errorCode !== 0) throw brokerError(errorCode, `topic ${name}`)
+    return partitions
+      .filter(({ replicaNodes }) => brokerId === undefined || replicaNodes.includes(brokerId))
+      .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex }))
+  })
+}
+
+async function findHanging(
+  { terminal, world }: CliContext,
+  cluster: Cluster,
+  flags: FindFlags,
+): Promise<void> {
+  const hanging = await findHangingTransactions(cluster, await partitionsToSearch(cluster, flags), {
+    idleMs: flags.maxTransactionTimeout * MINUTE_MS,
+    brokerId: flags.brokerId,
+  })
+  const rows = hanging.map((producer) => ({
+    ...producerRow(producer),
+    durationMinutes: Math.floor((world.clock.wallMs() - producer.lastTimestampMs) / MINUTE_MS),
+  }))
+  await printRows(terminal, flags.output, rows, [
+    'topic',
+    'partition',
+    'producerId',
+    'producerEpoch',
+    'coordinatorEpoch',
+    'startOffset',
+    'lastTimestamp',
+    'durationMinutes',
+  ])
+}
+
+async function abort({ terminal }: CliContext, cluster: Cluster, flags: AbortFlags): Promise<void> {
+  const where = `offset ${flags.startOffset} of ${flags.topic}-${flags.partition}`
+  const producer = (await activeProducers(cluster, flags)).find(
+    ({ startOffset }) => startOffset === flags.startOffset,
+  )
+  if (producer === undefined) throw new Error(`no open transaction starts at ${where}`)
+  await abortTransaction(cluster, producer)
+  if (flags.output === 'table')
+    await terminal.write(`Aborted the transaction of producer ${producer.producerId} at ${where}\n`)
+  else await printRows(terminal, flags.output, [producerRow(producer)], [])
+}
+
+export function addTransactionCommands(program: Command, context: CliContext): void {
+  const transaction = program
+    .command('transaction')
+    .description('inspect transactions and abort hanging ones')
+  const command = (usage: string, description: string): Command =>
+    withClusterFlags(transaction.command(usage).description(description), context)
+  const action =
+    <Flags extends ClusterFlags>(
+      run: (context: CliContext, cluster: Cluster, flags: Flags) => Promise<void>,
+    ) =>
+    (flags: Flags) =>
+      withCluster(context, flags, (cluster) => run(context, cluster, flags))
+  command('list', 'list transactional ids')
+    .option('--state <name>', 'only ids in this state, such as Ongoing (repeatable)', collectText)
+    .option('--duration-filter <ms>', 'only transactions that have been running for longer', parseWholeNumber)
+    .option('--transactional-id-pattern <regex>', 'only ids that match this regular expression')
+    .action(action(list))
+  command('describe <transactional-id>', 'show the state and partitions of a transactional id').action(
+    (id: string, flags: ClusterFlags) =>
+      withCluster(context, flags, (cluster) => describe(context, cluster, id, flags)),
+  )
+  command('describe-producers', 'show the active producers of a partition')
+    .requiredOption('-t, --topic <name>', 'topic of the partition')
+    .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)
+    .option('--broker-id <id>', "inspect this broker's replica instead of the leader", parseWholeNumber)
+    .action(action(describeProducers))
+  command('find-hanging', 'find open transactions that no coordinator will end')
+    .option('-t, --topic <name>', 'search only this topic')
+    .option('-p, --partition <n>', 'search only this partition of --topic', parseWholeNumber)
+    .option('--broker-id <id>', "search this broker's replicas instead of the leaders", parseWholeNumber)
+    .option(
+      '--max-transaction-timeout <minutes>',
+      'skip transactions with a more recent write',
+      parseWholeNumber,
+      TIMEOUT_MINUTES_MAX,
+    )
+    .action(action(findHanging))
+  command('abort', 'abort a hanging transaction in one partition')
+    .requiredOption('-t, --topic <name>', 'topic of the partition')
+    .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)
+    .requiredOption(
+      '--start-offset <n>',
+      'first offset of the transaction, as shown by find-hanging',
+      parseWholeNumber,
+    )
+    .action(action(abort))
+}

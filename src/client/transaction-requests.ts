@@ -1,0 +1,170 @@
+/**
+ * The coordinator requests of one transactional producer, with retries.
+ *
+ * The request versions select the protocol. In the classic one the client adds partitions itself and keeps its
+ * epoch. In KIP-890's the broker adds them, and every EndTxn returns a new epoch.
+ */
+import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
+import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
+import { endTxn } from '../protocol/messages/end-txn.ts'
+import { initProducerId } from '../protocol/messages/init-producer-id.ts'
+import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
+import { brokerError, isOutcomeUnknown } from './client-error.ts'
+import type { Cluster, CoordinatorType } from './cluster.ts'
+
+export type TransactionProtocol = 'classic' | 'epoch-bump'
+
+export interface ProducerEpoch {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+}
+
+export interface ProducerSession extends ProducerEpoch {
+  readonly protocol: TransactionProtocol
+}
+
+/** With a member id and generation, the group coordinator rejects a member that lost its partitions (KIP-447). */
+export interface ConsumerGroup {
+  readonly groupId: string
+  readonly memberId?: string
+  readonly generationId?: number
+}
+
+export interface PartitionOffset {
+  readonly topic: string
+  readonly partition: number
+  /** The offset of the next record to read. */
+  readonly offset: number
+}
+
+/** The newest request versions of each protocol that name topics. */
+export const VERSIONS_MAX = {
+  classic: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
+  'epoch-bump': { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
+} as const
+
+/** Later versions are for brokers. */
+const ADD_PARTITIONS_VERSION = 3
+const EPOCH_BUMP_LEVEL = 2
+
+export class TransactionRequests {
+  readonly #cluster: Cluster
+  readonly #transactionalId: string
+  readonly #onResponseLost: () => void
+
+  /** `onResponseLost` is called for each attempt that may still reach the broker. */
+  constructor(cluster: Cluster, transactionalId: string, onResponseLost: () => void = () => {}) {
+    this.#cluster = cluster
+    this.#transactionalId = transactionalId
+    this.#onResponseLost = onResponseLost
+  }
+
+  /**
+   * Returns a new epoch, and the newest protocol that the cluster has enabled. With `current`, the request
+   * fails if another producer has taken over (KIP-360).
+   */
+  initProducerId(transactionTimeoutMs: number, current: ProducerEpoch | null): Promise<ProducerSession> {
+    return this.#atCoordinator(async (node) => {
+      const connection = await this.#cluster.connection(node)
+      const { errorCode, producerId, producerEpoch } = await connection.request(initProducerId, {
+        transactionalId: this.#transactionalId,
+        transactionTimeoutMs,
+        ...(current !== null && this.#fieldsOf(current)),
+      })
+      this.#check(errorCode)
+      const bumpsEpoch = connection.featureLevel('transaction.version') >= EPOCH_BUMP_LEVEL
+      return { producerId, producerEpoch, protocol: bumpsEpoch ? 'epoch-bump' : 'classic' }
+    })
+  }
+
+  addPartition(
+    { producerId, producerEpoch }: ProducerEpoch,
+    topic: string,
+    partition: number,
+  ): Promise<void> {
+    const body = {
+      v3AndBelowTransactionalId: this.#transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
+      v3AndBelowTopics: [{ name: topic, partitions: [partition] }],
+    }
+    return this.#atCoordinator(async (node) => {
+      const response = await this.#cluster.request(node, addPartitionsToTxn, body, {
+        versionMax: ADD_PARTITIONS_VERSION,
+      })
+      for (const { resultsByPartition } of response.resultsByTopicV3AndBelow)
+        for (const { partitionErrorCode } of resultsByPartition) this.#check(partitionErrorCode)
+    })
+  }
+
+  addOffsets(session: ProducerEpoch, groupId: string): Promise<void> {
+    const body = { ...this.#fieldsOf(session), groupId }
+    return this.#atCoordinator(async (node) =>
+      this.#check((await this.#cluster.request(node, addOffsetsToTxn, body)).errorCode),
+    )
+  }
+
+  commitOffsets(
+    session: ProducerSession,
+    group: ConsumerGroup,
+    offsets: readonly PartitionOffset[],
+  ): Promise<void> {
+    const { groupId, memberId = '', generationId = -1 } = group
+    const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, partitions]) => ({
+      name,
+      partitions: partitions.map(({ partition, offset }) => ({
+        partitionIndex: partition,
+        committedOffset: BigInt(offset),
+        committedMetadata: '',
+      })),
+    }))
+    const body = {
+      ...this.#fieldsOf(session),
+      groupId,
+      memberId,
+      generationIdOrMemberEpoch: generationId,
+      topics,
+    }
+    const versionMax = VERSIONS_MAX[session.protocol].txnOffsetCommit
+    const send = async (node: number): Promise<void> => {
+      const response = await this.#cluster.request(node, txnOffsetCommit, body, { versionMax })
+      for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions))
+        if (errorCode !== 0) throw brokerError(errorCode, `group ${groupId}`)
+    }
+    return this.#atCoordinator(send, groupId, 'group')
+  }
+
+  /** Returns the session for the next transaction. */
+  endTransaction(session: ProducerSession, committed: boolean): Promise<ProducerSession> {
+    const body = { ...this.#fieldsOf(session), committed }
+    const versionMax = VERSIONS_MAX[session.protocol].endTxn
+    return this.#atCoordinator(async (node) => {
+      const { errorCode, producerId, producerEpoch } = await this.#cluster.request(node, endTxn, body, {
+        versionMax,
+      })
+      this.#check(errorCode)
+      return producerId < 0n ? session : { ...session, producerId, producerEpoch }
+    })
+  }
+
+  #fieldsOf({ producerId, producerEpoch }: ProducerEpoch): ProducerEpoch & { transactionalId: string } {
+    return { transactionalId: this.#transactionalId, producerId, producerEpoch }
+  }
+
+  #check(code: number): void {
+    if (code !== 0) throw brokerError(code, `transaction ${this.#transactionalId}`)
+  }
+
+  #atCoordinator<T>(
+    send: (node: number) => Promise<T>,
+    key = this.#transactionalId,
+    type: CoordinatorType = 'transaction',
+  ): Promise<T> {
+    const attempt = (node: number): Promise<T> =>
+      send(node).catch((error: unknown) => {
+        if (isOutcomeUnknown(error)) this.#onResponseLost()
+        throw error
+      })
+    return this.#cluster.retrying(() => this.#cluster.atCoordinator(key, attempt, type))
+  }
+}
