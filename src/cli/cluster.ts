@@ -1,6 +1,7 @@
-/** `sluice cluster …`: info, brokers, quorum, describe. */
+/** `sluice cluster …`: info, brokers, quorum, describe, features, upgrade. */
 import type { Command } from 'commander'
 import { describeBrokers, quorumOf } from '../client/admin-cluster.ts'
+import { describeFeatures, upgradeFeatures } from '../client/admin-features.ts'
 import { describeTopics } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
@@ -97,12 +98,69 @@ async function health(cluster: Cluster) {
   return { rows, columns: ['what', 'value'] }
 }
 
+async function features(cluster: Cluster) {
+  const rows = (await describeFeatures(cluster)).map(({ name, finalizedLevel, maxLevels }) => {
+    const newest = Math.max(...maxLevels.values())
+    const behind = [...maxLevels].filter(([, level]) => level < newest).map(([id]) => id)
+    return {
+      feature: name,
+      finalized: finalizedLevel,
+      newest,
+      brokersBehind: behind.sort((a, b) => a - b).join(',') || null,
+    }
+  })
+  return { rows, columns: ['feature', 'finalized', 'newest', 'brokersBehind'] }
+}
+
+/** Targets the newest level of any broker, so that the controller names a node that was not upgraded. */
+async function upgrade(
+  cluster: Cluster,
+  { terminal }: CliContext,
+  flags: ClusterFlags & { readonly dryRun?: boolean },
+): Promise<void> {
+  const plan = (await describeFeatures(cluster))
+    // The quorum raises kraft.version by itself.
+    .filter(({ name }) => name !== 'kraft.version')
+    .map(({ name, finalizedLevel, maxLevels }) => ({
+      feature: name,
+      finalized: finalizedLevel,
+      target: Math.max(...maxLevels.values()),
+    }))
+    .filter(({ finalized, target }) => target > finalized)
+  const isTable = flags.output === 'table'
+  if (plan.length === 0 && isTable)
+    return terminal.write('Every feature is at the newest level that the brokers support\n')
+  await printRows(terminal, flags.output, plan, ['feature', 'finalized', 'target'])
+  if (plan.length > 0) await upgradeFeatures(cluster, plan, flags.dryRun === true)
+  if (!isTable) return
+  await terminal.write(
+    flags.dryRun === true
+      ? '\nEvery node supports these levels. Nothing was changed; run without --dry-run to finalize them.\n'
+      : '\nFinalized. Nodes can no longer roll back to a version that lacks these levels.\n',
+  )
+}
+
 export function addClusterCommands(program: Command, context: CliContext): void {
-  const parent = program.command('cluster').description('inspect the cluster')
+  const parent = program.command('cluster').description('inspect or upgrade the cluster')
   command(parent, context, 'info', 'show the cluster id, controller and brokers', (cluster, flags) =>
     info(cluster, context, flags),
   )
   command(parent, context, 'brokers', 'list registered brokers with their leader and replica counts', brokers)
   command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', quorum)
   command(parent, context, 'describe', 'summarize cluster health', health)
+  command(
+    parent,
+    context,
+    'features',
+    'list the finalized and the newest supported level of each feature',
+    features,
+  )
+  withClusterFlags(
+    parent.command('upgrade').description('finalize the newest feature levels once every node is upgraded'),
+    context,
+  )
+    .option('--dry-run', 'print and check the plan without finalizing it')
+    .action((flags: ClusterFlags) =>
+      withCluster(context, flags, (cluster) => upgrade(cluster, context, flags)),
+    )
 }

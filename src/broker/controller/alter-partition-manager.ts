@@ -18,6 +18,7 @@ import type { IsrProposal, PartitionController } from '../partitions/partition-c
 import { alterPartitionCommand } from './alter-partition-command.ts'
 import type { Controller } from './controller.ts'
 import { writeLostReplicas } from './lost-replicas-tag.ts'
+import { RetryBackoff } from './retry-backoff.ts'
 
 /**
  * With these codes the outcome arrives with the metadata. A stale partition epoch is not a rejection: an
@@ -51,6 +52,7 @@ export class AlterPartitionManager implements PartitionController {
   readonly #unsent = new Map<string, IsrProposal>()
   /** The proposals of the request in flight; null if there is none. */
   #inFlight: ReadonlyMap<string, IsrProposal> | null = null
+  readonly #backoff = new RetryBackoff()
   #scheduled = false
   #closed = false
 
@@ -140,6 +142,7 @@ export class AlterPartitionManager implements PartitionController {
         this.#buildRequest(batch),
       )
       if (this.#inFlight !== sent) return
+      this.#backoff.onResponse(reply.errorCode)
       this.#onResponse(batch, reply)
     } catch (error) {
       if (this.#inFlight !== sent) return
@@ -147,7 +150,8 @@ export class AlterPartitionManager implements PartitionController {
       this.#requeue(batch)
     }
     this.#inFlight = null
-    if (this.#unsent.size > 0) this.#dependencies.clock.schedule(RETRY_MS, () => this.#schedule())
+    if (this.#unsent.size > 0)
+      this.#dependencies.clock.schedule(this.#backoff.delayMs(RETRY_MS), () => this.#schedule())
   }
 
   #buildRequest(batch: readonly IsrProposal[]): AlterPartitionRequest {

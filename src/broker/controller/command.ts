@@ -5,6 +5,7 @@
  * that receives the request forwards it if another node is the active controller (KIP-590).
  */
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
+import type { QuorumFacts } from '../../coordination/metadata/decide/update-features.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
@@ -16,7 +17,8 @@ import type { AbsentBrokers } from './absent-brokers.ts'
 
 export interface ControllerContext {
   readonly quorum: ClusterQuorum
-  readonly node: NodeFacts
+  /** `Controller` adds the quorum's facts. */
+  readonly node: NodeFacts & QuorumFacts
   /** The broker that received the request from the client. */
   readonly receivedBy: number
   readonly random: Random

@@ -4,20 +4,68 @@
  * As in Kafka, a command that fails because the controller resigned or its log failed is retried on the next
  * controller. A command whose connection broke in flight is not retried, because its outcome is unknown.
  *
- * The caller gets REQUEST_TIMED_OUT instead of NOT_CONTROLLER if no controller responds in time, and
- * UNKNOWN_SERVER_ERROR if the command throws.
+ * The caller gets REQUEST_TIMED_OUT instead of NOT_CONTROLLER if no controller responds in time,
+ * UNSUPPORTED_VERSION if the controller's version of Sluice cannot take the request, and UNKNOWN_SERVER_ERROR if
+ * the command throws.
  */
+
+import type { VoterFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
-import { hasVersion } from '../../protocol/schema/message.ts'
+import { type Api, hasVersion } from '../../protocol/schema/message.ts'
+import { EncodeError } from '../../protocol/wire-error.ts'
 import type { Log } from '../../runtime/log.ts'
 import { MetadataUnavailable, NotController } from '../quorum/errors.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import { type ApiRange, highestCommonVersion } from '../quorum/transport/peer-versions.ts'
 import type { ControllerCommand, ControllerContext } from './command.ts'
 
 /** The API key and version that precede the body. */
 const HEADER_BYTES = 4
+
+class UnsupportedByController extends Error {}
+
+/** The highest version up to `wanted` that both this node and the controller support. */
+function negotiateVersion<Q extends Fields, R extends Fields>(
+  api: Api<Q, R>,
+  wanted: number,
+  apis: readonly ApiRange[],
+): number {
+  const supported = apis.find(({ key }) => key === api.key)
+  const version =
+    supported === undefined ? null : highestCommonVersion({ min: api.versions.min, max: wanted }, supported)
+  if (version === null)
+    throw new UnsupportedByController(
+      `the active controller does not support ${api.name} at version ${wanted}`,
+    )
+  return version
+}
+
+function encodeCommand<Q extends Fields, R extends Fields>(
+  api: Api<Q, R>,
+  version: number,
+  request: StructValue<Q>,
+): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES)
+  header.writeInt16BE(api.key)
+  header.writeInt16BE(version, 2)
+  try {
+    return Buffer.concat([header, encodeToBuffer(api.request, version, request as StructInput<Q>)])
+  } catch (error) {
+    if (!(error instanceof EncodeError) || version === api.versions.max) throw error
+    // Dropping a field that is set would change the meaning of the request.
+    throw new UnsupportedByController(
+      `the active controller supports ${api.name} only up to version ${version}: ${error.message}`,
+    )
+  }
+}
+
+function otherVoters({ status, peerVersions }: ClusterQuorum, nodeId: number): VoterFeatures[] {
+  return [...status.voters, ...status.returningVoters]
+    .filter(({ id }) => id !== nodeId)
+    .map(({ id }) => ({ id, features: peerVersions.get(id)?.features ?? null }))
+}
 
 export class Controller {
   readonly #quorum: ClusterQuorum
@@ -31,13 +79,14 @@ export class Controller {
     log: Log,
   ) {
     this.#quorum = context.quorum
-    this.#context = context
+    const { quorum, node } = context
+    this.#context = { ...context, node: { ...node, otherVoters: () => otherVoters(quorum, node.nodeId) } }
     this.#log = log
     for (const command of commands) this.#commands.set(command.api.key, command)
     this.#quorum.serveCommands((payload, fromNodeId) => this.#serve(payload, fromNodeId))
   }
 
-  /** A forwarded request is encoded in `apiVersion`. Never rejects. */
+  /** A forwarded request is encoded in `apiVersion`, or in the controller's highest version if that is lower. Never rejects. */
   async call<Q extends Fields, R extends Fields>(
     command: ControllerCommand<Q, R>,
     apiVersion: number,
@@ -75,16 +124,12 @@ export class Controller {
     request: StructValue<Q>,
   ): Promise<StructInput<R>> {
     const { api } = command
-    const header = Buffer.alloc(HEADER_BYTES)
-    header.writeInt16BE(api.key)
-    header.writeInt16BE(apiVersion, 2)
-    const payload = Buffer.concat([
-      header,
-      encodeToBuffer(api.request, apiVersion, request as StructInput<Q>),
-    ])
-    const deadlineMs = command.timeoutMs(request)
-    const bytes = await this.#quorum.callController(payload, deadlineMs)
-    const response = compile(api.response, apiVersion).decode(bytes)
+    let sentVersion = apiVersion
+    const bytes = await this.#quorum.callController((apis) => {
+      sentVersion = negotiateVersion(api, apiVersion, apis)
+      return encodeCommand(api, sentVersion, request)
+    }, command.timeoutMs(request))
+    const response = compile(api.response, sentVersion).decode(bytes)
     if (!response.ok)
       throw new Error(`cannot decode the controller's ${api.name} response: ${response.error.message}`)
     return response.value as StructInput<R>
@@ -117,6 +162,8 @@ export class Controller {
     error: unknown,
   ): StructInput<R> {
     if (error instanceof MetadataUnavailable) return errorResponse(request, error.errorCode, error.message)
+    if (error instanceof UnsupportedByController)
+      return errorResponse(request, errorCode.UNSUPPORTED_VERSION, error.message)
     if (error instanceof NotController)
       return errorResponse(request, errorCode.REQUEST_TIMED_OUT, 'no controller responded in time')
     const reason = error instanceof Error ? error.message : String(error)

@@ -1,15 +1,19 @@
 /**
- * Sets the finalized feature levels when a controller becomes active. A new cluster gets the highest
- * supported levels.
+ * Sets the finalized feature levels when a controller becomes active.
  *
- * A level above the supported range, as in a log directory written by Kafka, is lowered with a warning,
- * because clients adapt their behaviour to it. Configs that a level requires are added if missing. Only an
- * operator raises an existing level.
+ * A new cluster gets the highest levels that all connected nodes support. In directories that Kafka wrote,
+ * higher levels are lowered to those with a warning, because clients adapt their behaviour to them. Configs
+ * that a level requires are added if missing. Only an operator raises an existing level.
  */
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
-import { bootstrapRecords } from '../../coordination/metadata/decide/bootstrap.ts'
+import { bootstrapRecords, newestFeatures } from '../../coordination/metadata/decide/bootstrap.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
-import { supportedFeatures } from '../../coordination/metadata/features.ts'
+import {
+  areLevelsInUse,
+  finalizedLevels,
+  highestCommonLevel,
+} from '../../coordination/metadata/feature-support.ts'
+import { type FeatureRange, supportedFeatures } from '../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
   elrConfigRecords,
@@ -24,12 +28,19 @@ interface Lowered {
   readonly to: number
 }
 
-function decideFeatures(image: MetadataImage, node: NodeFacts): MetadataDecision<readonly Lowered[]> {
-  if (image.features.size === 0) return { records: bootstrapRecords(node), reply: [] }
-  const lowered = supportedFeatures.flatMap(({ name, max }) => {
-    const from = image.features.get(name) ?? 0
-    return from > max ? [{ feature: name, from, to: max }] : []
-  })
+/** `nodes` has the supported ranges of this node and its peers. */
+function decideFeatures(
+  image: MetadataImage,
+  node: NodeFacts,
+  nodes: readonly (readonly FeatureRange[])[],
+): MetadataDecision<readonly Lowered[]> {
+  if (image.features.size === 0) {
+    const levels = newestFeatures.map(({ name }) => ({ name, level: highestCommonLevel(nodes, name) }))
+    return { records: bootstrapRecords(node, levels), reply: [] }
+  }
+  const lowered = (areLevelsInUse(image) ? [] : finalizedLevels(image))
+    .map(({ name, level }) => ({ feature: name, from: level, to: highestCommonLevel(nodes, name) }))
+    .filter(({ from, to }) => from > to)
   const levels = lowered.map(({ feature, to }) => ({
     type: 'FeatureLevelRecord' as const,
     value: { name: feature, featureLevel: to },
@@ -41,7 +52,10 @@ function decideFeatures(image: MetadataImage, node: NodeFacts): MetadataDecision
 /** Must be the new controller's first command. If it fails, the next controller retries. */
 export async function finalizeFeatures(quorum: ClusterQuorum, node: NodeFacts, log: Log): Promise<void> {
   try {
-    const lowered = await quorum.submit((image) => decideFeatures(image, node))
+    const lowered = await quorum.submit((image) => {
+      const peers = [...quorum.peerVersions.values()].map(({ features }) => features)
+      return decideFeatures(image, node, [supportedFeatures, ...peers])
+    })
     for (const level of lowered)
       log.warn(
         `Lowered feature ${level.feature} from level ${level.from} to the supported level ${level.to}`,

@@ -5,6 +5,7 @@
  * The broker registers again if the controller no longer knows that epoch. Only the controller decides
  * whether the broker is fenced.
  */
+import { SLUICE_BROKER_MARKER } from '../../coordination/metadata/feature-support.ts'
 import { supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import {
@@ -25,6 +26,7 @@ import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
 import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
+import { RetryBackoff } from '../controller/retry-backoff.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const PLAINTEXT = 0
@@ -53,6 +55,7 @@ export interface LifecycleOptions {
 export class BrokerLifecycle {
   readonly #options: LifecycleOptions
   readonly #incarnationId: string
+  readonly #backoff = new RetryBackoff()
   #epoch = -1n
   #fenced = true
   #phase: 'running' | 'shutting-down' | 'stopped' = 'running'
@@ -109,6 +112,7 @@ export class BrokerLifecycle {
   async #heartbeatLoop(): Promise<void> {
     while (this.#phase !== 'stopped') {
       const reply = await this.#sendHeartbeat()
+      this.#backoff.onResponse(reply.errorCode)
       const isUnregistered = this.#isUnregistered(reply.errorCode)
       // An incarnation that the controller no longer knows has no partitions to hand over.
       const mayShutDown =
@@ -117,7 +121,9 @@ export class BrokerLifecycle {
       else if (isUnregistered) await this.#register()
       else
         await this.#pause(
-          this.#needsFastHeartbeats() ? FAST_HEARTBEAT_MS : this.#options.heartbeatIntervalMs(),
+          this.#needsFastHeartbeats()
+            ? this.#backoff.delayMs(FAST_HEARTBEAT_MS)
+            : this.#options.heartbeatIntervalMs(),
         )
     }
     this.#endJoin()
@@ -176,6 +182,7 @@ export class BrokerLifecycle {
         brokerRegistration.versions.max,
         registration,
       )
+      this.#backoff.onResponse(reply.errorCode)
       if (reply.errorCode === 0) {
         this.#epoch = reply.brokerEpoch ?? -1n
         return
@@ -187,7 +194,7 @@ export class BrokerLifecycle {
           reason: errorName(reply.errorCode),
         })
       hasWarned = true
-      await this.#pause(REGISTRATION_RETRY_MS)
+      await this.#pause(this.#backoff.delayMs(REGISTRATION_RETRY_MS))
     }
   }
 
@@ -208,7 +215,7 @@ export class BrokerLifecycle {
         port,
         securityProtocol: PLAINTEXT,
       })),
-      features: supportedFeatures.map(({ name, min, max }) => ({
+      features: [...supportedFeatures, SLUICE_BROKER_MARKER].map(({ name, min, max }) => ({
         name,
         minSupportedVersion: min,
         maxSupportedVersion: max,

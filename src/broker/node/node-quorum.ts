@@ -3,9 +3,11 @@ import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import { readPeerTls } from '../config/tls-material.ts'
+import { controllerCommands } from '../handlers/controller-commands.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../quorum/open-raft-quorum.ts'
 import type { RaftQuorumOptions } from '../quorum/raft-quorum-options.ts'
+import { ownVersions } from '../quorum/transport/peer-versions.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 
 /** Resolves when the node takes part in the quorum, which may have no leader yet. */
@@ -32,6 +34,7 @@ export async function openNodeQuorum(
       electionTimeoutMs: settings.number('controller.quorum.election.timeout.ms'),
       fetchTimeoutMs: settings.number('controller.quorum.fetch.timeout.ms'),
     },
+    versions: ownVersions(controllerCommands.map(({ api }) => ({ key: api.key, ...api.versions }))),
     bytesBetweenSnapshots: () => settings.number('metadata.log.max.record.bytes.between.snapshots'),
     snapshotIntervalMs: () => settings.number('metadata.log.max.snapshot.interval.ms'),
   }

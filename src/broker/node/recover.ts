@@ -5,8 +5,10 @@
  * replaces its log with that snapshot. The other configured voters join as they catch up.
  */
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
+import { unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
 import { apply } from '../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
 import {
   type PartitionOutcome,
   partitionOutcome,
@@ -14,7 +16,6 @@ import {
 } from '../../coordination/metadata/recovery-plan.ts'
 import type { Voter } from '../../coordination/raft/message.ts'
 import { batchSizeBytes, lastOffset, leaderEpoch } from '../../protocol/records/batch.ts'
-import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
 import { type DirectoryLock, type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -114,6 +115,8 @@ async function recoverNode(
   const path = joinPath(metadataDirectory, METADATA_LOG_NAME)
   const snapshots = new MetadataSnapshots(disk, path, () => clock.wallMs())
   const stored = readMetadata(disk, path, snapshots)
+  const unsupported = unsupportedLevelProblem(stored.image)
+  if (unsupported !== null) throw new Error(unsupported)
   const self = stored.voters?.find(({ id }) => id === nodeId)
   if (stored.voters === null || self === undefined)
     throw new Error(`The metadata log does not list node ${nodeId} as a voter. Run the recovery on a voter.`)
@@ -135,7 +138,9 @@ async function recoverNode(
     await snapshots.write(
       stored.endOffset + 1,
       readQuorumState(disk, path, stored.epoch, true).epoch + 1,
-      recoveryRecords(stored.image, nodeId, lostNodes).map((record) => encodeMetadataRecord(record)),
+      recoveryRecords(stored.image, nodeId, lostNodes).map((record) =>
+        encodeAtLevel(record, stored.image.features),
+      ),
       clock.wallMs(),
       votersRecords([{ ...self, directoryId }], false, history),
     )

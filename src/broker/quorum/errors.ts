@@ -1,4 +1,4 @@
-/** The errors with which the quorum rejects a command or a voter change. */
+/** The errors with which the quorum rejects a command or a voter change, or stops. */
 import type { VoterChangeRejection } from '../../coordination/raft/effect.ts'
 import { errorCode } from '../../protocol/errors.ts'
 
@@ -40,3 +40,6 @@ export class VoterChangeRejected extends Error {
     this.reason = reason
   }
 }
+
+/** This node does not support a finalized feature level. The message names the remedy. */
+export class UnsupportedFeatureLevel extends Error {}

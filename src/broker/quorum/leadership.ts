@@ -5,8 +5,10 @@
  * that record, which includes all that earlier leaders committed. Only the active controller decides commands.
  */
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
+import type { FinalizedLevels } from '../../coordination/metadata/record-versions.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { RaftStatus } from '../../coordination/raft/raft-node.ts'
+import type { Timer } from '../../runtime/clock.ts'
 import { AppliedWaiters } from './applied-waiters.ts'
 import { CommandsInDoubt } from './commands-in-doubt.ts'
 import { NotController } from './errors.ts'
@@ -19,6 +21,12 @@ import { Proposals } from './proposals.ts'
 import type { QuorumWorld } from './raft-quorum-options.ts'
 import { VoterChanges } from './voters/voter-changes.ts'
 
+/**
+ * How long the first leader of a new cluster waits for the other voters. The initial feature levels depend on
+ * their handshakes.
+ */
+const FIRST_START_WAIT_MS = 1_500
+
 export interface LeadershipHost {
   readonly nodeId: number
   readonly log: RaftLog
@@ -28,6 +36,9 @@ export interface LeadershipHost {
   receive(event: RaftEvent): void
   /** Whether this node is connected to another voter. */
   hasConnectedVoter(): boolean
+  areAllVotersConnected(): boolean
+  /** Returns false, and leaves the quorum, if this node does not support the finalized feature levels. */
+  checkFeatures(): boolean
   onActivated(): void
 }
 
@@ -44,6 +55,7 @@ export class Leadership {
   /** The offset of the LeaderChange record. */
   #beginOffset = -1
   #isAnnounced = false
+  #firstStartWait: Timer | null = null
   /** The last epoch in which an append failed on a full disk. */
   #diskFullEpoch = -1
 
@@ -52,7 +64,7 @@ export class Leadership {
     this.#host = host
     this.proposals = new Proposals({
       endOffset: () => host.log.endOffset,
-      append: (records) => this.#append(records),
+      append: (records, features) => this.#append(records, features),
     })
     this.voterChanges = new VoterChanges((event) => host.receive(event))
     this.transfer = new LeadershipTransfer(world.clock)
@@ -89,6 +101,11 @@ export class Leadership {
   onElected(epoch: number, beginOffset: number): void {
     this.#epoch = epoch
     this.#beginOffset = beginOffset
+    if (beginOffset === 0 && !this.#host.areAllVotersConnected())
+      this.#firstStartWait = this.#world.clock.schedule(FIRST_START_WAIT_MS, () => {
+        this.#firstStartWait = null
+        this.maybeActivate()
+      })
     this.#world.clock.endOfTurn(() => this.maybeActivate())
   }
 
@@ -96,6 +113,8 @@ export class Leadership {
     const applier = this.#host.applier()
     const offset = applier.appliedOffset
     if (!this.isLeader || this.#isAnnounced || offset < this.#beginOffset) return
+    if (this.#firstStartWait !== null && !this.#host.areAllVotersConnected()) return
+    if (!this.#host.checkFeatures()) return
     this.#isAnnounced = true
     applier.decidesFrom(offset)
     this.proposals.activate(applier.image)
@@ -151,8 +170,8 @@ export class Leadership {
     this.#appliedWaiters.release()
   }
 
-  #append(records: readonly MetadataRecord[]) {
-    const batch = decisionBatch(records, this.#world.clock.wallMs())
+  #append(records: readonly MetadataRecord[], features: FinalizedLevels) {
+    const batch = decisionBatch(records, this.#world.clock.wallMs(), features)
     const appended = this.#host.log.appendDecision(batch, this.#epoch, (span) =>
       this.#host.receive({ type: 'appended', span }),
     )
@@ -177,6 +196,8 @@ export class Leadership {
 
   #endTerm(): void {
     const wasAnnounced = this.#isAnnounced
+    this.#firstStartWait?.cancel()
+    this.#firstStartWait = null
     this.#epoch = -1
     this.#isAnnounced = false
     if (wasAnnounced) for (const listener of this.#listeners) listener.resign()

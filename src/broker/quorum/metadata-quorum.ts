@@ -11,6 +11,7 @@ import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { ReplicaKey, Voter, VoterEndpoint } from '../../coordination/raft/message.ts'
 import type { RaftRole, RaftStatus } from '../../coordination/raft/raft-machine.ts'
+import type { ApiRange, NodeVersions } from './transport/peer-versions.ts'
 
 /** `nextOffset` is the offset that the command's first record will get. */
 export type MetadataCommand<Reply> = (image: MetadataImage, nextOffset: number) => MetadataDecision<Reply>
@@ -78,6 +79,9 @@ export interface LeadershipListener {
  */
 export type CommandHandler = (payload: Buffer, fromNodeId: number) => Promise<Buffer>
 
+/** A function encodes the command for each controller that is tried, given its APIs. If it throws, the call rejects. */
+export type CommandPayload = Buffer | ((apis: readonly ApiRange[]) => Buffer)
+
 export interface ClusterQuorum extends MetadataQuorum {
   /** Whether this node is the active controller. */
   readonly isActive: boolean
@@ -87,6 +91,8 @@ export interface ClusterQuorum extends MetadataQuorum {
   readonly history: ClusterHistory | null
   /** Monotonic time of the last message from another node as quorum leader; negative infinity before the first. */
   readonly leaderContactMs: number
+  /** What each connected node announced in its handshake, by node id. */
+  readonly peerVersions: ReadonlyMap<number, NodeVersions>
   /** One past the last applied offset of the metadata log. */
   readonly appliedOffset: number
   /**
@@ -115,7 +121,7 @@ export interface ClusterQuorum extends MetadataQuorum {
    * with `NotController` after `deadlineMs`, or if the connection fails with the command in flight. The
    * outcome is then unknown.
    */
-  callController(payload: Buffer, deadlineMs: number): Promise<Buffer>
+  callController(payload: CommandPayload, deadlineMs: number): Promise<Buffer>
   serveCommands(handler: CommandHandler): void
   /**
    * Adds or removes at most one voter. Resolves on commit, or rejects with `VoterChangeRejected` or

@@ -10,6 +10,7 @@ import { apply } from '../../coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
+import { asStored, type FinalizedLevels } from '../../coordination/metadata/record-versions.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetadataUnavailable, NotController } from './errors.ts'
 import type { DecisionAppend } from './log/raft-log.ts'
@@ -36,7 +37,10 @@ export interface DecidedCommand {
 
 export interface ProposalLog {
   endOffset(): number
-  append(records: readonly MetadataRecord[]): {
+  append(
+    records: readonly MetadataRecord[],
+    features: FinalizedLevels,
+  ): {
     readonly appended: DecisionAppend
     readonly sizeBytes: number
   }
@@ -162,9 +166,12 @@ export class Proposals {
       this.#decided.push({ endOffset, change: null, settle, reject })
       return
     }
-    const applied = apply(image, records)
+    const applied = apply(
+      image,
+      records.map((record) => asStored(record, image.features)),
+    )
     if (!applied.ok) throw new Error(`Cannot apply a command's record: ${JSON.stringify(applied.problem)}`)
-    const { appended, sizeBytes } = this.#log.append(records)
+    const { appended, sizeBytes } = this.#log.append(records, image.features)
     if (appended === 'full') throw new MetadataUnavailable()
     if (appended === 'too-large') throw new Error('The records of one command exceed the maximum batch size')
     this.#image = applied.image

@@ -4,6 +4,7 @@ import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { NodeVersions } from './transport/peer-versions.ts'
 
 /** An entry of `controller.quorum.voters`. */
 export interface ConfiguredVoter extends PeerAddress {
@@ -40,6 +41,8 @@ export interface RaftQuorumOptions {
   readonly listenerName: string
   readonly tls: PeerTls | null
   readonly timeouts: QuorumTimeouts
+  /** Announced to peers. Defaults to this build's protocol and features, without controller APIs. */
+  readonly versions?: NodeVersions
   /** `metadata.log.max.record.bytes.between.snapshots`. */
   readonly bytesBetweenSnapshots: () => number
   /** `metadata.log.max.snapshot.interval.ms`. 0 disables snapshots by age. */

@@ -10,7 +10,8 @@ import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/mes
 import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
-import { NotController } from './errors.ts'
+import { NotController, UnsupportedFeatureLevel } from './errors.ts'
+import { FeatureGuard } from './feature-guard.ts'
 import { HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
 import { Leadership, type LeadershipHost } from './leadership.ts'
 import { ImageApplier } from './log/image-applier.ts'
@@ -20,6 +21,7 @@ import { SnapshotManager } from './log/snapshot-manager.ts'
 import type {
   ClusterQuorum,
   CommandHandler,
+  CommandPayload,
   LeadershipListener,
   MetadataCommand,
   MetadataListener,
@@ -33,7 +35,8 @@ import { ControllerCalls } from './transport/controller-calls.ts'
 import { DialTargets } from './transport/dial-targets.ts'
 import { discoverPeer } from './transport/peer-discovery.ts'
 import type { PeerCodec, PeerContext } from './transport/peer-frames.ts'
-import { PeerLinks } from './transport/peer-links.ts'
+import { PeerLinks, type PeerLinksOwner } from './transport/peer-links.ts'
+import { type NodeVersions, ownVersions } from './transport/peer-versions.ts'
 import { ReplicaContacts } from './voters/replica-contacts.ts'
 import type { VoterLog } from './voters/voter-log.ts'
 import { KRAFT_VERSION } from './voters/voter-records.ts'
@@ -55,6 +58,7 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #self: ReplicaKey
   readonly #voters: VoterLog
   readonly #guard: HistoryGuard
+  readonly #features: FeatureGuard
   readonly #peerContext: PeerContext
   readonly #log: RaftLog
   readonly #stateFile: QuorumStateFile
@@ -83,7 +87,6 @@ export class RaftQuorum implements ClusterQuorum {
     this.#world = world
     this.#self = opened.initialState.self
     this.#voters = opened.voters
-    const hello = { clusterId: options.clusterId, sender: this.#self }
     this.#guard = new HistoryGuard(
       options,
       world,
@@ -91,7 +94,10 @@ export class RaftQuorum implements ClusterQuorum {
       () => this.#driver.status,
       (reason) => this.#fail(reason),
     )
-    this.#peerContext = { hello, codec: opened.codec, gate: this.#guard, tls: options.tls }
+    const { clusterId, tls, versions = ownVersions() } = options
+    this.#features = new FeatureGuard(versions.features, (reason) => this.#fail(reason))
+    const hello = { clusterId, sender: this.#self, versions }
+    this.#peerContext = { hello, codec: opened.codec, gate: this.#features.around(this.#guard), tls }
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.wake(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
@@ -102,15 +108,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#timers = new RaftTimers(world, options.timeouts, (timer) =>
       this.#driver.receive({ type: 'timer', timer }),
     )
-    this.#links = new PeerLinks(world, this.#peerContext, {
-      received: (from, message) => this.#onMessage(from, message),
-      connected: (peer) => this.#driver.receive({ type: 'connected', peer }),
-      disconnected: (peer) => {
-        this.#driver.receive({ type: 'disconnected', peer })
-        for (const listener of this.#lostListeners) listener(peer)
-        if (!this.#hasConnectedVoter()) this.#leadership.transfer.end()
-      },
-    })
+    this.#links = new PeerLinks(world, this.#peerContext, this.#linksOwner())
     this.#targets = new DialTargets(this.#links, options.voters, opened.voters)
     const { snapshot } = opened.initialState
     this.#snapshots = new SnapshotManager(
@@ -145,6 +143,21 @@ export class RaftQuorum implements ClusterQuorum {
     this.#catchUp = new CatchUp(() => this.#catchUpView())
   }
 
+  #linksOwner(): PeerLinksOwner {
+    return {
+      received: (from, message) => this.#onMessage(from, message),
+      connected: (peer) => {
+        this.#driver.receive({ type: 'connected', peer })
+        this.#leadership.maybeActivate()
+      },
+      disconnected: (peer) => {
+        this.#driver.receive({ type: 'disconnected', peer })
+        for (const listener of this.#lostListeners) listener(peer)
+        if (!this.#hasConnectedVoter()) this.#leadership.transfer.end()
+      },
+    }
+  }
+
   #onMessage(from: ReplicaKey, message: RaftMessage): void {
     const { clock } = this.#world
     this.#contacts.record(from, message, this.#driver.status.log.endOffset, clock.wallMs())
@@ -164,6 +177,9 @@ export class RaftQuorum implements ClusterQuorum {
       status: () => this.#driver.status,
       receive: (event) => this.#driver.receive(event),
       hasConnectedVoter: () => this.#hasConnectedVoter(),
+      areAllVotersConnected: () =>
+        this.#voters.current.every(({ id }) => id === this.#self.id || this.#links.isConnected(id)),
+      checkFeatures: () => this.#features.check(this.image),
       onActivated: () => this.#calls.onControllerChanged(),
     }
   }
@@ -181,6 +197,7 @@ export class RaftQuorum implements ClusterQuorum {
         return quorum.isActive
       },
       addressOf: (nodeId: number): PeerAddress | null => this.#links.addressOf(nodeId),
+      versionsOf: (nodeId: number): NodeVersions | null => this.#links.versionsOf(nodeId),
     }
   }
 
@@ -220,6 +237,10 @@ export class RaftQuorum implements ClusterQuorum {
   get history(): ClusterHistory | null {
     const { history, isCommitted } = this.#guard.claim
     return isCommitted ? history : null
+  }
+
+  get peerVersions(): ReadonlyMap<number, NodeVersions> {
+    return this.#links.versions
   }
 
   get appliedOffset(): number {
@@ -294,7 +315,7 @@ export class RaftQuorum implements ClusterQuorum {
     return this.#leadership.whenApplied(offset, nodeIds, deadlineMs)
   }
 
-  callController(payload: Buffer, deadlineMs: number): Promise<Buffer> {
+  callController(payload: CommandPayload, deadlineMs: number): Promise<Buffer> {
     return this.#calls.call(payload, deadlineMs)
   }
 
@@ -368,7 +389,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#driver.receive({ type: 'applied', offset })
     this.#leadership.maybeActivate()
     this.#onProgress()
-    this.#writeSnapshotIfDue(offset)
+    if (this.#failure === null) this.#writeSnapshotIfDue(offset)
   }
 
   #writeSnapshotIfDue(offset: number): void {
@@ -418,6 +439,7 @@ export class RaftQuorum implements ClusterQuorum {
   }
 
   #onProgress(): void {
+    if ((this.#features.hasStarted || this.#catchUp.isDone) && !this.#features.check(this.image)) return
     this.#leadership.maybeComplete()
     for (const listener of this.#statusListeners) listener(this.#driver.status)
     this.#catchUp.maybeComplete()
@@ -427,7 +449,11 @@ export class RaftQuorum implements ClusterQuorum {
   #fail(error: Error): void {
     if (this.#failure !== null || this.#stopped !== null) return
     this.#failure = error
-    if (!(error instanceof RejoinRequired || error instanceof HistoryConflict))
+    if (
+      ![RejoinRequired, HistoryConflict, UnsupportedFeatureLevel].some(
+        (expected) => error instanceof expected,
+      )
+    )
       this.#world.log.error('This node has left the metadata quorum', { error: error.stack ?? error.message })
     this.#close(error)
     this.#server?.close().catch((closing: unknown) => {

@@ -20,6 +20,8 @@ export interface ClusterOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** Per-node configs, which override the common ones. */
   readonly settingsOf?: (node: number) => Readonly<Record<string, string>>
+  /** The entry point of the build that a node runs, read at each start. Defaults to this checkout's. */
+  readonly programOf?: (node: number) => string | undefined
   /** Each node's role, in node id order. By default a node has both roles. */
   readonly roles?: readonly ('broker' | 'controller')[]
 }
@@ -28,6 +30,7 @@ export class BrokerCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'sluice-cluster-'))
   readonly #settings: Readonly<Record<string, string>>
   readonly #settingsOf: (node: number) => Readonly<Record<string, string>>
+  readonly #programOf: ClusterOptions['programOf']
   readonly #places: readonly NodeLocation[]
   readonly #roles: readonly ('broker' | 'controller')[]
   readonly #ports: number[]
@@ -41,6 +44,7 @@ export class BrokerCluster {
   private constructor(options: ClusterOptions, ports: readonly number[], quorumPorts: readonly number[]) {
     this.#settings = options.settings ?? {}
     this.#settingsOf = options.settingsOf ?? (() => ({}))
+    this.#programOf = options.programOf
     this.#places = options.places ?? []
     this.#roles = options.roles ?? []
     this.#ports = [...ports]
@@ -115,6 +119,7 @@ export class BrokerCluster {
     const starting = startBroker({
       host: this.hostOf(node),
       launcher: this.#places[node - 1]?.launcher ?? [],
+      program: this.#programOf?.(node),
       port: this.portOf(node),
       isController: role === 'controller',
       dataDirectory: this.dataDirectory(node),

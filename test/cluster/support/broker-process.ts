@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 
-const PROGRAM = resolve(import.meta.dirname, '../../../bin/sluice.js')
+export const PROGRAM = resolve(import.meta.dirname, '../../../bin/sluice.js')
 const START_MS_MAX = 30_000
 
 export interface BrokerOptions {
@@ -16,6 +16,8 @@ export interface BrokerOptions {
   readonly isController?: boolean
   /** A command prefix, such as `ip netns exec NAME`. */
   readonly launcher?: readonly string[]
+  /** The entry point of another build. */
+  readonly program?: string | undefined
   readonly settings?: Readonly<Record<string, string>>
   readonly arguments?: readonly string[]
 }
@@ -50,7 +52,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
     command,
     [
       ...prefix,
-      PROGRAM,
+      options.program ?? PROGRAM,
       'start',
       ...(options.isController === true ? [] : ['--listen', `${host}:${options.port ?? 0}`]),
       ...['--data-dir', dataDirectory],

@@ -16,7 +16,7 @@ describe('a broker session', () => {
     expect(machine.nextExpiryMs).toBe(1_000)
     expect(machine.receive({ type: 'tick', nowMs: 1_000 })).toEqual([])
     expect(machine.isLive(1)).toBe(true)
-    expect(machine.receive({ type: 'tick', nowMs: 1_001 })).toEqual([{ type: 'fence', life: one }])
+    expect(machine.receive({ type: 'tick', nowMs: 1_001 })).toEqual([{ type: 'fence', incarnation: one }])
     expect(machine.receive({ type: 'tick', nowMs: 9_000 })).toEqual([])
     expect(machine.nextExpiryMs).toBeNull()
   })
@@ -26,13 +26,15 @@ describe('a broker session', () => {
     machine.receive({ type: 'heartbeat', incarnation: { brokerId: 1, brokerEpoch: 20n }, nowMs: 500 })
     machine.receive({ type: 'heartbeat', incarnation: one, nowMs: 1_400 })
     expect(machine.receive({ type: 'tick', nowMs: 1_501 })).toEqual([
-      { type: 'fence', life: { brokerId: 1, brokerEpoch: 20n } },
+      { type: 'fence', incarnation: { brokerId: 1, brokerEpoch: 20n } },
     ])
   })
 
   it('triggers a probe on a disconnect, and stays alive', () => {
     const machine = sessions()
-    expect(machine.receive({ type: 'disconnected', brokerId: 1 })).toEqual([{ type: 'probe', life: one }])
+    expect(machine.receive({ type: 'disconnected', brokerId: 1 })).toEqual([
+      { type: 'probe', incarnation: one },
+    ])
     expect(machine.receive({ type: 'disconnected', brokerId: 7 })).toEqual([])
     expect(machine.isLive(1)).toBe(true)
   })
@@ -43,7 +45,7 @@ describe('a broker session', () => {
     expect(machine.receive({ type: 'probe-refused', incarnation: one })).toEqual([])
     const gone = { brokerId: 1, brokerEpoch: 20n }
     expect(machine.receive({ type: 'probe-refused', incarnation: gone })).toEqual([
-      { type: 'fence', life: gone },
+      { type: 'fence', incarnation: gone },
     ])
   })
 
@@ -51,7 +53,7 @@ describe('a broker session', () => {
     const machine = new BrokerSessions(1_000)
     machine.receive({ type: 'assumed', incarnation: one, nowMs: 0 })
     expect(machine.isLive(1)).toBe(false)
-    expect(machine.receive({ type: 'tick', nowMs: 1_001 })).toEqual([{ type: 'fence', life: one }])
+    expect(machine.receive({ type: 'tick', nowMs: 1_001 })).toEqual([{ type: 'fence', incarnation: one }])
     machine.receive({ type: 'assumed', incarnation: one, nowMs: 2_000 })
     machine.receive({ type: 'heartbeat', incarnation: one, nowMs: 2_010 })
     expect(machine.isLive(1)).toBe(true)

@@ -4,7 +4,9 @@
  * The records of one command share a batch, which makes them atomic.
  */
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
+import { emptyImage } from '../../../coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../../coordination/metadata/record.ts'
+import { encodeAtLevel, type FinalizedLevels } from '../../../coordination/metadata/record-versions.ts'
 import type { EntrySpan, Voter } from '../../../coordination/raft/message.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -27,7 +29,7 @@ import {
   encodeControlRecord,
 } from '../../../protocol/records/control.ts'
 import { type BatchedRecord, decodeRecords } from '../../../protocol/records/record.ts'
-import { decodeMetadataRecord, encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
+import { decodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
 import {
   historyOfRecord,
   isRenewal,
@@ -46,9 +48,13 @@ export interface VotersAt {
 }
 
 /** `records` must not be empty. The log assigns the offset and the epoch. */
-export function decisionBatch(records: readonly MetadataRecord[], timestampMs: number): Buffer {
+export function decisionBatch(
+  records: readonly MetadataRecord[],
+  timestampMs: number,
+  features: FinalizedLevels = emptyImage.features,
+): Buffer {
   return buildBatch(
-    records.map((record) => ({ key: null, value: encodeMetadataRecord(record), timestampMs })),
+    records.map((record) => ({ key: null, value: encodeAtLevel(record, features), timestampMs })),
   )
 }
 

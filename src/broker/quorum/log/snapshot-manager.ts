@@ -9,8 +9,8 @@ import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { snapshotRecords } from '../../../coordination/metadata/image/snapshot.ts'
+import { encodeAtLevel } from '../../../coordination/metadata/record-versions.ts'
 import type { SnapshotId, Voter } from '../../../coordination/raft/message.ts'
-import { encodeMetadataRecord } from '../../../protocol/stored/metadata.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { Snapshot, SnapshotChunk } from '../../../storage/log/metadata-snapshots.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from '../raft-quorum-options.ts'
@@ -195,5 +195,5 @@ export class SnapshotManager {
 }
 
 function* encodedRecords(image: MetadataImage): Generator<Buffer> {
-  for (const record of snapshotRecords(image)) yield encodeMetadataRecord(record)
+  for (const record of snapshotRecords(image)) yield encodeAtLevel(record, image.features)
 }

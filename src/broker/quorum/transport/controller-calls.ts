@@ -8,9 +8,10 @@ import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { type PeerAddress, PeerCallError } from '../../../runtime/peers.ts'
 import { NotController } from '../errors.ts'
-import type { CommandHandler } from '../metadata-quorum.ts'
+import type { CommandHandler, CommandPayload } from '../metadata-quorum.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { CommandReply, PeerContext } from './peer-frames.ts'
+import { type NodeVersions, versionsOf } from './peer-versions.ts'
 
 export interface ControllerView {
   /** Null if unknown. */
@@ -19,6 +20,8 @@ export interface ControllerView {
   /** This node is the active controller. */
   readonly isActive: boolean
   addressOf(nodeId: number): PeerAddress | null
+  /** Null unless the node is connected. */
+  versionsOf(nodeId: number): NodeVersions | null
 }
 
 type Attempt = { readonly response: Buffer } | { readonly retry: true }
@@ -55,7 +58,7 @@ export class ControllerCalls {
   }
 
   /** See `ClusterQuorum.callController`. */
-  async call(payload: Buffer, deadlineMs: number): Promise<Buffer> {
+  async call(payload: CommandPayload, deadlineMs: number): Promise<Buffer> {
     if (this.#inFlight >= limits.controllerCallsMax)
       throw this.#noController('too many commands are waiting for the controller')
     const { clock } = this.#world
@@ -78,12 +81,14 @@ export class ControllerCalls {
     return new NotController(this.#view.leaderId ?? -1, reason)
   }
 
-  async #attempt(payload: Buffer, leftMs: number): Promise<Attempt> {
+  async #attempt(payload: CommandPayload, leftMs: number): Promise<Attempt> {
     const { leaderId, isActive } = this.#view
     const own = this.#context.hello.sender.id
+    const payloadFor = ({ apis }: NodeVersions): Buffer =>
+      typeof payload === 'function' ? payload(apis) : payload
     if (isActive && this.#handler !== null) {
       try {
-        return { response: await this.#handler(payload, own) }
+        return { response: await this.#handler(payloadFor(versionsOf(this.#context.hello)), own) }
       } catch (error) {
         if (!(error instanceof NotController)) throw error
         return this.#wait(limits.controllerRetryMs, leftMs)
@@ -91,8 +96,11 @@ export class ControllerCalls {
     }
     const address = leaderId === null || leaderId === own ? null : this.#view.addressOf(leaderId)
     // There is no leader yet, or this node leads but is not active. `onControllerChanged` ends the wait.
-    if (address === null) return this.#wait(leftMs, leftMs)
-    const reply = await this.#send(address, payload, leftMs)
+    if (leaderId === null || address === null) return this.#wait(leftMs, leftMs)
+    const versions = this.#view.versionsOf(leaderId)
+    // The stream is reconnecting, and the leader may have restarted with another version.
+    if (versions === null) return this.#wait(limits.controllerRetryMs, leftMs)
+    const reply = await this.#send(address, payloadFor(versions), leftMs)
     switch (reply?.type) {
       case 'response':
         return { response: reply.payload }
@@ -105,7 +113,8 @@ export class ControllerCalls {
 
   /** Resolves with null if the command cannot have reached the node. */
   async #send(address: PeerAddress, payload: Buffer, leftMs: number): Promise<CommandReply | null> {
-    const request = this.#context.codec.encodeCommandRequest({ sender: this.#context.hello, payload })
+    const { clusterId, sender } = this.#context.hello
+    const request = this.#context.codec.encodeCommandRequest({ sender: { clusterId, sender }, payload })
     try {
       const response = this.#world.peers.call(address, this.#context.tls, request, leftMs)
       const bytes = await this.#untilDeposed(response)

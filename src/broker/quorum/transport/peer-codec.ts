@@ -12,6 +12,7 @@ import { checkedSpans } from '../log/metadata-batches.ts'
 import { PeerFields } from './peer-fields.ts'
 import type { CommandReply, CommandRequest, Hello, PeerCodec, PeerFrame } from './peer-frames.ts'
 import { PEER_PACKAGE, peerMessages } from './peer-messages.ts'
+import type { NodeVersions, VersionRange } from './peer-versions.ts'
 
 const NO_LEADER = -1
 const BYTES_WIRE_TYPE = 2
@@ -137,7 +138,22 @@ function attempt<T>(decode: () => T): T | null {
 }
 
 function helloOf(fields: PeerFields): Hello {
-  return { clusterId: fields.text('clusterId'), sender: keyOf(fields.message('sender')) }
+  const versions = fields.has('versions') ? { versions: nodeVersionsOf(fields.message('versions')) } : {}
+  return { clusterId: fields.text('clusterId'), sender: keyOf(fields.message('sender')), ...versions }
+}
+
+function nodeVersionsOf(fields: PeerFields): NodeVersions {
+  return {
+    protocol: rangeOf(fields.message('protocol')),
+    apis: fields.messages('apis').map((api) => ({ key: api.count('key'), ...rangeOf(api) })),
+    features: fields
+      .messages('features')
+      .map((feature) => ({ name: feature.text('name'), ...rangeOf(feature) })),
+  }
+}
+
+function rangeOf(fields: PeerFields): VersionRange {
+  return { min: fields.count('min'), max: fields.count('max') }
 }
 
 function claimOf(fields: PeerFields): HistoryClaim {

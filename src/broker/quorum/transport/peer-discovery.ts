@@ -3,6 +3,7 @@ import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { PeerAddress, PeerServer, PeerTls } from '../../../runtime/peers.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { Hello, PeerCodec } from './peer-frames.ts'
+import { ownVersions } from './peer-versions.ts'
 
 export interface DiscoveredPeer {
   readonly hello: Hello
@@ -48,7 +49,8 @@ export function serveDiscovery(
     port,
     {
       accept(stream) {
-        stream.send(codec.encodeHello(hello, { history: null, isCommitted: false, hasLeader: false }))
+        const claim = { history: null, isCommitted: false, hasLeader: false }
+        stream.send(codec.encodeHello({ ...hello, versions: ownVersions() }, claim))
         const timer = clock.schedule(HELLO_TIMEOUT_MS, () => stream.close())
         return { received() {}, closed: () => timer.cancel() }
       },

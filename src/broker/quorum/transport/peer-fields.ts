@@ -35,6 +35,12 @@ export class PeerFields {
     return new PeerFields({ ...value })
   }
 
+  messages(name: string): PeerFields[] {
+    const value = this.#fields[name]
+    if (!Array.isArray(value)) throw new Error(`${name} is not a list`)
+    return value.map((item) => new PeerFields({ ...item }))
+  }
+
   int(name: string): number {
     const value = this.#fields[name]
     if (typeof value !== 'number' || !Number.isSafeInteger(value))

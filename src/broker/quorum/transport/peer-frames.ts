@@ -4,11 +4,14 @@
 import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
+import type { NodeVersions } from './peer-versions.ts'
 
 /** Identifies the sender of a stream or a command. */
 export interface Hello {
   readonly clusterId: string
   readonly sender: ReplicaKey
+  /** Absent in a command, and in the Hello of Sluice 0.1.0. */
+  readonly versions?: NodeVersions
 }
 
 export type PeerFrame = { readonly claim?: HistoryClaim } & (

@@ -12,6 +12,7 @@ import type { PeerAddress, PeerReceiver, PeerStream } from '../../../runtime/pee
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { PeerContext } from './peer-frames.ts'
 import { PeerSession, type SessionOwner } from './peer-session.ts'
+import type { NodeVersions } from './peer-versions.ts'
 
 const WARN_INTERVAL_MS = 1_000
 
@@ -72,6 +73,21 @@ export class PeerLinks implements SessionOwner {
 
   isConnected(id: number): boolean {
     return this.#streams.has(id)
+  }
+
+  /** Null unless the node is connected. Its newest stream counts, because an older one may predate a restart. */
+  versionsOf(id: number): NodeVersions | null {
+    return this.#streams.get(id)?.at(-1)?.versions ?? null
+  }
+
+  /** The versions of every connected node, by node id. */
+  get versions(): ReadonlyMap<number, NodeVersions> {
+    const versions = new Map<number, NodeVersions>()
+    for (const id of this.#streams.keys()) {
+      const announced = this.versionsOf(id)
+      if (announced !== null) versions.set(id, announced)
+    }
+    return versions
   }
 
   /** Accepts an inbound stream. */

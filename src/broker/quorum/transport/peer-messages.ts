@@ -63,7 +63,19 @@ const messages = {
       claim: message('HistoryClaim', 15),
     },
   },
-  Hello: { fields: { clusterId: string(1), sender: message('ReplicaKey', 2) } },
+  Hello: {
+    fields: { clusterId: string(1), sender: message('ReplicaKey', 2), versions: message('NodeVersions', 3) },
+  },
+  NodeVersions: {
+    fields: {
+      protocol: message('VersionRange', 1),
+      apis: { rule: 'repeated', ...message('ApiRange', 2) },
+      features: { rule: 'repeated', ...message('FeatureRange', 3) },
+    },
+  },
+  VersionRange: { fields: { min: int32(1), max: int32(2) } },
+  ApiRange: { fields: { key: int32(1), min: int32(2), max: int32(3) } },
+  FeatureRange: { fields: { name: string(1), min: int32(2), max: int32(3) } },
   HistoryClaim: { fields: { history: string(1), isCommitted: bool(2), hasLeader: bool(3) } },
   ReplicaKey: { fields: { id: int32(1), directoryId: string(2) } },
   LogEnd: { fields: { endOffset: int64(1), epoch: int32(2) } },

@@ -1,14 +1,15 @@
 /**
  * One stream to a peer: the Hello handshake, then Raft messages.
  *
- * The session disconnects a peer that belongs to another cluster, has the wrong node id, sends a malformed
- * frame or stops reading. No other stream is affected.
+ * The session disconnects a peer that belongs to another cluster, has the wrong node id, shares no protocol
+ * version, sends a malformed frame or stops reading. No other stream is affected.
  */
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
 import type { Hello, PeerContext } from './peer-frames.ts'
+import { highestCommonVersion, type NodeVersions, versionsOf } from './peer-versions.ts'
 
 export interface SessionOwner {
   /** The peer's Hello was accepted. */
@@ -40,6 +41,11 @@ export class PeerSession implements PeerReceiver {
   /** Null before the peer's Hello. */
   get peer(): ReplicaKey | null {
     return this.#hello?.sender ?? null
+  }
+
+  /** Null before the peer's Hello. */
+  get versions(): NodeVersions | null {
+    return this.#hello === null ? null : versionsOf(this.#hello)
   }
 
   /** Sends this node's Hello. */
@@ -77,10 +83,14 @@ export class PeerSession implements PeerReceiver {
     } else if (gate.admits(frame.message, claim)) this.#owner.received(this, hello.sender, frame.message)
   }
 
-  #helloProblem({ sender }: Hello): string | null {
+  #helloProblem(hello: Hello): string | null {
+    const { sender } = hello
     if (sender.id === this.#context.hello.sender.id) return 'it has the same node id as this node'
     if (this.expectedId !== null && sender.id !== this.expectedId)
       return `it is node ${sender.id}, expected node ${this.expectedId}`
+    const [own, theirs] = [versionsOf(this.#context.hello).protocol, versionsOf(hello).protocol]
+    if (highestCommonVersion(own, theirs) === null)
+      return `it supports quorum protocol versions ${theirs.min} to ${theirs.max}, and this node ${own.min} to ${own.max}`
     return this.#hello === null ? null : 'it sent a second Hello'
   }
 

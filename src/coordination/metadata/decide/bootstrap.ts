@@ -5,15 +5,11 @@
  * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
 import type { NodeFacts } from '../config-layers.ts'
+import type { FeatureLevel } from '../feature-support.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
 import { emptyImage } from '../image/image.ts'
 import { elrConfigRecords } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
-
-export interface FeatureLevel {
-  readonly name: string
-  readonly level: number
-}
 
 /**
  * Every feature at its highest supported level, except kraft.version, which the quorum stores in control

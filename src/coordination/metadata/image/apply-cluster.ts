@@ -10,6 +10,7 @@ import type {
   UnregisterBrokerRecord,
   UnregisterControllerRecord,
 } from '../record.ts'
+import { registeredDirectories } from '../record-versions.ts'
 import { clearAllEligibleLeaders } from './apply-topics.ts'
 import type { Draft } from './draft.ts'
 import type { BrokerImage } from './image.ts'
@@ -24,7 +25,7 @@ export function applyRegisterBroker(draft: Draft, record: RegisterBrokerRecord):
     rack: record.rack,
     fenced: record.fenced,
     inControlledShutdown: record.inControlledShutdown,
-    directories: record.logDirs,
+    directories: registeredDirectories(record),
     cordonedDirectories: record.cordonedLogDirs ?? [],
   }
   putBroker(draft, broker)

@@ -84,7 +84,8 @@ export function applyPartitionChange(draft: Draft, record: PartitionChangeRecord
   const recoveryChanges = record.leaderRecoveryState !== RECOVERY_UNCHANGED
   return putPartition(draft, record.topicId, record.partitionId, {
     replicas: record.replicas ?? before.replicas,
-    directories: record.directories ?? before.directories,
+    // Version 0 has no directories, and the old ones do not match new replicas.
+    directories: record.directories ?? (record.replicas === null ? before.directories : []),
     isr: record.isr ?? before.isr,
     removingReplicas: record.removingReplicas ?? before.removingReplicas,
     addingReplicas: record.addingReplicas ?? before.addingReplicas,

@@ -12,6 +12,7 @@ import {
   type QuorumWorld,
   type RaftQuorumOptions,
 } from '../../../../src/broker/quorum/raft-quorum-options.ts'
+import { FIRST_RELEASE_VERSIONS, ownVersions } from '../../../../src/broker/quorum/transport/peer-versions.ts'
 import type { Clock } from '../../../../src/runtime/clock.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { MemoryDisk } from '../../../../src/runtime/memory/memory-disk.ts'
@@ -80,6 +81,8 @@ export class QuorumNode {
   slowNextWriteMs: number | null = null
   /** The duration of other disk operations. */
   diskMs: () => number = () => 1
+  /** What the node announces from its next start on. */
+  versions = ownVersions(FIRST_RELEASE_VERSIONS.apis)
   #life: Life | null = null
   #starting: LogManager | null = null
 
@@ -149,7 +152,7 @@ export class QuorumNode {
       folder: FOLDER,
     }
     const quorum = await cluster.settled(
-      openRaftQuorum(cluster.optionsOf(this.id, directoryId), storage, world),
+      openRaftQuorum({ ...cluster.optionsOf(this.id, directoryId), versions: this.versions }, storage, world),
     )
     this.#life = { quorum, log, manager, clock }
     this.#starting = null

@@ -1,8 +1,12 @@
 /** UpdateFeatures finalizes supported levels atomically. */
 import { describe, expect, it } from 'vitest'
 import { decideRegisterBroker } from '../../../../src/coordination/metadata/decide/register-broker.ts'
-import { decideUpdateFeatures } from '../../../../src/coordination/metadata/decide/update-features.ts'
-import { applied, CLUSTER_ID, cluster, node, registration, withoutEligible } from '../support.ts'
+import {
+  decideUpdateFeatures,
+  type VoterFeatures,
+} from '../../../../src/coordination/metadata/decide/update-features.ts'
+import type { MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
+import { applied, CLUSTER_ID, cluster, node, registration, uuid, withoutEligible } from '../support.ts'
 
 const image = cluster(null)
 const context = { ...node, apiVersion: 2, kraftVersion: 1 }
@@ -110,5 +114,53 @@ describe('UpdateFeatures', () => {
       { type: 'FeatureLevelRecord', value: { name: 'metadata.version', featureLevel: 30 } },
     ])
     expect(decideUpdateFeatures(older, { ...request, validateOnly: true }, context).records).toEqual([])
+  })
+})
+
+describe('UpdateFeatures during a rolling upgrade', () => {
+  const ELR = 'eligible.leader.replicas.version'
+  const atLevel = (before: MetadataImage, name: string, featureLevel: number) =>
+    applied(before, [{ type: 'FeatureLevelRecord', value: { name, featureLevel } }])
+  const decide = (
+    before: MetadataImage,
+    featureUpdates: ReturnType<typeof update>[],
+    voters: VoterFeatures[] = [],
+  ) =>
+    decideUpdateFeatures(
+      before,
+      { timeoutMs: 0, featureUpdates, validateOnly: false },
+      { ...context, otherVoters: () => voters },
+    )
+  const off = withoutEligible(cluster(null, null))
+
+  it.each([
+    ['does not support the level', { id: 7, features: [] }, 'Controller 7 only supports versions 0-0'],
+    ['was rolled back and has not registered again', { id: 2, features: [] }, 'Controller 2 only supports'],
+    ['is down and is not a broker', { id: 7, features: null }, 'Controller 7 is not connected'],
+  ])('names a voter that %s', (_, voter, message) => {
+    const { records, reply } = decide(off, [update(ELR, 1)], [voter])
+    expect(reply.errorMessage).toContain(message)
+    expect(records).toEqual([])
+  })
+
+  it('uses the registration of a voter that is down', () => {
+    const { records } = decide(off, [update(ELR, 1)], [{ id: 2, features: null }])
+    expect(applied(off, records).features.get(ELR)).toBe(1)
+  })
+
+  it('enables eligible leaders only at a metadata.version that can store them', () => {
+    const old = atLevel(off, 'metadata.version', 22)
+    expect(decide(old, [update(ELR, 1)]).reply.errorMessage).toContain('requires metadata.version 23')
+    expect(decide(old, [update(ELR, 1), update('metadata.version', 23)]).reply.errorCode).toBe(0)
+  })
+
+  it('disables transactions only until __transaction_state exists', () => {
+    const unused = atLevel(off, 'transaction.version', 2)
+    const used = applied(unused, [
+      { type: 'TopicRecord', value: { name: '__transaction_state', topicId: uuid(5) } },
+    ])
+    const disable = [update('transaction.version', 0, 3)]
+    expect(decide(unused, disable).reply.errorCode).toBe(0)
+    expect(decide(used, disable).reply.errorMessage).toContain('__transaction_state exists')
   })
 })
