@@ -5,16 +5,21 @@
  * top level. A test fails if a handler has no entry here.
  */
 
+import { FIRST_BATCHED_VERSION, topicResults } from '../broker/coordinators/transactions/add-partitions.ts'
 import { alterConfigsErrorResponse } from '../broker/handlers/common/alter-configs-error.ts'
 import { controllerCommands } from '../broker/handlers/controller-commands.ts'
 import { offsetCommitError } from '../coordination/groups/decide/offset-commit.ts'
 import { describeGroupError } from '../coordination/groups/describe/describe-groups.ts'
+import { findCoordinatorError } from '../coordination/groups/describe/find-coordinator.ts'
 import {
   fetchOffsetsError,
   offsetFetchResponse,
   requestedGroups,
 } from '../coordination/groups/describe/offset-fetch.ts'
 import { joinGroupError, syncGroupError } from '../coordination/groups/responses.ts'
+import { describeTransactionError, listTransactionsError } from '../coordination/transactions/describe.ts'
+import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
+import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
 import { alterConfigs } from '../protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../protocol/messages/alter-partition-reassignments.ts'
@@ -29,9 +34,12 @@ import { describeCluster } from '../protocol/messages/describe-cluster.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { describeGroups } from '../protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../protocol/messages/describe-log-dirs.ts'
+import { describeProducers } from '../protocol/messages/describe-producers.ts'
 import { describeQuorum } from '../protocol/messages/describe-quorum.ts'
 import { describeTopicPartitions } from '../protocol/messages/describe-topic-partitions.ts'
+import { describeTransactions } from '../protocol/messages/describe-transactions.ts'
 import { electLeaders } from '../protocol/messages/elect-leaders.ts'
+import { endTxn } from '../protocol/messages/end-txn.ts'
 import { fetch } from '../protocol/messages/fetch.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { heartbeat } from '../protocol/messages/heartbeat.ts'
@@ -43,6 +51,7 @@ import { listConfigResources } from '../protocol/messages/list-config-resources.
 import { listGroups } from '../protocol/messages/list-groups.ts'
 import { listOffsets } from '../protocol/messages/list-offsets.ts'
 import { listPartitionReassignments } from '../protocol/messages/list-partition-reassignments.ts'
+import { listTransactions } from '../protocol/messages/list-transactions.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { offsetCommit } from '../protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../protocol/messages/offset-delete.ts'
@@ -51,8 +60,10 @@ import { offsetForLeaderEpoch } from '../protocol/messages/offset-for-leader-epo
 import { produce } from '../protocol/messages/produce.ts'
 import { removeRaftVoter } from '../protocol/messages/remove-raft-voter.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
+import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
 import { updateFeatures } from '../protocol/messages/update-features.ts'
+import { writeTxnMarkers } from '../protocol/messages/write-txn-markers.ts'
 import type { Fields, StructInput, StructValue } from '../protocol/schema/field.ts'
 import type { Api } from '../protocol/schema/message.ts'
 import { ZERO_UUID } from '../protocol/uuid.ts'
@@ -88,7 +99,6 @@ function commandResponder<Q extends Fields, R extends Fields>(api: Api<Q, R>): E
   }
 }
 
-const FIRST_FIND_COORDINATOR_WITH_LIST = 4
 const FIRST_DESCRIBE_LOG_DIRS_WITH_CODE = 3
 const noOffset = -1n
 
@@ -142,14 +152,9 @@ export const errorResponders = {
     throttleTimeMs: 0,
     groups: groups.map((groupId) => describeGroupError(groupId, code)),
   })),
-  FindCoordinator: responder(findCoordinator, (request, { code, apiVersion, message }) => {
-    const noCoordinator = { errorCode: code, errorMessage: message, nodeId: -1, host: '', port: -1 }
-    if (apiVersion < FIRST_FIND_COORDINATOR_WITH_LIST) return { throttleTimeMs: 0, ...noCoordinator }
-    return {
-      throttleTimeMs: 0,
-      coordinators: request.coordinatorKeys.map((key) => ({ key, ...noCoordinator })),
-    }
-  }),
+  FindCoordinator: responder(findCoordinator, (request, { code, apiVersion, message }) =>
+    findCoordinatorError(request, apiVersion, code, message),
+  ),
   JoinGroup: responder(joinGroup, ({ memberId }, { code, apiVersion }) =>
     joinGroupError(code, apiVersion, memberId),
   ),
@@ -270,6 +275,54 @@ export const errorResponders = {
   UpdateFeatures: commandResponder(updateFeatures),
   AddRaftVoter: commandResponder(addRaftVoter),
   RemoveRaftVoter: commandResponder(removeRaftVoter),
+  AddPartitionsToTxn: responder(
+    addPartitionsToTxn,
+    ({ transactions, v3AndBelowTopics }, { code, apiVersion }) =>
+      apiVersion < FIRST_BATCHED_VERSION
+        ? { throttleTimeMs: 0, resultsByTopicV3AndBelow: topicResults(v3AndBelowTopics, () => code) }
+        : {
+            throttleTimeMs: 0,
+            resultsByTransaction: transactions.map(({ transactionalId, topics }) => ({
+              transactionalId,
+              topicResults: topicResults(topics, () => code),
+            })),
+          },
+  ),
+  AddOffsetsToTxn: responder(addOffsetsToTxn, (_request, { code: errorCode }) => ({
+    throttleTimeMs: 0,
+    errorCode,
+  })),
+  EndTxn: responder(endTxn, (_request, { code: errorCode }) => ({ throttleTimeMs: 0, errorCode })),
+  WriteTxnMarkers: responder(writeTxnMarkers, ({ markers }, { code: errorCode }) => ({
+    markers: markers.map(({ producerId, topics }) => ({
+      producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+    })),
+  })),
+  TxnOffsetCommit: responder(txnOffsetCommit, (request, { code }) => offsetCommitError(request, code)),
+  DescribeProducers: responder(
+    describeProducers,
+    ({ topics }, { code: errorCode, message: errorMessage }) => ({
+      throttleTimeMs: 0,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({
+          partitionIndex,
+          errorCode,
+          errorMessage,
+          activeProducers: [],
+        })),
+      })),
+    }),
+  ),
+  DescribeTransactions: responder(describeTransactions, ({ transactionalIds }, { code }) => ({
+    throttleTimeMs: 0,
+    transactionStates: transactionalIds.map((id) => describeTransactionError(id, code)),
+  })),
+  ListTransactions: responder(listTransactions, (_request, { code }) => listTransactionsError(code)),
 } satisfies Readonly<Record<string, ErrorResponder>>
 
 export function fetchPartitionError(partitionIndex: number, errorCode: number) {

@@ -113,8 +113,25 @@ export const limits = {
   directoryRenameRetryMs: 1_000,
   /** Back-off of a coordinator that failed to read its log. */
   coordinatorLoadRetryMs: 1_000,
-  /** Back-off for a group timer whose records could not be written. */
+  /** Back-off for a coordinator's timer whose records could not be written. */
   coordinatorTimerRetryMs: 1_000,
+  /** Back-off of a coordinator that waits for its partition to accept writes. */
+  coordinatorWriteRetryMs: 100,
+  /** How long a transactional request waits for its record to replicate. */
+  transactionCommitTimeoutMs: 5_000,
+  /** Longest back-off between attempts to write a marker or to verify a partition. */
+  transactionRetryBackoffMsMax: 250,
+  /** How long a write waits for an unavailable transaction coordinator before its client must retry. */
+  transactionVerificationRetryMs: 1_000,
+  /** Connections to one broker for markers, and again for verifications. */
+  transactionConnectionsPerBrokerMax: 8,
+  /** Transactions in one request to another broker. */
+  transactionItemsPerRequestMax: 1_000,
+  transactionConnectTimeoutMs: 3_000,
+  /** Above the time for which a coordinator parks a request and then waits for its record. */
+  transactionResponseTimeoutMs: 10_000,
+  /** Time between warnings that clients need transactions while they are disabled. */
+  transactionsDisabledWarningIntervalMs: 60_000,
   /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
   /** Back-off of a sync that failed for lack of file descriptors. */

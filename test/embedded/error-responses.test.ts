@@ -22,7 +22,7 @@ function codesIn(value: unknown): number[] {
   if (Array.isArray(value)) return value.flatMap(codesIn)
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return []
   return Object.entries(value).flatMap(([name, inner]) =>
-    /^errorCode$/.test(name) ? [Number(inner)] : codesIn(inner),
+    /^(errorCode|partitionErrorCode)$/.test(name) ? [Number(inner)] : codesIn(inner),
   )
 }
 

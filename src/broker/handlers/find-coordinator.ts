@@ -1,20 +1,23 @@
 /**
- * FindCoordinator (10), versions 0–6: the leader of the group's `__consumer_offsets` partition. The first
- * request creates that topic.
+ * FindCoordinator (10), versions 0–6: the leader of the key's partition of `__consumer_offsets` or
+ * `__transaction_state`. The first request creates that topic.
  *
  * If the connection to the coordinator has just broken, the response waits briefly for a new leader
- * (`suspected-leaders.ts`). Transaction and share coordinators do not exist yet, so those key types get
- * COORDINATOR_NOT_AVAILABLE.
+ * (`suspected-leaders.ts`). Share coordinators do not exist yet, so that key type gets COORDINATOR_NOT_AVAILABLE.
  */
 import {
   coordinatorKind,
   findCoordinator as find,
+  findCoordinatorError,
 } from '../../coordination/groups/describe/find-coordinator.ts'
+import { errorCode } from '../../protocol/errors.ts'
 import {
   type FindCoordinatorResponseInput,
   findCoordinator,
 } from '../../protocol/messages/find-coordinator.ts'
-import { ensureOffsetsTopic } from './common/auto-topic-creation.ts'
+import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
+import { TRANSACTIONS_DISABLED } from '../coordinators/transactions/transaction-coordinators.ts'
+import { ensureOffsetsTopic, ensureTransactionsTopic } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
 import { continueAfter, serve } from './common/handler.ts'
 
@@ -33,5 +36,15 @@ export const findCoordinatorHandler = serve(findCoordinator, (request, call) => 
     broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }
   if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)
-  else respond()
+  else if (
+    request.keyType !== coordinatorKind.transaction ||
+    broker.quorum.image.topicIds.has(TRANSACTIONS_TOPIC)
+  )
+    respond()
+  else if (broker.transactions.checkEnabled()) continueAfter(call, ensureTransactionsTopic(broker), respond)
+  // Clients would retry COORDINATOR_NOT_AVAILABLE until they time out, and never show the reason.
+  else
+    call.reply(
+      findCoordinatorError(request, apiVersion, errorCode.UNSUPPORTED_VERSION, TRANSACTIONS_DISABLED),
+    )
 })

@@ -1,9 +1,8 @@
 /**
- * InitProducerId (22), versions 0–5: an id and epoch for an idempotent producer.
+ * InitProducerId (22), versions 0–5: an id and epoch for an idempotent or transactional producer.
  *
  * Without a transactional id the response is always a new id with epoch 0, as in Kafka. The id in the request is
- * ignored: some clients send 0, and producers that share an id lose records as duplicates. An empty transactional id
- * is invalid (42). Transactions are not supported (15).
+ * ignored: some clients send 0, and producers that share an id lose records as duplicates.
  */
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -11,7 +10,8 @@ import {
   type InitProducerIdResponseInput,
   initProducerId,
 } from '../../protocol/messages/init-producer-id.ts'
-import { replyAsync, serve } from './common/handler.ts'
+import { codeForVersion } from '../requests/legacy-error-codes.ts'
+import { type Call, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const NO_ID = -1n
@@ -29,9 +29,33 @@ async function newProducer(broker: BrokerServices): Promise<InitProducerIdRespon
   return { throttleTimeMs: 0, errorCode: 0, producerId: outcome.producerId, producerEpoch: 0 }
 }
 
+async function initTransactional(
+  transactionalId: string,
+  request: InitProducerIdRequest,
+  { broker, apiVersion }: Call<InitProducerIdResponseInput>,
+): Promise<InitProducerIdResponseInput> {
+  if (!broker.transactions.checkEnabled()) return errorResponse(errorCode.UNSUPPORTED_VERSION)
+  const {
+    errorCode: code,
+    producerId,
+    producerEpoch,
+  } = await broker.transactions.submit({
+    type: 'init-producer-id',
+    transactionalId,
+    producerId: request.producerId,
+    producerEpoch: request.producerEpoch,
+    timeoutMs: request.transactionTimeoutMs,
+  })
+  return {
+    throttleTimeMs: 0,
+    errorCode: codeForVersion(initProducerId.key, apiVersion, code),
+    producerId,
+    producerEpoch,
+  }
+}
+
 function validate(request: InitProducerIdRequest): number {
   if (request.transactionalId === '') return errorCode.INVALID_REQUEST
-  if (request.transactionalId !== null) return errorCode.COORDINATOR_NOT_AVAILABLE
   if ((request.producerId === NO_ID) !== (request.producerEpoch === NO_EPOCH))
     return errorCode.INVALID_REQUEST
   return 0
@@ -40,5 +64,6 @@ function validate(request: InitProducerIdRequest): number {
 export const initProducerIdHandler = serve(initProducerId, (request, call) => {
   const code = validate(request)
   if (code !== 0) call.reply(errorResponse(code))
-  else replyAsync(call, newProducer(call.broker))
+  else if (request.transactionalId === null) replyAsync(call, newProducer(call.broker))
+  else replyAsync(call, initTransactional(request.transactionalId, request, call))
 })

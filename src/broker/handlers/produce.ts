@@ -1,7 +1,8 @@
 /**
  * Produce (0), versions 3–13. Advertised from version 0, because librdkafka requires that (KAFKA-18659).
  *
- * Batches are validated and appended synchronously unless they are expensive to decompress or recompress.
+ * Batches are validated and appended synchronously unless they are expensive to decompress or recompress, or
+ * are the first of a transaction in their partition, which its coordinator must confirm.
  * acks=0 gets no response, acks=1 waits for the leader's log, and acks=all waits for the high watermark. A
  * request's batches for one partition are appended together. This handler rejects invalid acks, transactional
  * records without a transactional id, and writes to internal topics.
@@ -11,7 +12,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, isTransactional } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { AppendOutcome } from '../../storage/log/append-outcome.ts'
+import type { AppendOutcome, InspectedBatches } from '../../storage/log/append-outcome.ts'
 import {
   type InlineBudget,
   type Validation,
@@ -19,6 +20,11 @@ import {
   validateStreaming,
 } from '../../storage/log/append-validation.ts'
 import { validateHeaders } from '../../storage/log/header-validation.ts'
+import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts'
+import type {
+  PendingVerification,
+  RequestVerification,
+} from '../coordinators/transactions/partition-verifier.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
@@ -32,6 +38,8 @@ const ACKS_NONE = 0
 const ACKS_ALL = -1
 /** From this version a response can carry leader hints (KIP-951). */
 const FIRST_VERSION_WITH_LEADERS = 10
+/** From this version a write adds its partition to the transaction (KIP-890). */
+const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const FIRST_VERSION_WITH_TOPIC_IDS = 13
 
 /** The result for one partition, updated as its append progresses. */
@@ -52,6 +60,8 @@ interface PartitionResult {
 class ProduceInFlight {
   readonly #call: Call<ProduceResponseInput>
   readonly #acks: number
+  /** Null without a transactional id. */
+  readonly #verification: RequestVerification | null
   readonly #parts: PartitionResult[] = []
   readonly #budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
   /** Appends that wait for their validation or for earlier appends. */
@@ -61,9 +71,14 @@ class ProduceInFlight {
   readonly #releaseFrame: () => void
   #responded = false
 
-  constructor(call: Call<ProduceResponseInput>, acks: number) {
+  constructor(call: Call<ProduceResponseInput>, { acks, transactionalId }: ProduceRequest) {
     this.#call = call
     this.#acks = acks
+    const addsPartitions = call.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS
+    this.#verification =
+      transactionalId === null
+        ? null
+        : call.broker.transactions.verifier.begin(transactionalId, addsPartitions)
     this.#releaseFrame = call.keepFrame()
   }
 
@@ -112,21 +127,51 @@ class ProduceInFlight {
       this.#recordOutcome(part, partition, headers)
       return
     }
-    const validation = appendOrder.isIdle(connection, partition)
-      ? validateInline(headers, config, nowMs, this.#budget)
-      : null
+    const verification = this.#beginVerification(partition, headers)
+    if (typeof verification === 'number') {
+      part.errorCode = verification
+      return
+    }
+    const validation =
+      verification === null && appendOrder.isIdle(connection, partition)
+        ? validateInline(headers, config, nowMs, this.#budget)
+        : null
     if (validation !== null) {
-      this.#appendValidated(part, partition, records, validation)
+      this.#appendValidated(part, partition, records, validation, null)
       return
     }
     this.#frameReferences++
-    const appended = appendOrder.enqueue(connection, partition, async () => {
+    const append = async (): Promise<void> => {
       if (!this.#isWritable(part, partition)) return
-      const streamed = await validateStreaming(headers, config, nowMs, payloads)
+      const inline = verification === null ? null : validateInline(headers, config, nowMs, this.#budget)
+      const validated = inline ?? (await validateStreaming(headers, config, nowMs, payloads))
       // The leadership or the ISR may have changed meanwhile.
-      if (this.#isWritable(part, partition)) this.#appendValidated(part, partition, records, streamed)
-    })
+      if (this.#isWritable(part, partition) && this.#isVerified(part, verification))
+        this.#appendValidated(part, partition, records, validated, verification?.guard ?? null)
+    }
+    const appended = appendOrder.enqueue(connection, partition, append, verification?.done)
     this.deferredAppends.push(appended.finally(() => this.#releaseFrameReference()))
+  }
+
+  #beginVerification(
+    partition: Partition,
+    { batches }: InspectedBatches,
+  ): PendingVerification | number | null {
+    if (this.#verification === null) return null
+    const first = batches.find((batch) => batch.isTransactional)
+    return first === undefined ? null : this.#verification.add(partition, first)
+  }
+
+  #isVerified(part: PartitionResult, verification: PendingVerification | null): boolean {
+    const code = verification?.errorCode() ?? 0
+    if (code === 0) return true
+    // Every producer retries on NOT_ENOUGH_REPLICAS, and does so without refreshing its metadata.
+    const isUnavailable = code === errorCode.COORDINATOR_NOT_AVAILABLE
+    part.errorCode = isUnavailable ? errorCode.NOT_ENOUGH_REPLICAS : code
+    if (isUnavailable) part.message = 'The transaction coordinator is not available to verify the partition'
+    else if (code === errorCode.TRANSACTION_ABORTABLE)
+      part.message = 'Partition was not added to the transaction'
+    return false
   }
 
   #appendValidated(
@@ -134,6 +179,7 @@ class ProduceInFlight {
     partition: Partition,
     records: Buffer,
     validated: Validation,
+    verificationGuard: VerificationGuard | null,
   ): void {
     if (!validated.ok) {
       this.#recordOutcome(part, partition, validated)
@@ -142,6 +188,7 @@ class ProduceInFlight {
     this.#frameReferences++
     const outcome = partition.append(records, {
       validated,
+      verificationGuard,
       origin: 'client',
       nowMs: this.#call.broker.world.clock.wallMs(),
       released: () => this.#releaseFrameReference(),
@@ -312,7 +359,7 @@ export const produceHandler = serve(
       else failAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
       return
     }
-    const inFlight = new ProduceInFlight(call, request.acks)
+    const inFlight = new ProduceInFlight(call, request)
     try {
       for (const topic of request.topicData) {
         for (const data of topic.partitionData) inFlight.append(topic, data.index, data.records)

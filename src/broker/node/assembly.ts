@@ -13,14 +13,17 @@ import { IsrChangeLog } from '../controller/isr-change-log.ts'
 import { ProducerIdManager } from '../controller/producer-id-manager.ts'
 import { VoterRepairer } from '../controller/voter-repairer.ts'
 import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
+import { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../fetch/fetch-sessions.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
+import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
+import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import type { BrokerStorage } from './broker-storage.ts'
@@ -72,6 +75,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     replication,
     world.log,
   )
+  const slabs = new SlabPool()
   const services: BrokerServices = {
     world,
     config,
@@ -88,7 +92,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
+    connectToBroker: (host, port, options) => LeaderConnection.open(world, slabs, host, port, options),
     groups: new GroupCoordinators(() => services),
+    transactions: new TransactionCoordinators(() => services, metrics),
     suspectedLeaders,
     fetchSessions: new FetchSessions(world.random, () =>
       Math.min(limits.fetchSessionsMax, settings.number('max.incremental.fetch.session.cache.slots')),
@@ -97,6 +103,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   return {
     services,
     close() {
+      services.transactions.close()
+      services.groups.close()
       proposals.close()
       fetchers.stop()
       partitions.stop()

@@ -39,8 +39,8 @@ import { checkRejoin } from './rejoin-check.ts'
 const STOP_GRACE_MS = 5_000
 /** How long a shutdown waits for leadership to move to other brokers. */
 const CONTROLLED_SHUTDOWN_MS = 5_000
-/** How long startup waits for groups to load. The rest load while the broker serves. */
-const GROUP_LOAD_MS_MAX = 1_000
+/** How long startup waits for coordinators to load. The rest load while the broker serves. */
+const COORDINATOR_LOAD_MS_MAX = 1_000
 const QUORUM_WARNING_INTERVAL_MS = 5_000
 
 /** Hooks for tests and the simulator. */
@@ -217,11 +217,13 @@ export class Node {
     // Before registration, the broker leads only in the epochs of its previous incarnation. Followers may
     // have records from those epochs that this broker lost. A coordinator's writes at the same offsets would
     // be indistinguishable from them.
-    if ((this.#lifecycle?.epoch ?? -1n) >= 0n)
+    if ((this.#lifecycle?.epoch ?? -1n) >= 0n) {
       parts.services.groups.follow(
         image,
         delta.topicsDeleted.map((topic) => topic.name),
       )
+      parts.services.transactions.follow(image)
+    }
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
@@ -275,7 +277,9 @@ export class Node {
     await lifecycle.join()
     this.#throwIfStopped()
     // A short wait here spares clients a COORDINATOR_LOAD_IN_PROGRESS retry.
-    await services.groups.whenLoaded(GROUP_LOAD_MS_MAX)
+    await Promise.all(
+      [services.groups, services.transactions].map((all) => all.whenLoaded(COORDINATOR_LOAD_MS_MAX)),
+    )
     this.#throwIfStopped()
     listeners.admit()
   }

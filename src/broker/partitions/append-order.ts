@@ -13,9 +13,15 @@ export class AppendOrder {
     return this.#tails.size === 0 || !(this.#tails.has(connection) || this.#tails.has(partition))
   }
 
-  /** Runs `append` in its turn, and settles as it does. */
-  enqueue(connection: object, partition: object, append: () => Promise<void>): Promise<void> {
-    return this.#runAfterTail(connection, () => this.#runAfterTail(partition, append))
+  /** Runs `append` in its turn, and settles as it does. Waiting for `ready` delays only the append's own connection. */
+  enqueue(
+    connection: object,
+    partition: object,
+    append: () => Promise<void>,
+    ready?: Promise<void>,
+  ): Promise<void> {
+    const joinPartition = (): Promise<void> => this.#runAfterTail(partition, append)
+    return this.#runAfterTail(connection, () => ready?.then(joinPartition) ?? joinPartition())
   }
 
   #runAfterTail(key: object, task: () => Promise<void>): Promise<void> {

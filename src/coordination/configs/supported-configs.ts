@@ -81,7 +81,16 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'ssl.truststore.certificates': 'Trusted CA certificates, as PEM text.',
   'ssl.truststore.location': 'PEM file with the trusted CA certificates.',
   'ssl.truststore.type': 'Must be `PEM`.',
+  'transaction.max.timeout.ms': 'Longest transaction timeout that a producer may request.',
   'transaction.partition.verification.enable': 'Rejects transactional batches outside an open transaction.',
+  'transaction.remove.expired.transaction.cleanup.interval.ms':
+    'Time between checks for expired transactional ids.',
+  'transaction.state.log.min.isr':
+    '`min.insync.replicas` with which `__transaction_state` is created. The default applies from three replicas.',
+  'transaction.state.log.num.partitions': 'Partition count with which `__transaction_state` is created.',
+  'transaction.state.log.replication.factor': 'Replica count with which `__transaction_state` is created.',
+  'transaction.state.log.segment.bytes': 'Segment size of `__transaction_state`.',
+  'transactional.id.expiration.ms': 'Time the coordinator remembers an idle transactional id.',
 }
 
 export const supportedTopicConfigs: Readonly<Record<string, string>> = {

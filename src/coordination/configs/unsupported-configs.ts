@@ -23,9 +23,9 @@ export const refusedConfigs: ReadonlyMap<string, string> = new Map([
   ['remote.log.storage.system.enable', 'records in tiered storage would be unreadable'],
 ])
 
-/** Tuning for thread pools, buffers and coordinators that Sluice does not have. Most sample files contain some. */
+/** Tuning for thread pools, buffers, polling and coordinators that Sluice does not have. Most sample files contain some. */
 const IRRELEVANT =
-  /\.threads(\.|$)|\.buffer\.|\.purgatory\.|^(transaction\.state\.log|share\.coordinator|confluent\.support)\./
+  /\.threads(\.|$)|\.buffer\.|\.purgatory\.|^(transaction\.abort\.timed\.out|add\.partitions\.to\.txn|share\.coordinator|confluent\.support)\./
 
 /** Kafka reconfigures these at run time (KIP-226). Sluice reads them from the static configuration or not at all. */
 const NOT_RECONFIGURABLE =

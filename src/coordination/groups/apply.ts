@@ -40,8 +40,11 @@ export function applyRecord(
       const { group: groupId, topic, partition } = record.key
       const committed = record.value === null ? null : committedOf(record.value, position.offset)
       const write: PendingOffset = { groupId, topic, partition, committed }
-      const next = position.producerId < 0n ? withOffset(state, write) : withPending(state, write, position)
-      return { state: next, notice: null }
+      if (position.producerId >= 0n) return { state: withPending(state, write, position), notice: null }
+      return {
+        state: withOffset(committed === null ? withoutPending(state, write) : state, write),
+        notice: null,
+      }
     }
     case 'GroupMetadata':
       return { state: withStoredGroup(state, record.key.group, record.value), notice: null }
@@ -62,9 +65,10 @@ export function applyTransactionEnd(state: GroupsState, producerId: bigint, comm
 
 /** `baseOffset` is the log offset of the decision's first record. */
 export function applyDecision(state: GroupsState, decision: GroupsDecision, baseOffset: bigint): GroupsState {
+  const { producerId = -1n } = decision
   let next = state
   for (const [index, record] of decision.records.entries()) {
-    next = applyRecord(next, record, { offset: baseOffset + BigInt(index), producerId: -1n }).state
+    next = applyRecord(next, record, { offset: baseOffset + BigInt(index), producerId }).state
   }
   for (const { groupId, group } of decision.changes) {
     const groups = group === null ? next.groups.without(groupId) : next.groups.with(groupId, group)
@@ -94,6 +98,21 @@ function withPending(state: GroupsState, write: PendingOffset, position: RecordP
   const key = String(position.producerId)
   const pending = [...(state.transactions.get(key) ?? []), write]
   return { ...state, transactions: state.transactions.with(key, pending) }
+}
+
+/**
+ * A tombstone also deletes earlier pending offsets. Compaction removes their records, so a reload would not restore them
+ * either.
+ */
+function withoutPending(state: GroupsState, { groupId, topic, partition }: PendingOffset): GroupsState {
+  let { transactions } = state
+  for (const [key, pending] of state.transactions) {
+    const kept = pending.filter(
+      (write) => write.partition !== partition || write.topic !== topic || write.groupId !== groupId,
+    )
+    if (kept.length < pending.length) transactions = transactions.with(key, kept)
+  }
+  return transactions === state.transactions ? state : { ...state, transactions }
 }
 
 function withOffset(

@@ -5,7 +5,7 @@ import { decideExpireOffsets } from './decide/expire-offsets.ts'
 import { decideHeartbeat } from './decide/heartbeat.ts'
 import { decideJoinGroup } from './decide/join-group.ts'
 import { decideLeaveGroup } from './decide/leave-group.ts'
-import { decideOffsetCommit } from './decide/offset-commit.ts'
+import { decideOffsetCommit, decideTxnOffsetCommit } from './decide/offset-commit.ts'
 import { decideOffsetDelete } from './decide/offset-delete.ts'
 import { decideSyncGroup } from './decide/sync-group.ts'
 import {
@@ -31,6 +31,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideLeaveGroup(state, command, context)
     case 'offset-commit':
       return decideOffsetCommit(state, command, context)
+    case 'txn-offset-commit':
+      return decideTxnOffsetCommit(state, command, context)
     case 'offset-delete':
       return decideOffsetDelete(state, command, context)
     case 'delete-groups':

@@ -12,6 +12,10 @@ import type { LeaveGroupRequest, LeaveGroupResponseInput } from '../../protocol/
 import type { OffsetCommitRequest, OffsetCommitResponseInput } from '../../protocol/messages/offset-commit.ts'
 import type { OffsetDeleteRequest, OffsetDeleteResponseInput } from '../../protocol/messages/offset-delete.ts'
 import type { SyncGroupRequest, SyncGroupResponseInput } from '../../protocol/messages/sync-group.ts'
+import type {
+  TxnOffsetCommitRequest,
+  TxnOffsetCommitResponseInput,
+} from '../../protocol/messages/txn-offset-commit.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { GroupRecord } from './record.ts'
 
@@ -52,6 +56,11 @@ export interface OffsetCommitCommand extends ClientRequest {
   readonly request: OffsetCommitRequest
 }
 
+export interface TxnOffsetCommitCommand extends ClientRequest {
+  readonly type: 'txn-offset-commit'
+  readonly request: TxnOffsetCommitRequest
+}
+
 export interface OffsetDeleteCommand extends ClientRequest {
   readonly type: 'offset-delete'
   readonly request: OffsetDeleteRequest
@@ -84,6 +93,7 @@ export type GroupCommand =
   | HeartbeatCommand
   | LeaveGroupCommand
   | OffsetCommitCommand
+  | TxnOffsetCommitCommand
   | OffsetDeleteCommand
   | DeleteGroupsCommand
   | GroupEvent
@@ -94,6 +104,7 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'heartbeat'; readonly body: HeartbeatResponseInput }
   | { readonly token: number; readonly api: 'leave-group'; readonly body: LeaveGroupResponseInput }
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
+  | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
 
@@ -110,6 +121,8 @@ export interface GroupChange {
 
 export interface GroupsDecision {
   readonly records: readonly GroupRecord[]
+  /** Set if the records belong to this producer's transaction. */
+  readonly producerId?: bigint
   readonly changes: readonly GroupChange[]
   readonly replies: readonly GroupReply[]
   readonly timers: readonly TimerChange[]

@@ -24,6 +24,8 @@ export function errorReply(command: RequestCommand, code: number): GroupReply {
       return { token, api: 'leave-group', body: { throttleTimeMs: 0, errorCode: code, members: [] } }
     case 'offset-commit':
       return { token, api: 'offset-commit', body: offsetCommitError(command.request, code) }
+    case 'txn-offset-commit':
+      return { token, api: 'txn-offset-commit', body: offsetCommitError(command.request, code) }
     case 'offset-delete':
       return { token, api: 'offset-delete', body: { throttleTimeMs: 0, errorCode: code, topics: [] } }
     case 'delete-groups': {

@@ -16,6 +16,9 @@ export const METADATA_VERSION = 30
 /** Replicas that leave an ISR below `min.insync.replicas` remain eligible for leadership (KIP-966). */
 export const ELIGIBLE_LEADERS_FEATURE = 'eligible.leader.replicas.version'
 
+/** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
+export const TRANSACTION_FEATURE = 'transaction.version'
+
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'
 
@@ -27,5 +30,5 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: 'share.version', min: 0, max: 0 },
   { name: 'streams.version', min: 0, max: 0 },
-  { name: 'transaction.version', min: 0, max: 0 },
+  { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]

@@ -131,7 +131,7 @@ export class LogAppender {
       const result = producers.checkMarker(marker, options.transactionVersion ?? 0)
       if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
       changes.push(producers.applyMarker(marker, offset))
-      this.#verifications.end(marker.producerId)
+      this.#verifications.onMarker(marker, options.transactionVersion ?? 0)
       return null
     }
     if (options.origin === 'client') {
@@ -159,10 +159,15 @@ export class LogAppender {
 
   /** The first batch of a transaction requires the coordinator to have verified the partition (KIP-890). */
   #verify(batch: BatchInfo, options: AppendOptions): AppendFailure | null {
-    if (!batch.isTransactional || !this.#state.config.verifiesTransactions) return null
+    if (!batch.isTransactional) return null
+    const entry = this.#state.producers.entry(batch.producerId)
+    // A coordinator's batches have no sequence, so `checkBatch` has not seen them.
+    if (entry !== undefined && batch.producerEpoch < entry.producerEpoch)
+      return appendFailure(errorCode.INVALID_PRODUCER_EPOCH, `Producer ${batch.producerId} has been fenced`)
+    if (!this.#state.config.verifiesTransactions) return null
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
     if (this.#state.producers.hasOpenTransaction(batch.producerId, batch.producerEpoch)) return null
-    const fault = this.#verifications.check(batch, options.verificationGuard ?? null)
+    const fault = this.#verifications.check(batch, options.verificationGuard ?? null, entry !== undefined)
     if (fault !== null) return appendFailure(fault.errorCode, fault.message)
     this.#verifications.end(batch.producerId)
     return null

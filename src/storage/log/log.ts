@@ -373,11 +373,12 @@ export class Log implements PartitionLog {
     producerId: bigint,
     producerEpoch: number,
     baseSequence: number,
-    _supportsEpochBump: boolean,
+    supportsEpochBump: boolean,
   ): VerificationGuard | null {
     if (this.hasOpenTransaction(producerId, producerEpoch)) return null
     const nowMs = this.state.environment.clock.wallMs()
-    return this.#verifications.begin(producerId, producerEpoch, baseSequence, nowMs)
+    // With the epoch bump, every transaction starts at sequence 0.
+    return this.#verifications.begin(producerId, producerEpoch, supportsEpochBump ? 0 : baseSequence, nowMs)
   }
 
   activeProducers(): ProducerDescription[] {

@@ -135,8 +135,9 @@ export class ProducerState {
   checkMarker(marker: TransactionMarker, transactionVersion: number): ProducerCheck {
     const entry = this.#entries.get(marker.producerId)
     if (entry === undefined) return APPEND
+    // With the epoch bump, a marker at the current epoch is a retry. It must not end the next transaction.
     const fenced =
-      transactionVersion >= 2
+      transactionVersion >= 2 && entry.transactionStartOffset >= 0
         ? marker.producerEpoch <= entry.producerEpoch
         : marker.producerEpoch < entry.producerEpoch
     if (fenced) {

@@ -6,7 +6,7 @@
  */
 
 import { errorCode } from '../../protocol/errors.ts'
-import type { ProducerBatch } from './producer-entry.ts'
+import type { ProducerBatch, TransactionMarker } from './producer-entry.ts'
 
 export interface VerificationGuard {
   readonly producerId: bigint
@@ -38,10 +38,14 @@ export class TransactionVerifications {
     return guard
   }
 
-  /** Returns an error, or null if `batch` may open its transaction under `guard`. */
+  /**
+   * Returns an error, or null if `batch` may open its transaction under `guard`. If the log does not know the producer's
+   * sequence, the batch must be the earliest one seen.
+   */
   check(
     batch: ProducerBatch,
     guard: VerificationGuard | null,
+    isSequenceKnown: boolean,
   ): { errorCode: number; message: string } | null {
     const known = this.#byProducer.get(batch.producerId)
     if (known === undefined || guard === null || known.guard.token !== guard.token) {
@@ -50,7 +54,11 @@ export class TransactionVerifications {
         message: 'Record was not part of an ongoing transaction',
       }
     }
-    if (batch.producerEpoch === known.producerEpoch && batch.baseSequence > known.lowestSequence) {
+    if (
+      !isSequenceKnown &&
+      batch.producerEpoch === known.producerEpoch &&
+      batch.baseSequence > known.lowestSequence
+    ) {
       return {
         errorCode: errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
         message: `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming seq. number), ${known.lowestSequence} (earliest seen sequence)`,
@@ -59,9 +67,19 @@ export class TransactionVerifications {
     return null
   }
 
-  /** Invalidates the guard once the transaction is open or has ended. */
+  /** Invalidates the guard once the transaction is open. */
   end(producerId: bigint): void {
     this.#byProducer.delete(producerId)
+  }
+
+  /**
+   * Invalidates the guard of the transaction that a marker ends. With the epoch bump, the marker has the epoch of the next
+   * transaction, whose first write may already be waiting.
+   */
+  onMarker({ producerId, producerEpoch }: TransactionMarker, transactionVersion: number): void {
+    const isNext =
+      transactionVersion >= 2 && this.#byProducer.get(producerId)?.producerEpoch === producerEpoch
+    if (!isNext) this.end(producerId)
   }
 
   expire(nowMs: number, expirationMs: number): void {

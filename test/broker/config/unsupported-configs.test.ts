@@ -29,7 +29,7 @@ describe('unsupported static configs', () => {
     const overrides = {
       'num.io.threads': '8',
       'socket.send.buffer.bytes': '1024',
-      'transaction.state.log.min.isr': '1',
+      'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1',
       'share.coordinator.state.topic.min.isr': '1',
     }
     expect(accepted({ overrides })).toMatchObject({ warnings: [], irrelevant: Object.keys(overrides) })

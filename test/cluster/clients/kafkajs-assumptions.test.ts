@@ -1,5 +1,5 @@
 /** Broker behaviour that kafkajs depends on. kafkajs is unmaintained, so the broker must accommodate it. */
-import kafkajs, { type Kafka } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
@@ -319,22 +319,6 @@ test('without an initial delay, a single member joins immediately', async () => 
   await joined
   expect(Date.now() - startedMs).toBeLessThan(1_500)
   await consumer.disconnect()
-})
-
-test('transactions fail with an error that kafkajs understands', async () => {
-  const reported = (await raw.request(apiVersions, 2, {})).apiKeys.map(({ apiKey }) => apiKey)
-  const producer = kafka.producer({
-    transactionalId: unique('tx'),
-    maxInFlightRequests: 1,
-    retry: { retries: 0 },
-  })
-  await producer.connect()
-  const outcome: unknown = await producer.transaction().then(
-    (transaction) => transaction.abort(),
-    (error: unknown) => error,
-  )
-  if (!reported.includes(addPartitionsToTxn.key)) expect(outcome).toBeInstanceOf(kafkajs.KafkaJSError)
-  await producer.disconnect()
 })
 
 test('no request failed with an internal error', () => {

@@ -47,6 +47,7 @@ beforeAll(async () => {
   })
   subject = { topic: TOPIC, topicId: created.topics[0]?.topicId ?? '', group: GROUP }
   await connection.request(findCoordinator, 4, { coordinatorKeys: [GROUP] })
+  await connection.request(findCoordinator, 4, { keyType: 1, coordinatorKeys: [GROUP] })
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }]
   await connection.request(offsetCommit, 9, {
     groupId: GROUP,
@@ -82,6 +83,10 @@ const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   UnregisterBroker: [102],
   AddRaftVoter: [42],
   RemoveRaftVoter: [127],
+  AddOffsetsToTxn: [49],
+  EndTxn: [49],
+  TxnOffsetCommit: [49],
+  DescribeTransactions: [105],
 }
 
 describe('typical requests', () => {

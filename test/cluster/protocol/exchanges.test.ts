@@ -18,6 +18,7 @@ import { readGoldenLines } from '../../protocol/golden-files.ts'
 import { type BrokerProcess, startBroker } from '../support/broker-process.ts'
 import { RawConnection } from '../support/raw-connection.ts'
 import { batchOf, createTopic, produceTo } from '../support/raw-requests.ts'
+import { RawProducer } from '../support/raw-transactions.ts'
 
 interface Exchange {
   readonly api: string
@@ -32,11 +33,6 @@ interface Exchange {
 
 /** The APIs that are not served yet, and the feature that each needs. */
 const NOT_SERVED: Readonly<Record<string, string>> = {
-  AddOffsetsToTxn: 'transactions',
-  EndTxn: 'transactions',
-  DescribeProducers: 'transactions',
-  DescribeTransactions: 'transactions',
-  ListTransactions: 'transactions',
   ConsumerGroupDescribe: 'consumer groups of KIP-848',
   ConsumerGroupHeartbeat: 'consumer groups of KIP-848',
   ShareGroupDescribe: 'share groups',
@@ -47,14 +43,12 @@ const NOT_SERVED: Readonly<Record<string, string>> = {
 }
 
 /** Returns null if the exchange is compared. */
-function skipReason({ api, version, listener, request, response, closed }: Exchange): string | null {
+function skipReason({ api, version, listener, response, closed }: Exchange): string | null {
   if (listener === 'controller') return 'there is no listener for controllers'
   if (NOT_SERVED[api] !== undefined) return `not served yet: ${NOT_SERVED[api]}`
   if (response === undefined && closed !== true)
     return 'its response was recorded raw (basics.test.ts covers it)'
-  const text = JSON.stringify(request ?? {})
   if (api === 'DescribeGroups' && version >= 6) return 'it describes a KIP-848 group'
-  if (/"transactionalId":"|"keyType":1/.test(text)) return 'not served yet: transactions'
   return null
 }
 
@@ -64,6 +58,7 @@ const RUN_SPECIFIC_LISTS = new Set([
   'supportedFeatures',
   'finalizedFeatures',
   'abortedTransactions',
+  'activeProducers',
   'configs',
   'configResources',
   'brokers',
@@ -136,6 +131,10 @@ beforeAll(async () => {
     const committed = [...ourIds.keys()].map((name) => ({ name, partitions }))
     await raw.request(offsetCommit, 9, { groupId, memberId: '', topics: committed })
   }
+  const ended = await RawProducer.start(raw, 'tx-a')
+  await ended.add('txn')
+  await ended.end(true)
+  await (await RawProducer.start(raw, 'tx-b')).add('txn')
 })
 
 afterAll(async () => {

@@ -4,6 +4,8 @@
  */
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
+import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
 import { alterConfigs } from '../../../src/protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../../../src/protocol/messages/alter-partition-reassignments.ts'
@@ -18,9 +20,12 @@ import { describeCluster } from '../../../src/protocol/messages/describe-cluster
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../../../src/protocol/messages/describe-log-dirs.ts'
+import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
 import { describeQuorum } from '../../../src/protocol/messages/describe-quorum.ts'
 import { describeTopicPartitions } from '../../../src/protocol/messages/describe-topic-partitions.ts'
+import { describeTransactions } from '../../../src/protocol/messages/describe-transactions.ts'
 import { electLeaders } from '../../../src/protocol/messages/elect-leaders.ts'
+import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { heartbeat } from '../../../src/protocol/messages/heartbeat.ts'
@@ -32,6 +37,7 @@ import { listConfigResources } from '../../../src/protocol/messages/list-config-
 import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { listPartitionReassignments } from '../../../src/protocol/messages/list-partition-reassignments.ts'
+import { listTransactions } from '../../../src/protocol/messages/list-transactions.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../../src/protocol/messages/offset-delete.ts'
@@ -40,8 +46,10 @@ import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { removeRaftVoter } from '../../../src/protocol/messages/remove-raft-voter.ts'
 import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
+import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../../../src/protocol/messages/unregister-broker.ts'
 import { updateFeatures } from '../../../src/protocol/messages/update-features.ts'
+import { writeTxnMarkers } from '../../../src/protocol/messages/write-txn-markers.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import type { Fields, StructInput } from '../../../src/protocol/schema/field.ts'
 import type { Api } from '../../../src/protocol/schema/message.ts'
@@ -112,6 +120,39 @@ const dataRequests: readonly TypicalRequest[] = [
     timeoutMs: TIMEOUT_MS,
   })),
   typical(initProducerId, () => ({ transactionalId: null, transactionTimeoutMs: 60_000 })),
+]
+
+/** A producer that never called InitProducerId. */
+const stranger = { transactionalId: 'stranger', producerId: 1_000_000n, producerEpoch: 0 }
+
+const transactionRequests: readonly TypicalRequest[] = [
+  typical(addPartitionsToTxn, (version, { topic }) => {
+    const topics = [{ name: topic, partitions: [0] }]
+    if (version >= 4) return { transactions: [{ ...stranger, topics }] }
+    return {
+      v3AndBelowTransactionalId: stranger.transactionalId,
+      v3AndBelowProducerId: stranger.producerId,
+      v3AndBelowProducerEpoch: stranger.producerEpoch,
+      v3AndBelowTopics: topics,
+    }
+  }),
+  typical(addOffsetsToTxn, (_, { group }) => ({ ...stranger, groupId: group })),
+  typical(endTxn, () => ({ ...stranger, committed: true })),
+  typical(txnOffsetCommit, (_, { topic, group }) => ({
+    ...stranger,
+    groupId: group,
+    topics: [
+      { name: topic, partitions: [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }] },
+    ],
+  })),
+  typical(writeTxnMarkers, (_, { topic }) => {
+    const topics = [{ name: topic, partitionIndexes: [1] }]
+    const { producerId, producerEpoch } = stranger
+    return { markers: [{ producerId, producerEpoch, transactionResult: false, coordinatorEpoch: 0, topics }] }
+  }),
+  typical(describeProducers, (_, { topic }) => ({ topics: [{ name: topic, partitionIndexes: [0] }] })),
+  typical(describeTransactions, () => ({ transactionalIds: [stranger.transactionalId] })),
+  typical(listTransactions, () => ({ stateFilters: [], producerIdFilters: [] })),
 ]
 
 const groupRequests: readonly TypicalRequest[] = [
@@ -253,6 +294,7 @@ const adminRequests: readonly TypicalRequest[] = [
 
 export const typicalRequests: readonly TypicalRequest[] = [
   ...dataRequests,
+  ...transactionRequests,
   ...groupRequests,
   ...adminRequests,
 ]

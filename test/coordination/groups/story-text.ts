@@ -96,8 +96,9 @@ export function replyText(reply: GroupReply): string {
       return `leave ${errorText(reply.body.errorCode)}${parts.length > 0 ? ` (${parts.join(', ')})` : ''}`
     }
     case 'offset-commit':
+    case 'txn-offset-commit':
     case 'offset-delete': {
-      const verb = reply.api === 'offset-commit' ? 'commit' : 'offset-delete'
+      const verb = reply.api === 'offset-commit' ? 'commit' : reply.api
       const parts = (reply.body.topics ?? []).flatMap(({ name, partitions }) =>
         partitions.map((part) => `${name}-${part.partitionIndex}: ${errorText(part.errorCode)}`),
       )

@@ -5,6 +5,7 @@ import { coordinatorPartition } from '../../../coordination/coordinator-partitio
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
+import { limits } from '../../../runtime/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ControllerLease } from '../../controller/controller-lease.ts'
 import type { Partition } from '../../partitions/partition.ts'
@@ -17,6 +18,7 @@ const LOAD_POLL_MS = 2
 /** The parts of the broker that coordinators use. */
 export interface CoordinatorServices {
   readonly world: CoordinatorOptions['world']
+  readonly config: { readonly nodeId: number }
   readonly settings: Pick<Settings, 'number'>
   readonly quorum: { readonly image: MetadataImage; readonly status: { readonly leaderId: number } }
   readonly partitions: Pick<PartitionRegistry, 'byName' | 'isConfirmedLeader'>
@@ -42,10 +44,17 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   readonly #definition: CoordinatorDefinition<T>
   readonly #entries = new Map<number, Entry<T>>()
   #periodicTimer: Timer | null = null
+  #followTimer: Timer | null = null
+  #isClosed = false
 
   constructor(services: () => CoordinatorServices, definition: CoordinatorDefinition<T>) {
     this.#services = services
     this.#definition = definition
+  }
+
+  /** Unlike `all`, starts no coordinator. */
+  get running(): Coordinator<T>[] {
+    return Array.from(this.#entries.values(), ({ coordinator }) => coordinator)
   }
 
   *all(): Generator<Coordinator<T>> {
@@ -58,7 +67,11 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   of(key: string): Coordinator<T> | number {
     const topic = topicByName(this.#services().quorum.image, this.#definition.topic)
     if (topic === undefined) return errorCode.NOT_COORDINATOR
-    const index = coordinatorPartition(key, topic.partitions.size)
+    return this.at(coordinatorPartition(key, topic.partitions.size))
+  }
+
+  /** Returns the coordinator of a partition, or NOT_COORDINATOR. */
+  at(index: number): Coordinator<T> | number {
     const entry = this.#entries.get(index)
     if (entry !== undefined) return entry.coordinator
     // A partition can become leader after the metadata update, if it had to wait for a truncation or for disk space.
@@ -76,9 +89,10 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   /** Starts and resigns coordinators to match this broker's leadership. */
   follow(image: MetadataImage): void {
     const led = new Map<number, Partition>()
-    for (const index of topicByName(image, this.#definition.topic)?.partitions.keys() ?? []) {
+    for (const [index, { leader }] of topicByName(image, this.#definition.topic)?.partitions ?? []) {
       const partition = this.#leaderPartition(index)
       if (partition !== null) led.set(index, partition)
+      else if (leader === this.#services().config.nodeId) this.#followAgainSoon()
     }
     for (const [index, { partition, leaderEpoch, coordinator }] of this.#entries) {
       // A new leader epoch requires a reload, because another leader may have written in between.
@@ -106,12 +120,25 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   }
 
   close(): void {
+    this.#isClosed = true
     this.#periodicTimer?.cancel()
+    this.#followTimer?.cancel()
     for (const { coordinator } of this.#entries.values()) coordinator.resign()
     this.#entries.clear()
   }
 
+  /** An elected partition may begin to lead later. Its timers must run even if no request starts its coordinator. */
+  #followAgainSoon(): void {
+    if (this.#isClosed) return
+    const { world, quorum } = this.#services()
+    this.#followTimer ??= world.clock.schedule(limits.coordinatorWriteRetryMs, () => {
+      this.#followTimer = null
+      this.follow(quorum.image)
+    })
+  }
+
   #leaderPartition(index: number): Partition | null {
+    if (this.#isClosed) return null
     const partition = this.#services().partitions.byName(this.#definition.topic, index)
     return typeof partition !== 'number' && partition.isLeader ? partition : null
   }

@@ -10,14 +10,23 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { World } from '../../../runtime/world.ts'
+import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { Partition } from '../../partitions/partition.ts'
+import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
 import { loadState } from './loader.ts'
 import { buildBatches } from './record-batches.ts'
-import type { CoordinatorTypes, StateMachine, TimerChange } from './state-machine.ts'
+import type { CoordinatorTypes, Effect, EffectHost, StateMachine, TimerChange } from './state-machine.ts'
 
 interface PendingRequest<T extends CoordinatorTypes> {
   readonly request: T['request']
   readonly respond: (reply: T['reply']) => void
+}
+
+/** The transaction that a request's records belong to. */
+export interface TransactionalAppend {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+  readonly verificationGuard: VerificationGuard | null
 }
 
 export type CoordinatorPhase = 'loading' | 'serving' | 'resigned'
@@ -34,6 +43,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   readonly #partition: Partition
   readonly #machine: StateMachine<T>
   readonly #options: CoordinatorOptions
+  readonly #leaderEpoch: number
   readonly #pending = new Map<number, PendingRequest<T>>()
   readonly #timers = new Map<string, Timer>()
   #state: T['state']
@@ -43,17 +53,34 @@ export class Coordinator<T extends CoordinatorTypes> {
   #loadId = 0
   /** End offset of the latest append. Every reply waits until the high watermark reaches it. */
   #lastEndOffset = 0
+  #loadTimeMs: number | null = null
+  #retryingEventCount = 0
 
   constructor(partition: Partition, machine: StateMachine<T>, options: CoordinatorOptions) {
     this.#partition = partition
     this.#machine = machine
     this.#options = options
+    this.#leaderEpoch = partition.leaderEpoch
     this.#state = machine.emptyState
     this.#load()
   }
 
   get phase(): CoordinatorPhase {
     return this.#phase
+  }
+
+  get partition(): Partition {
+    return this.#partition
+  }
+
+  /** The duration of the latest successful load. */
+  get loadTimeMs(): number | null {
+    return this.#loadTimeMs
+  }
+
+  /** Results of effects whose records could not be appended yet. */
+  get retryingEventCount(): number {
+    return this.#retryingEventCount
   }
 
   /** Includes uncommitted changes. A reader that must not expose them waits with `whenCommitted`. */
@@ -82,7 +109,11 @@ export class Coordinator<T extends CoordinatorTypes> {
   }
 
   /** `build` receives the token that identifies the request in decisions. */
-  request(build: (token: number) => T['request'], respond: (reply: T['reply']) => void): void {
+  request(
+    build: (token: number) => T['request'],
+    respond: (reply: T['reply']) => void,
+    transaction?: TransactionalAppend,
+  ): void {
     const token = this.#nextToken++
     const request = build(token)
     const unavailable = this.unavailableCode
@@ -91,13 +122,35 @@ export class Coordinator<T extends CoordinatorTypes> {
       return
     }
     this.#pending.set(token, { request, respond })
-    this.#executeDecision(this.#machine.decide(this.#state, request), token)
+    this.#executeDecision(this.#machine.decide(this.#state, request), token, transaction)
   }
 
   /** Returns false if the event's records cannot be appended now. Ignores the event unless the coordinator is serving. */
   execute(event: T['event']): boolean {
     if (this.#phase !== 'serving') return true
     return this.#executeDecision(this.#machine.decide(this.#state, event), null)
+  }
+
+  /** Ends a transaction that wrote to this partition. Calls `done` with a partition's error code, or 0 after the commit. */
+  endTransaction(marker: Marker, done: (code: number) => void): void {
+    if (this.#phase !== 'serving') {
+      done(errorCode.NOT_LEADER_OR_FOLLOWER)
+      return
+    }
+    const outcome = appendMarker(this.#partition, marker, this.#options.world.clock.wallMs())
+    if (!outcome.ok) {
+      done(outcome.errorCode)
+      return
+    }
+    this.#lastEndOffset = outcome.lastOffset + 1
+    this.#state = this.#machine.replayTransactionEnd(this.#state, marker.producerId, marker.transactionResult)
+    const loadId = this.#loadId
+    const settle = (code: number): void => {
+      const isLost = code !== 0 && code !== errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+      if (isLost && loadId === this.#loadId) this.#reload()
+      done(code)
+    }
+    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })
   }
 
   resign(): void {
@@ -119,11 +172,15 @@ export class Coordinator<T extends CoordinatorTypes> {
     if (!isSettled) timer = world.clock.schedule(commitTimeoutMs(), onTimeout)
   }
 
-  #executeDecision(decision: T['decision'], token: number | null): boolean {
+  #executeDecision(
+    decision: T['decision'],
+    token: number | null,
+    transaction?: TransactionalAppend,
+  ): boolean {
     const { records, replies } = decision
     let baseOffset = this.#lastEndOffset
     if (records.length > 0) {
-      const appended = this.#append(records)
+      const appended = this.#append(records, transaction)
       if ('errorCode' in appended) {
         // The decision is discarded, so only the request that caused it fails.
         if (token !== null) this.#fail(token, appended.errorCode)
@@ -133,11 +190,18 @@ export class Coordinator<T extends CoordinatorTypes> {
     }
     this.#state = this.#machine.apply(this.#state, decision, BigInt(baseOffset))
     this.#updateTimers(decision.timers)
-    if (replies.length === 0 && records.length === 0) return true
+    // A reply can start the next request, which changes these fields.
+    const loadId = this.#loadId
+    const endOffset = this.#lastEndOffset
     if (records.length === 0 && this.#machine.repliesImmediately?.(decision)) {
       for (const reply of replies) this.#complete(reply)
-      return true
-    }
+    } else if (replies.length > 0 || records.length > 0) this.#replyAfterCommit(replies)
+    const effects = this.#machine.effectsOf?.(decision) ?? []
+    if (effects.length > 0) this.#runAfterCommit(effects, endOffset, this.#effectHost(loadId))
+    return true
+  }
+
+  #replyAfterCommit(replies: readonly T['reply'][]): void {
     const loadId = this.#loadId
     const failAll = (): void => {
       for (const { token } of replies) this.#fail(token, errorCode.COORDINATOR_NOT_AVAILABLE)
@@ -148,18 +212,58 @@ export class Coordinator<T extends CoordinatorTypes> {
       else if (code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND) failAll()
       else this.#reload()
     }, failAll)
-    return true
   }
 
-  #append(records: readonly T['record'][]): { readonly baseOffset: number } | { readonly errorCode: number } {
+  #runAfterCommit(
+    effects: readonly Effect<T['event']>[],
+    endOffset: number,
+    host: EffectHost<T['event']>,
+  ): void {
+    if (!host.isActive()) return
+    const settle = (code: number): void => {
+      if (!host.isActive()) return
+      if (code === 0) for (const effect of effects) effect(host)
+      // The records commit once the ISR has grown again.
+      else if (code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+        this.#options.world.clock.schedule(limits.coordinatorWriteRetryMs, () =>
+          this.#runAfterCommit(effects, endOffset, host),
+        )
+      else this.#reload()
+    }
+    this.#partition.whenCommitted({ endOffset, settle })
+  }
+
+  #effectHost(loadId: number): EffectHost<T['event']> {
+    const isActive = (): boolean => loadId === this.#loadId
+    const submit = (event: T['event']): void => {
+      if (!isActive() || this.execute(event)) return
+      this.#retryingEventCount++
+      this.#options.world.clock.schedule(limits.coordinatorWriteRetryMs, () => {
+        this.#retryingEventCount--
+        submit(event)
+      })
+    }
+    return { coordinatorEpoch: this.#leaderEpoch, isActive, submit }
+  }
+
+  #append(
+    records: readonly T['record'][],
+    transaction: TransactionalAppend | undefined,
+  ): { readonly baseOffset: number } | { readonly errorCode: number } {
     // The write could not be acknowledged, for example because the ISR is below its minimum size.
     if (this.#partition.acksAllError !== 0) return { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE }
     const { clock, log } = this.#options.world
     const nowMs = clock.wallMs()
     const encoded = records.map((record) => this.#machine.encode(record))
-    const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes)
-    const outcome = this.#partition.append(batches, { origin: 'coordinator', nowMs })
+    const header = transaction && { ...transaction, isTransactional: true, baseSequence: 0 }
+    const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes, header)
+    const guard = transaction && { verificationGuard: transaction.verificationGuard }
+    const outcome = this.#partition.append(batches, { origin: 'coordinator', nowMs, ...guard })
     if (!outcome.ok) {
+      const isFenced =
+        outcome.errorCode === errorCode.INVALID_PRODUCER_EPOCH ||
+        outcome.errorCode === errorCode.INVALID_TXN_STATE
+      if (isFenced) return outcome
       log.error(`Failed to append ${this.#machine.name} coordinator records`, {
         partition: this.#partition.index,
         reason: outcome.message,
@@ -227,6 +331,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     const { world } = this.#options
     const { log, index: partition } = this.#partition
     const { name } = this.#machine
+    const startMs = world.clock.monotonicMs()
     loadState(log, world.clock, this.#machine, (loaded) => {
       if (loadId !== this.#loadId) return
       if (!loaded.ok && log !== this.#partition.log) {
@@ -245,6 +350,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       this.#state = loaded.state
       this.#lastEndOffset = this.#partition.log.logEndOffset
       this.#phase = 'serving'
+      this.#loadTimeMs = world.clock.monotonicMs() - startMs
       this.#updateTimers(this.#machine.timersAfterLoad(this.#state))
     })
   }

@@ -6,7 +6,7 @@
  * Kafka also writes such records non-atomically.
  */
 import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts'
-import { buildBatch, type NewRecord } from '../../../protocol/records/builder.ts'
+import { type BatchOptions, buildBatch, type NewRecord } from '../../../protocol/records/builder.ts'
 import type { EncodedRecord } from './state-machine.ts'
 
 /** The largest overhead of a record: six varints, an attribute byte and a timestamp delta of zero. */
@@ -17,6 +17,7 @@ export function buildBatches(
   records: readonly EncodedRecord[],
   nowMs: number,
   batchBytesMax: number,
+  options: BatchOptions = {},
 ): Buffer {
   const batches: Buffer[] = []
   let current: NewRecord[] = []
@@ -24,14 +25,14 @@ export function buildBatches(
   for (const { key, value } of records) {
     const addedBytes = key.length + (value?.length ?? 0) + RECORD_OVERHEAD_BYTES_MAX
     if (current.length > 0 && sizeBytes + addedBytes > batchBytesMax) {
-      batches.push(buildBatch(current))
+      batches.push(buildBatch(current, options))
       current = []
       sizeBytes = BATCH_HEADER_BYTES
     }
     current.push({ key, value, timestampMs: nowMs })
     sizeBytes += addedBytes
   }
-  batches.push(buildBatch(current))
+  batches.push(buildBatch(current, options))
   const [only] = batches
   return batches.length === 1 && only !== undefined ? only : Buffer.concat(batches)
 }

@@ -54,6 +54,18 @@ export interface Replayer<State> {
   replayTransactionEnd(state: State, producerId: bigint, committed: boolean): State
 }
 
+/** What an effect may do with the coordinator that started it. */
+export interface EffectHost<Event> {
+  /** The leader epoch of the coordinator's partition. */
+  readonly coordinatorEpoch: number
+  /** False once the coordinator has resigned or reloaded. The effect should then stop. */
+  isActive(): boolean
+  /** Reports the effect's result. The event is retried until its records are appended, and dropped if not active. */
+  submit(event: Event): void
+}
+
+export type Effect<Event> = (host: EffectHost<Event>) => void
+
 export interface StateMachine<T extends CoordinatorTypes> extends Replayer<T['state']> {
   /** Names the coordinator in log lines, as in "the group coordinator". */
   readonly name: string
@@ -65,4 +77,9 @@ export interface StateMachine<T extends CoordinatorTypes> extends Replayer<T['st
   errorReply(request: T['request'], errorCode: number): T['reply']
   /** True if the decision's replies depend on nothing in the log, so that they need not wait for a commit. */
   repliesImmediately?(decision: T['decision']): boolean
+  /**
+   * Work outside the log that starts once the decision has committed, however long that takes. An unload cancels it, so
+   * `timersAfterLoad` must restart whatever the log shows to be unfinished.
+   */
+  effectsOf?(decision: T['decision']): readonly Effect<T['event']>[]
 }

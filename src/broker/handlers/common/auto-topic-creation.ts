@@ -10,10 +10,11 @@ import { placementBrokers } from '../../../coordination/metadata/partitions/plac
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'
+import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
 import { forwardCreateTopics } from '../create-topics.ts'
 import type { BrokerServices } from './services.ts'
 
-/** The minimum of a topic's `segment.bytes`. `offsets.topic.segment.bytes` may be set lower. */
+/** The minimum of a topic's `segment.bytes`. The internal topics' configs may be set lower. */
 const SEGMENT_BYTES_MIN = 1_048_576
 
 export interface TopicSpec {
@@ -56,18 +57,47 @@ export async function ensureOffsetsTopic(broker: BrokerServices): Promise<void> 
     await createMissingTopics(broker, [offsetsTopic(broker)])
 }
 
+export async function ensureTransactionsTopic(broker: BrokerServices): Promise<void> {
+  if (topicByName(broker.quorum.image, TRANSACTIONS_TOPIC) === undefined)
+    await createMissingTopics(broker, [transactionsTopic(broker)])
+}
+
+function cappedReplicationFactor({ settings, quorum }: BrokerServices, config: string): number {
+  return Math.min(settings.number(config), Math.max(1, placementBrokers(quorum.image).length))
+}
+
+/** Kafka's definition of `__transaction_state`, with the replication factor capped at the number of brokers. */
+function transactionsTopic(broker: BrokerServices): TopicSpec {
+  const { settings } = broker
+  const replicationFactor = cappedReplicationFactor(broker, 'transaction.state.log.replication.factor')
+  const minIsr = settings.number('transaction.state.log.min.isr')
+  // Kafka's default of 2 would let one failure stop all transactions in a cluster of two.
+  const hasMinIsr = settings.isConfigured('transaction.state.log.min.isr') || replicationFactor > minIsr
+  return {
+    name: TRANSACTIONS_TOPIC,
+    partitions: settings.number('transaction.state.log.num.partitions'),
+    replicationFactor,
+    configs: {
+      'cleanup.policy': 'compact',
+      'segment.bytes': String(
+        Math.max(SEGMENT_BYTES_MIN, settings.number('transaction.state.log.segment.bytes')),
+      ),
+      'compression.type': 'uncompressed',
+      'unclean.leader.election.enable': 'false',
+      ...(hasMinIsr ? { 'min.insync.replicas': String(minIsr) } : {}),
+    },
+  }
+}
+
 /**
  * Kafka's definition of `__consumer_offsets`, with the replication factor capped at the number of brokers.
  */
 export function offsetsTopic(broker: BrokerServices): TopicSpec {
-  const { settings, quorum } = broker
+  const { settings } = broker
   return {
     name: OFFSETS_TOPIC,
     partitions: settings.number('offsets.topic.num.partitions'),
-    replicationFactor: Math.min(
-      settings.number('offsets.topic.replication.factor'),
-      Math.max(1, placementBrokers(quorum.image).length),
-    ),
+    replicationFactor: cappedReplicationFactor(broker, 'offsets.topic.replication.factor'),
     configs: {
       'cleanup.policy': 'compact',
       'segment.bytes': String(Math.max(SEGMENT_BYTES_MIN, settings.number('offsets.topic.segment.bytes'))),

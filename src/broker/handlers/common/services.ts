@@ -8,6 +8,8 @@ import type { Controller } from '../../controller/controller.ts'
 import type { ControllerLease } from '../../controller/controller-lease.ts'
 import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import type { ChannelServices } from '../../coordinators/transactions/broker-channel.ts'
+import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
@@ -28,7 +30,9 @@ export interface BrokerServices {
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager
+  readonly connectToBroker: ChannelServices['connectToBroker']
   readonly groups: GroupCoordinators
+  readonly transactions: TransactionCoordinators
   readonly fetchSessions: FetchSessions
   readonly suspectedLeaders: SuspectedLeaders
 }

@@ -1,5 +1,5 @@
 /**
- * OffsetCommit, versions 2–10.
+ * OffsetCommit, versions 2–10, and TxnOffsetCommit, versions 0–5.
  *
  * A member commits for its generation. Any client may commit for an empty group with generation -1. Unknown
  * topics and oversized metadata fail per partition. As in Kafka, the leader epoch is stored without
@@ -12,7 +12,12 @@ import type {
 } from '../../../protocol/messages/offset-commit.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { ClassicGroup } from '../classic-group.ts'
-import type { GroupsContext, GroupsDecision, OffsetCommitCommand } from '../decision.ts'
+import type {
+  GroupsContext,
+  GroupsDecision,
+  OffsetCommitCommand,
+  TxnOffsetCommitCommand,
+} from '../decision.ts'
 import { draftOf, renewSession } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import type { GroupRecord } from '../record.ts'
@@ -50,8 +55,44 @@ export function decideOffsetCommit(
   }
 }
 
+/** The offsets stay pending until the transaction's marker. The host verifies the producer with its coordinator. */
+export function decideTxnOffsetCommit(
+  state: GroupsState,
+  { request, token, apiVersion }: TxnOffsetCommitCommand,
+  context: GroupsContext,
+): GroupsDecision {
+  const groupError = validateTxnCommit(state, request)
+  const records: GroupRecord[] = []
+  const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
+  const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
+  return {
+    records,
+    producerId: request.producerId,
+    changes: [],
+    replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
+    timers: [],
+  }
+}
+
+/** Fences a consumer that has lost its partitions, if the producer sends that consumer's identity (KIP-447). */
+function validateTxnCommit(state: GroupsState, request: TxnOffsetCommitCommand['request']): number {
+  const { groupId, generationIdOrMemberEpoch: generation, memberId, groupInstanceId } = request
+  if (groupId === '') return errorCode.INVALID_GROUP_ID
+  if (state.foreign.has(groupId)) return errorCode.UNKNOWN_MEMBER_ID
+  const group = state.groups.get(groupId)
+  if (group === undefined) return generation < 0 ? 0 : errorCode.ILLEGAL_GENERATION
+  const isAnonymous = memberId === '' && groupInstanceId === null
+  if (generation < 0 && (isAnonymous || group.phase === 'Empty')) return 0
+  const member = memberOf(group, memberId, groupInstanceId)
+  if (typeof member === 'number') return member
+  return generation === group.generation ? 0 : errorCode.ILLEGAL_GENERATION
+}
+
 /** Fails every partition with `code`. */
-export function offsetCommitError(request: OffsetCommitRequest, code: number): OffsetCommitResponseInput {
+export function offsetCommitError(
+  request: Pick<OffsetCommitRequest, 'topics'>,
+  code: number,
+): OffsetCommitResponseInput & { readonly throttleTimeMs: number } {
   const topics = request.topics.map((topic) => ({
     name: topic.name,
     topicId: topic.topicId,
@@ -86,7 +127,7 @@ function validateCommit(
 function committedTopic(
   topic: RequestedTopic,
   groupError: number,
-  command: OffsetCommitCommand,
+  command: Pick<OffsetCommitCommand, 'apiVersion' | 'request'>,
   context: GroupsContext,
   records: GroupRecord[],
 ) {

@@ -9,7 +9,7 @@ import { isConsumerGroup, isSubscribedTo } from '../classic-group.ts'
 import type { GroupsContext, GroupsDecision, OffsetDeleteCommand } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
 import type { GroupRecord } from '../record.ts'
-import { committedOffset, type GroupsState } from '../state.ts'
+import { committedOffset, type GroupsState, hasPendingOffset } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
 export function decideOffsetDelete(
@@ -31,7 +31,10 @@ export function decideOffsetDelete(
       if (!context.topics.hasPartition(name, partitionIndex)) code = errorCode.UNKNOWN_TOPIC_OR_PARTITION
       else if (group.phase !== 'Empty' && isSubscribedTo(group, name)) {
         code = errorCode.GROUP_SUBSCRIBED_TO_TOPIC
-      } else if (committedOffset(state, group.id, name, partitionIndex) !== undefined) {
+      } else if (
+        committedOffset(state, group.id, name, partitionIndex) !== undefined ||
+        hasPendingOffset(state, group.id, name, partitionIndex)
+      ) {
         records.push(offsetTombstone(group.id, name, partitionIndex))
       }
       return { partitionIndex, errorCode: code }

@@ -1,11 +1,11 @@
 /**
- * Deletes the committed offsets of deleted topics, so that a new topic with the same name starts without any.
+ * Deletes the committed and pending offsets of deleted topics, so that a new topic with the same name starts without any.
  *
  * The new topic may already exist and have commits, which are kept.
  */
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
-import type { GroupsState } from '../state.ts'
+import { committedOffset, type GroupsState } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
 export function decideTopicsDeleted(
@@ -20,6 +20,16 @@ export function decideTopicsDeleted(
       for (const [partition, { topicId }] of offsets.get(topic) ?? []) {
         if (topicId !== presentId) records.push(offsetTombstone(groupId, topic, partition))
       }
+    }
+  }
+  for (const pending of state.transactions.values()) {
+    for (const { groupId, topic, partition, committed } of pending) {
+      const presentId = context.topics.idOf(topic)
+      if (!topics.includes(topic) || committed?.topicId === presentId) continue
+      // The tombstone would also delete a commit for the new topic.
+      const isRecommitted =
+        presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
+      if (!isRecommitted) records.push(offsetTombstone(groupId, topic, partition))
     }
   }
   return { records, changes: [], replies: [], timers: [] }

@@ -51,11 +51,28 @@ export function findCoordinator(
   view: EndpointView,
   keyError: (key: string) => number = () => 0,
 ): FindCoordinatorResponseInput {
-  const keys = apiVersion < BATCHES_KEYS ? [request.key] : request.coordinatorKeys
-  const found = keys.map((key): CoordinatorResult => {
+  return toResponse(request, apiVersion, (key) => {
     const code = keyError(key)
     return code === 0 ? coordinatorOf(image, request.keyType, key, view) : noCoordinator(key, code)
   })
+}
+
+/** Fails every key. */
+export function findCoordinatorError(
+  request: FindCoordinatorRequest,
+  apiVersion: number,
+  code: number,
+  errorMessage: string,
+): FindCoordinatorResponseInput {
+  return toResponse(request, apiVersion, (key) => ({ ...noCoordinator(key, code), errorMessage }))
+}
+
+function toResponse(
+  request: FindCoordinatorRequest,
+  apiVersion: number,
+  resultOf: (key: string) => CoordinatorResult,
+): FindCoordinatorResponseInput {
+  const found = (apiVersion < BATCHES_KEYS ? [request.key] : request.coordinatorKeys).map(resultOf)
   const [first] = found
   if (apiVersion >= BATCHES_KEYS || first === undefined) return { throttleTimeMs: 0, coordinators: found }
   const { key: _, ...only } = first

@@ -20,6 +20,7 @@ interface Surroundings {
 
 function groupsOn({ clock }: ManagedWorld, partition: Partition, around: Surroundings): GroupCoordinators {
   const services = {
+    config: { nodeId: 1 },
     quorum: { image, status: { leaderId: around.leaderId } },
     controllerLease: { holds: () => around.isLeaseHeld },
     partitions: { byName: () => partition, isConfirmedLeader: () => around.isFollowed },

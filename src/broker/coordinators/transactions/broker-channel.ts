@@ -1,0 +1,171 @@
+/**
+ * Sends the items of one batched API, such as transaction markers, to other brokers.
+ *
+ * A broker handles one request per connection at a time, and these requests wait for replication. So the channel keeps
+ * several connections to each broker, and batches items only while all of them are busy. Each API needs a channel of
+ * its own, because an AddPartitionsToTxn request may wait for markers that would otherwise be queued behind it.
+ */
+import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
+import type { Api } from '../../../protocol/schema/message.ts'
+import { limits } from '../../../runtime/limits.ts'
+import type { World } from '../../../runtime/world.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+
+export interface BrokerConnection {
+  /** Rejects if the connection is closed or the response times out. */
+  request<Q extends Fields, R extends Fields, T>(
+    api: Api<Q, R>,
+    body: StructInput<Q>,
+    take: (response: StructValue<R>) => T,
+  ): Promise<T>
+  close(): void
+}
+
+export interface ConnectOptions {
+  readonly clientId: string
+  readonly connectTimeoutMs: number
+  readonly responseTimeoutMs: number
+}
+
+export interface ChannelServices {
+  readonly world: Pick<World, 'clock' | 'log'>
+  connectToBroker(host: string, port: number, options: ConnectOptions): Promise<BrokerConnection>
+  readonly config: Pick<BrokerConfig, 'nodeId' | 'interBrokerListener'>
+  readonly quorum: { readonly image: MetadataImage }
+}
+
+/** Sends one request, and returns a result for each item in order. */
+export type Exchange<Item, Result> = (
+  connection: BrokerConnection,
+  items: readonly Item[],
+) => Promise<readonly Result[]>
+
+interface Queued<Item, Result> {
+  readonly item: Item
+  readonly resolve: (result: Result | null) => void
+}
+
+/** One incarnation of a broker. */
+interface Destination<Item, Result> {
+  readonly brokerId: number
+  readonly brokerEpoch: bigint
+  readonly host: string
+  readonly port: number
+  readonly queue: Queued<Item, Result>[]
+  readonly connections: Set<BrokerConnection>
+  readonly idle: BrokerConnection[]
+  requestsInFlight: number
+}
+
+export class BrokerChannel<Item, Result> {
+  readonly #services: () => ChannelServices
+  readonly #name: string
+  readonly #exchange: Exchange<Item, Result>
+  readonly #destinations = new Map<number, Destination<Item, Result>>()
+  #isClosed = false
+
+  constructor(services: () => ChannelServices, name: string, exchange: Exchange<Item, Result>) {
+    this.#services = services
+    this.#name = name
+    this.#exchange = exchange
+  }
+
+  /** Resolves with null if there was no response. The broker may have processed the item all the same. */
+  send(brokerId: number, item: Item): Promise<Result | null> {
+    const destination = this.#destinations.get(brokerId) ?? this.#addDestination(brokerId)
+    if (destination === null) return Promise.resolve(null)
+    return new Promise((resolve) => {
+      destination.queue.push({ item, resolve })
+      if (destination.requestsInFlight < limits.transactionConnectionsPerBrokerMax)
+        void this.#drain(destination)
+    })
+  }
+
+  /** Fails the requests to brokers that were fenced or have restarted, so that they need not time out. */
+  follow(image: MetadataImage): void {
+    for (const destination of this.#destinations.values()) {
+      const broker = image.brokers.get(destination.brokerId)
+      if (broker?.epoch !== destination.brokerEpoch || broker.fenced) this.#remove(destination)
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const destination of this.#destinations.values()) this.#remove(destination)
+  }
+
+  #addDestination(brokerId: number): Destination<Item, Result> | null {
+    const { quorum, config } = this.#services()
+    const broker = quorum.image.brokers.get(brokerId)
+    if (this.#isClosed || broker === undefined) return null
+    const endpoint =
+      broker.endPoints.find(({ name }) => name === config.interBrokerListener) ?? broker.endPoints[0]
+    if (endpoint === undefined) return null
+    const destination: Destination<Item, Result> = {
+      brokerId,
+      brokerEpoch: broker.epoch,
+      host: endpoint.host,
+      port: endpoint.port,
+      queue: [],
+      connections: new Set(),
+      idle: [],
+      requestsInFlight: 0,
+    }
+    this.#destinations.set(brokerId, destination)
+    return destination
+  }
+
+  #remove(destination: Destination<Item, Result>): void {
+    this.#destinations.delete(destination.brokerId)
+    for (const connection of destination.connections) connection.close()
+    for (const { resolve } of destination.queue.splice(0)) resolve(null)
+  }
+
+  async #drain(destination: Destination<Item, Result>): Promise<void> {
+    destination.requestsInFlight++
+    while (destination.queue.length > 0) {
+      const batch = destination.queue.splice(0, limits.transactionItemsPerRequestMax)
+      const items = batch.map(({ item }) => item)
+      const results = await this.#request(destination, items)
+      for (const [index, { resolve }] of batch.entries()) resolve(results[index] ?? null)
+    }
+    destination.requestsInFlight--
+  }
+
+  /** Returns no results if the request fails. */
+  async #request(destination: Destination<Item, Result>, items: readonly Item[]): Promise<readonly Result[]> {
+    let connection = destination.idle.pop()
+    try {
+      connection ??= await this.#connect(destination)
+      const results = await this.#exchange(connection, items)
+      destination.idle.push(connection)
+      return results
+    } catch (error) {
+      const fields = { channel: this.#name, broker: destination.brokerId, reason: String(error) }
+      this.#services().world.log.debug('Request to another broker failed', fields)
+      // The idle connections have been unused for even longer, so the broker has probably closed them too.
+      for (const stale of [
+        ...destination.idle.splice(0),
+        ...(connection === undefined ? [] : [connection]),
+      ]) {
+        stale.close()
+        destination.connections.delete(stale)
+      }
+      return []
+    }
+  }
+
+  async #connect(destination: Destination<Item, Result>): Promise<BrokerConnection> {
+    const { connectToBroker, config } = this.#services()
+    const connection = await connectToBroker(destination.host, destination.port, {
+      clientId: `broker-${config.nodeId}-${this.#name}`,
+      connectTimeoutMs: limits.transactionConnectTimeoutMs,
+      responseTimeoutMs: limits.transactionResponseTimeoutMs,
+    })
+    // A closed connection fails the request that follows.
+    if (this.#destinations.get(destination.brokerId) !== destination) connection.close()
+    else destination.connections.add(connection)
+    return connection
+  }
+}
