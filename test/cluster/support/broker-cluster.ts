@@ -111,7 +111,7 @@ export class BrokerCluster {
   }
 
   /** Resolves when clients can connect. */
-  async startNode(node: number): Promise<void> {
+  async startNode(node: number, signal?: AbortSignal): Promise<void> {
     const isListed = this.#quorum.split(',').some((entry) => entry.startsWith(`${node}@`))
     const role = this.#roles[node - 1]
     const listener = isListed ? [] : ['--listen', `CONTROLLER://${this.quorumAddressOf(node)}`]
@@ -120,6 +120,7 @@ export class BrokerCluster {
       host: this.hostOf(node),
       launcher: this.#places[node - 1]?.launcher ?? [],
       program: this.#programOf?.(node),
+      ...(signal && { signal }),
       port: this.portOf(node),
       isController: role === 'controller',
       dataDirectory: this.dataDirectory(node),

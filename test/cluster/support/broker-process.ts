@@ -18,6 +18,8 @@ export interface BrokerOptions {
   readonly launcher?: readonly string[]
   /** The entry point of another build. */
   readonly program?: string | undefined
+  /** Kills the process. */
+  readonly signal?: AbortSignal
   readonly settings?: Readonly<Record<string, string>>
   readonly arguments?: readonly string[]
 }
@@ -61,6 +63,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
     ],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   )
+  options.signal?.addEventListener('abort', () => child.kill('SIGKILL'))
   let output = ''
   let errors = ''
   child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))

@@ -1,0 +1,245 @@
+/** A rolling upgrade from Sluice 0.1.0, which is built from git history, to this checkout. */
+import { execFile, execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import kafkajs, { type Admin, type Kafka } from 'kafkajs'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
+import { PROGRAM } from '../cluster/support/broker-process.ts'
+import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
+
+const RELEASE_COMMIT = 'e1ed427'
+const ROOT = resolve(import.meta.dirname, '../..')
+const TOPIC = 'orders'
+const PARTITIONS = [0, 1, 2]
+const WAIT = { timeout: 30_000, interval: 100 }
+const TEST_MS = 180_000
+
+const releaseDirectory = mkdtempSync(join(tmpdir(), 'sluice-release-'))
+
+beforeAll(() => {
+  const archive = join(releaseDirectory, 'source.tar')
+  try {
+    execFileSync('git', ['archive', '--output', archive, RELEASE_COMMIT], { cwd: ROOT, stdio: 'pipe' })
+  } catch (cause) {
+    const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
+    throw new Error(`Cannot read commit ${RELEASE_COMMIT} (Sluice 0.1.0). ${advice}`, { cause })
+  }
+  execFileSync('tar', ['xf', archive], { cwd: releaseDirectory })
+  symlinkSync(join(ROOT, 'node_modules'), join(releaseDirectory, 'node_modules'))
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: releaseDirectory, stdio: 'pipe' })
+})
+
+afterAll(() => rmSync(releaseDirectory, { recursive: true, force: true }))
+
+/** The nodes in `onRelease` run Sluice 0.1.0 from their next start on. */
+async function startNodes(
+  onRelease: ReadonlySet<number>,
+  options: ClusterOptions = {},
+): Promise<BrokerCluster> {
+  const programOf = (node: number) =>
+    onRelease.has(node) ? join(releaseDirectory, 'bin/sluice.js') : undefined
+  const cluster = await BrokerCluster.start({ ...options, programOf })
+  onTestFinished(() => cluster.close())
+  return cluster
+}
+
+/** Runs this checkout's CLI. */
+function sluice({ bootstrap }: BrokerCluster, words: string): Promise<{ failed: boolean; text: string }> {
+  return new Promise((done) =>
+    execFile(
+      process.execPath,
+      [PROGRAM, ...words.split(' '), '--bootstrap', bootstrap],
+      (error, output, errors) => done({ failed: error !== null, text: output + errors }),
+    ),
+  )
+}
+
+async function transactionVersion(cluster: BrokerCluster): Promise<number | undefined> {
+  const rows: { feature: string; finalized: number }[] = JSON.parse(
+    (await sluice(cluster, 'cluster features -o json')).text,
+  )
+  return rows.find(({ feature }) => feature === 'transaction.version')?.finalized
+}
+
+function logsOf(cluster: BrokerCluster): string {
+  return cluster.runningNodes.map((node) => cluster.node(node).errors()).join('')
+}
+
+/** Sends numbered records with acks=all until it is stopped. */
+class Load {
+  readonly acknowledged: string[] = []
+  readonly #finished: Promise<void>
+  #isStopped = false
+
+  constructor(kafka: Kafka) {
+    this.#finished = this.#run(kafka)
+  }
+
+  async #run(kafka: Kafka): Promise<void> {
+    const producer = kafka.producer({ retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 60 } })
+    await producer.connect()
+    for (let round = 0; !this.#isStopped; round++) {
+      // One partition per send. When kafkajs retries, it skips the brokers that have responded, and so drops
+      // the records of a partition whose leader has moved to one of them.
+      const message = { partition: round % PARTITIONS.length, value: String(round) }
+      await producer.send({ topic: TOPIC, acks: -1, messages: [message] })
+      this.acknowledged.push(message.value)
+    }
+    await producer.disconnect()
+  }
+
+  /** Rejects if a send has failed. */
+  async advance(): Promise<void> {
+    const wanted = this.acknowledged.length + 30
+    await Promise.race([this.#finished, vi.waitUntil(() => this.acknowledged.length >= wanted, WAIT)])
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true
+    return this.#finished
+  }
+}
+
+/** The committed offsets and dynamic configs. */
+async function storedState(admin: Admin) {
+  const resources = [
+    {
+      type: kafkajs.ConfigResourceTypes.TOPIC,
+      name: TOPIC,
+      configNames: ['retention.ms', 'max.message.bytes'],
+    },
+  ]
+  const [described] = (await admin.describeConfigs({ resources, includeSynonyms: false })).resources
+  const [committed] = await admin.fetchOffsets({ groupId: 'billing', topics: [TOPIC] })
+  return {
+    configs: Object.fromEntries(
+      described?.configEntries.map(({ configName, configValue }) => [configName, configValue]) ?? [],
+    ),
+    offsets: Object.fromEntries(
+      committed?.partitions.map(({ partition, offset }) => [partition, offset]) ?? [],
+    ),
+  }
+}
+
+async function commitTransaction(kafka: Kafka, value: string): Promise<void> {
+  const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 8 }
+  const producer = kafka.producer({
+    transactionalId: 'transfers',
+    idempotent: true,
+    maxInFlightRequests: 1,
+    retry,
+  })
+  await producer.connect()
+  try {
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: TOPIC, messages: [{ value }] })
+    await transaction.commit()
+  } finally {
+    await producer.disconnect()
+  }
+}
+
+it(
+  'upgrades three nodes under load, rolls one back, finalizes and commits a transaction',
+  async () => {
+    const onRelease = new Set([1, 2, 3])
+    const cluster = await startNodes(onRelease)
+    const kafka = kafkaOf(cluster)
+    const admin = kafka.admin()
+    await admin.connect()
+    onTestFinished(() => admin.disconnect())
+    const configEntries = [{ name: 'retention.ms', value: '86400123' }]
+    await admin.createTopics({
+      topics: [{ topic: TOPIC, numPartitions: 3, replicationFactor: 3, configEntries }],
+    })
+    // The empty name means all brokers.
+    const allBrokers = ''
+    expect(
+      await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
+    ).toMatchObject({ failed: false })
+    const load = new Load(kafka)
+    onTestFinished(() => load.stop())
+    await load.advance()
+    const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
+    await admin.setOffsets({ groupId: 'billing', topic: TOPIC, partitions })
+
+    const restart = async (node: number, version: 'release' | 'checkout'): Promise<void> => {
+      await cluster.kill(node, 'SIGTERM')
+      if (version === 'release') onRelease.add(node)
+      else onRelease.delete(node)
+      await cluster.startNode(node)
+      await vi.waitUntil(async () => {
+        const { topics } = await admin.fetchTopicMetadata()
+        return topics.every((topic) => topic.partitions.every(({ isr }) => isr.length === 3))
+      }, WAIT)
+      await load.advance()
+    }
+    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    await expect(commitTransaction(kafka, 'refused')).rejects.toThrow()
+    expect(logsOf(cluster)).toContain('sluice cluster upgrade')
+    expect(await sluice(cluster, 'cluster upgrade --dry-run')).toMatchObject({ failed: false })
+
+    await restart(2, 'release')
+    expect(await sluice(cluster, 'cluster upgrade')).toEqual({
+      failed: true,
+      text: expect.stringMatching(/(Broker|controller) 2 only supports versions 0-0/),
+    })
+    await restart(2, 'checkout')
+    expect(await transactionVersion(cluster)).toBe(0)
+    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
+    expect(await transactionVersion(cluster)).toBe(2)
+    await commitTransaction(kafka, 'committed')
+    await load.stop()
+
+    const expected = [...load.acknowledged, 'committed']
+    const { consumer, inbox } = await startConsumer(kafka, 'audit', [TOPIC])
+    onTestFinished(() => consumer.disconnect())
+    // A retried send may have stored a record twice.
+    await vi.waitFor(
+      () => expect(new Set(inbox.all.map(({ message }) => String(message.value)))).toEqual(new Set(expected)),
+      WAIT,
+    )
+    expect(await storedState(admin)).toEqual({
+      configs: { 'retention.ms': '86400123', 'max.message.bytes': '777777' },
+      offsets: { 0: '5', 1: '6', 2: '7' },
+    })
+  },
+  TEST_MS,
+)
+
+it(
+  'keeps the old levels until a dedicated controller is upgraded, and then refuses its rollback',
+  async () => {
+    // A majority of the voters includes the release, so it takes part in the first start.
+    const onRelease = new Set([2, 3])
+    const roles = ['controller', 'controller', 'controller', 'broker'] as const
+    const cluster = await startNodes(onRelease, { nodes: 4, roles })
+    expect(await transactionVersion(cluster)).toBe(0)
+    await cluster.kill(2, 'SIGTERM')
+    onRelease.delete(2)
+    await cluster.startNode(2)
+    expect((await sluice(cluster, 'cluster upgrade')).text).toMatch(
+      /[Cc]ontroller 3 only supports versions 0-0/,
+    )
+    await cluster.kill(3, 'SIGTERM')
+    expect((await sluice(cluster, 'cluster upgrade')).text).toContain('Controller 3 is not connected')
+    onRelease.delete(3)
+    await cluster.startNode(3)
+    await vi.waitFor(
+      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
+      WAIT,
+    )
+
+    await cluster.kill(3, 'SIGTERM')
+    onRelease.add(3)
+    const start = new AbortController()
+    const rolledBack = cluster.startNode(3, start.signal)
+    await vi.waitFor(() => expect(logsOf(cluster)).toContain('it runs Sluice 0.1.0'), WAIT)
+    expect(await transactionVersion(cluster)).toBe(2)
+    start.abort()
+    await expect(rolledBack).rejects.toThrow('exited')
+  },
+  TEST_MS,
+)
