@@ -1,7 +1,9 @@
 /** Record batches for Produce: valid ones, and ones with a single unusual or invalid property. */
 import { refreshCrc } from '../../src/protocol/records/batch.ts'
 import { type BatchOptions, buildBatch, type NewRecord } from '../../src/protocol/records/builder.ts'
+import type { Session } from './session.ts'
 import type { ValueSource } from './values.ts'
+import type { Struct } from './wire.ts'
 
 const DAY_MS = 86_400_000
 /** Byte positions in the batch header. */
@@ -10,7 +12,7 @@ const AT = { magic: 16, crc: 17, attributes: 21, lastOffsetDelta: 23, maxTimesta
 /** What is special about each generated batch, for reports and for the table of deliberate differences. */
 export const batchLabels = new WeakMap<Buffer, string>()
 
-export const batches: ValueSource = ({ session, random, version }) => {
+export const batches: ValueSource = ({ session, random, version, enclosing }) => {
   const compression = random.pick([
     'none',
     'none',
@@ -49,6 +51,25 @@ export const batches: ValueSource = ({ session, random, version }) => {
     baseSequence: random.pick([0, 0, 0, 1, 2, 3]),
   }
 
+  if (enclosing.transactionalId === session.transactional.transactionalId) {
+    const own = transactionalOptions(session, enclosing)
+    return {
+      ordinary: labelled({ [`transactional, sequence ${own.baseSequence}`]: build(own) }),
+      edge: labelled({
+        'transactional, older epoch': build({ ...own, producerEpoch: own.producerEpoch - 1 }),
+        'transactional, newer epoch': build({
+          ...own,
+          producerEpoch: own.producerEpoch + 1,
+          baseSequence: 0,
+        }),
+        'transactional, sequence gap': build({ ...own, baseSequence: own.baseSequence + 1 }),
+        'transactional, sequence 0': build({ ...own, baseSequence: 0 }),
+        'transactional, other producer': build({ ...producer, isTransactional: true }),
+        'outside the transaction': build({ ...own, isTransactional: false }),
+        plain: build(),
+      }),
+    }
+  }
   return {
     ordinary: labelled({
       plain: build(),
@@ -78,5 +99,16 @@ export const batches: ValueSource = ({ session, random, version }) => {
       'log append time': withAttribute(0x08),
       'unused attribute': withAttribute(0x100),
     }),
+  }
+}
+
+/** The header of the producer's next batch for the partition that the request names. */
+function transactionalOptions({ transactional, topicIds }: Session, { name, topicId, index }: Struct) {
+  const topic = name ?? [...topicIds].find(([, id]) => id === topicId)?.[0]
+  return {
+    producerId: transactional.producerId,
+    producerEpoch: transactional.epoch,
+    baseSequence: transactional.nextSequence(topic, index),
+    isTransactional: true,
   }
 }

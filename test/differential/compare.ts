@@ -18,6 +18,8 @@ const KEYS = [
   'resourceName',
   'resourceType',
   'feature',
+  'transactionalId',
+  'producerId',
   'memberId',
   'groupInstanceId',
   'key',

@@ -59,6 +59,8 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'CreateTopics',
       'AlterConfigs',
       'IncrementalAlterConfigs',
+      'AddPartitionsToTxn',
+      'WriteTxnMarkers',
     ],
     matches: ({ api, edge, responses: { peer } }) =>
       edge !== null &&
@@ -68,7 +70,16 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
   },
   {
     title: 'Duplicate entries',
-    apis: ['Produce', 'ListOffsets', 'DeleteRecords', 'OffsetFetch', 'DescribeGroups', 'DescribeConfigs'],
+    apis: [
+      'Produce',
+      'ListOffsets',
+      'DeleteRecords',
+      'OffsetFetch',
+      'DescribeGroups',
+      'DescribeConfigs',
+      'DescribeProducers',
+      'DescribeTransactions',
+    ],
     matches: (seen) => hasDuplicate(seen) && Array.isArray(seen.sluice),
     changesState: true,
   },
@@ -144,15 +155,6 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     title: 'Append time of a retry',
     apis: ['Produce'],
     matches: (seen) => seen.path.endsWith('logAppendTimeMs') && hasBatch(seen, /^epoch/),
-  },
-  {
-    title: 'Transactions',
-    apis: ['InitProducerId', 'FindCoordinator', 'Produce'],
-    matches: (seen) =>
-      (seen.sluice === 'COORDINATOR_NOT_AVAILABLE' &&
-        (seen.edge === 'transactionalId' || seen.edge === 'keyType')) ||
-      hasBatch(seen, /^transactional/),
-    changesState: true,
   },
   {
     title: 'Automatic topic creation',

@@ -15,6 +15,8 @@ import { commonFields, edgesByType, type Values } from './values.ts'
 import type { Request, Struct } from './wire.ts'
 
 const EDGE_SHARE = 0.6
+/** A transaction takes several valid requests in a row. */
+const TRANSACTIONAL_EDGE_SHARE = 0.3
 const DUPLICATE_SHARE = 0.3
 const UNKNOWN_TAG = { tag: 99, data: Buffer.from('ignored') }
 
@@ -27,7 +29,8 @@ export function generateRequest(api: Api, version: number, session: Session, see
   const ordinary = new Generator(api, version, session, seed, -1)
   const request = ordinary.request()
   const random = new SeededRandom(seed, 'edge')
-  if (ordinary.sites === 0 || !random.chance(EDGE_SHARE)) return request
+  if (ordinary.sites === 0 || !random.chance(session.isTransactional ? TRANSACTIONAL_EDGE_SHARE : EDGE_SHARE))
+    return request
   return new Generator(api, version, session, seed, random.below(ordinary.sites)).request()
 }
 
@@ -40,6 +43,8 @@ class Generator {
   readonly #random: SeededRandom
   readonly #edgeSite: number
   #edge: string | null = null
+  /** The structs that are being generated, outermost first. */
+  readonly #open: Struct[] = []
 
   constructor(api: Api, version: number, session: Session, seed: number, edgeSite: number) {
     this.#api = api
@@ -58,9 +63,11 @@ class Generator {
 
   #struct(fields: Fields, path: string, position: number | null): Struct {
     const siblings: Struct = {}
+    this.#open.push(siblings)
     for (const [name, field] of Object.entries(fields))
       if (isPresent(field, this.#version))
         siblings[name] = this.#value(field, path === '' ? name : `${path}.${name}`, siblings, position)
+    this.#open.pop()
     return siblings
   }
 
@@ -82,11 +89,13 @@ class Generator {
   #array(element: Field, path: string, nulls: readonly null[]): unknown {
     const first = this.#random.below(1_000)
     const elementPath = element.kind === 'struct' ? path : `${path}[]`
-    const elements = Array.from({ length: this.#random.pick([1, 1, 2]) }, (_, index) =>
+    const { neverRepeat = [], singleElement = [] } = profileOf(this.#api)
+    const length = this.#random.pick(singleElement.includes(path) ? [1] : [1, 1, 2])
+    const elements = Array.from({ length }, (_, index) =>
       this.#value(element, elementPath, {}, first + index),
     )
     const mayRepeat =
-      this.#random.chance(DUPLICATE_SHARE) && !profileOf(this.#api).neverRepeat?.includes(path)
+      this.#random.chance(DUPLICATE_SHARE) && ![...neverRepeat, ...singleElement].includes(path)
     if (mayRepeat && this.#isEdge(`duplicate in ${path}`)) return [...elements, elements[0]]
     return this.#isEdge(path) ? this.#random.pick([[], ...nulls]) : elements
   }
@@ -97,7 +106,13 @@ class Generator {
     for (const table of [profileOf(this.#api).fields ?? {}, commonFields]) {
       const source = suffixes.map((suffix) => table[suffix]).find((found) => found !== undefined)
       if (source !== undefined)
-        return source({ session: this.#session, random: this.#random, version: this.#version, siblings })
+        return source({
+          session: this.#session,
+          random: this.#random,
+          version: this.#version,
+          siblings,
+          enclosing: Object.assign({}, ...this.#open),
+        })
     }
     return undefined
   }

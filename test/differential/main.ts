@@ -36,7 +36,8 @@ async function main({
   api,
   verbose,
 }: Options): Promise<void> {
-  await using cluster = await startCluster()
+  // Transactions name their partitions of the offsets topic, so it needs Kafka's default size.
+  await using cluster = await startCluster({ configs: { 'offsets.topic.num.partitions': '50' } })
   const [sluice = ''] = cluster.bootstrap
   const shared = await sharedApis(sluice, peer)
   const unknown = api?.find((name) => !shared.some((entry) => entry.api.name === name))

@@ -14,6 +14,8 @@ const IGNORED = [
   'clusterId',
   'logDir',
   'documentation',
+  // Sluice reports when it appended the producer's last batch, and Kafka that batch's timestamp.
+  'lastTimestamp',
   'batchIndexErrorMessage',
 ]
 const BROKER_IDS = new Set([
@@ -25,8 +27,14 @@ const BROKER_IDS = new Set([
   'replicaNodes',
   'isrNodes',
 ])
-/** Lists that can hold every topic or group of the cluster. */
-const LISTINGS = new Set(['topics', 'groups', 'configResources', 'replicaElectionResults'])
+/** Lists that can hold every topic, group or transaction of the cluster. */
+const LISTINGS = new Set([
+  'topics',
+  'groups',
+  'configResources',
+  'replicaElectionResults',
+  'transactionStates',
+])
 const DECOMPRESSED_BYTES_MAX = 10_000_000
 /** Generated timestamps lie closer than this to the session's start time, and the broker's clock further away. */
 export const CLOCK_GAP_MS = 600_000
@@ -34,6 +42,7 @@ export const CLOCK_GAP_MS = 600_000
 export function normalize(response: unknown, session: Session, ignore: readonly string[] = []): unknown {
   const ignored = new Set([...IGNORED, ...ignore])
   const visit = (value: unknown, field: string): unknown => {
+    if (field === 'partitions' && isNumberList(value)) return value.toSorted((a, b) => a - b)
     if (Array.isArray(value))
       return value
         .filter(
@@ -52,6 +61,10 @@ export function normalize(response: unknown, session: Session, ignore: readonly 
   return visit(response, '')
 }
 
+function isNumberList(value: unknown): value is number[] {
+  return Array.isArray(value) && typeof value[0] === 'number'
+}
+
 /** A topic with neither partitions nor an error code says nothing, and brokers may omit it. */
 function isEmptyTopic(entry: unknown): boolean {
   if (!isStruct(entry) || 'errorCode' in entry) return false
@@ -65,8 +78,9 @@ function isStaticSynonym(entry: unknown): boolean {
 }
 
 function isForeign(entry: unknown, session: Session): boolean {
-  if (!isStruct(entry)) return false
-  const name = entry.name ?? entry.topic ?? entry.groupId ?? entry.resourceName
+  // The partitions of a transaction include those of the offsets topic.
+  if (!isStruct(entry) || isNumberList(entry.partitions)) return false
+  const name = entry.name ?? entry.topic ?? entry.groupId ?? entry.resourceName ?? entry.transactionalId
   return typeof name === 'string' && /^\w/.test(name) && !name.startsWith(session.prefix)
 }
 
@@ -76,8 +90,11 @@ function normalizeScalar(value: unknown, field: string, session: Session): unkno
   if (/timestamp|TimeMs/i.test(field) && Number(value) > session.startMs + CLOCK_GAP_MS / 2)
     return '<broker time>'
   if (field === 'sessionId' && value !== 0) return '<session>'
-  if (field === 'producerId' && Number(value) >= 0)
+  if (field === 'producerId' && typeof value === 'bigint' && value >= 0n) {
+    const index = session.transactional.producerIds.indexOf(value)
+    if (index >= 0) return `<transactional producer ${index}>`
     return value === session.producerId ? '<producer>' : '<new producer>'
+  }
   if (typeof value !== 'string') return value
   if (field === 'topicId' && value !== ZERO_UUID) {
     const name = [...session.topicIds].find(([, id]) => id === value)?.[0]

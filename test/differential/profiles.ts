@@ -6,6 +6,7 @@
 import type { Api } from '../../src/protocol/schema/message.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'
 import { batches } from './batches.ts'
+import { TRANSACTION_TIMEOUT_MS } from './transactional-producer.ts'
 import {
   type FieldTable,
   groupIds,
@@ -13,11 +14,13 @@ import {
   INT64_MAX,
   keys,
   oneOf,
+  producerId,
   replicaLists,
   subscription,
   topicId,
   topicName,
   topicNames,
+  transactionalId,
   UNKNOWN_BROKER,
   UNKNOWN_UUID,
   type ValueSource,
@@ -26,12 +29,16 @@ import {
 export interface Profile {
   /** Relative frequency. Defaults to 1. */
   readonly weight?: number
+  /** Relative frequency in the sequences that concentrate on transactions. Defaults to 0. */
+  readonly transactionalWeight?: number
   /** State is compared after a write. A metadata write first waits until the broker has applied it. */
   readonly writes?: 'data' | 'metadata'
   /** The response can wait for other clients, so "no response" is a regular outcome. */
   readonly mayBlock?: boolean
   /** Arrays that get no duplicate element. */
   readonly neverRepeat?: readonly string[]
+  /** Arrays that get at most one element. */
+  readonly singleElement?: readonly string[]
   readonly fields?: FieldTable
   /** Response fields that depend on the installation or on timing. */
   readonly ignore?: readonly string[]
@@ -51,14 +58,37 @@ const privateGroup: ValueSource = (context) => ({
   edge: [context.session.name('ü €')],
 })
 
+const offsetCommitFields: FieldTable = {
+  groupId: privateGroup,
+  generationIdOrMemberEpoch: ({ session, siblings }) => ({
+    ordinary: [siblings.groupId === session.name('g') ? session.generationId : -1],
+  }),
+  memberId: ({ session, siblings }) => ({
+    ordinary: [siblings.generationIdOrMemberEpoch === -1 ? '' : (session.memberIds.at(-1) ?? '')],
+  }),
+  retentionTimeMs: oneOf([-1n], [3_600_000n]),
+  committedOffset: offset,
+  committedMetadata: oneOf(['', 'note'], ['€'.repeat(4_096), 'x'.repeat(4_097)]),
+}
+
 export const profiles: Readonly<Record<string, Profile>> = {
   Produce: {
     weight: 10,
+    transactionalWeight: 14,
     writes: 'data',
-    fields: { name: topicName, acks: oneOf([-1, 1], [0, 0, 2, -2]), records: batches },
+    fields: {
+      transactionalId: ({ session }) => ({
+        ordinary: [null, ...Array(session.isTransactional ? 5 : 0).fill(session.name('t'))],
+        edge: ['', session.name('t'), session.name('u')],
+      }),
+      name: topicName,
+      acks: oneOf([-1, 1], [0, 0, 2, -2]),
+      records: batches,
+    },
   },
   Fetch: {
     weight: 8,
+    transactionalWeight: 2,
     fields: {
       maxWaitMs: oneOf([0], [-1, 10]),
       fetchOffset: offset,
@@ -72,6 +102,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   },
   ListOffsets: {
     weight: 4,
+    transactionalWeight: 2,
     fields: {
       timestamp: ({ session }) => ({
         ordinary: [-1n, -2n, -3n, 0n, BigInt(session.startMs + 5)],
@@ -80,11 +111,83 @@ export const profiles: Readonly<Record<string, Profile>> = {
     },
   },
   OffsetForLeaderEpoch: {},
-  DeleteRecords: { weight: 2, writes: 'data', fields: { offset } },
-  InitProducerId: { fields: { transactionTimeoutMs: oneOf([60_000]) } },
+  DeleteRecords: { weight: 2, transactionalWeight: 1, writes: 'data', fields: { offset } },
 
-  FindCoordinator: { fields: { key: groupIds('g'), 'coordinatorKeys[]': groupIds('g', 'h') } },
+  InitProducerId: {
+    transactionalWeight: 4,
+    writes: 'data',
+    fields: {
+      transactionalId: (context) => ({
+        ...transactionalId(context),
+        ordinary: [context.session.isTransactional ? context.session.name('t') : null],
+      }),
+      transactionTimeoutMs: oneOf([TRANSACTION_TIMEOUT_MS], [-1, 0, 900_000, 900_001]),
+      producerId: (context) => ({
+        ...producerId(context),
+        ordinary: [-1n, context.session.transactional.producerId],
+      }),
+      producerEpoch: ({ session: { transactional }, siblings }) => ({
+        ordinary:
+          siblings.producerId === -1n
+            ? [-1, -1]
+            : [transactional.epoch, Math.max(0, transactional.epoch - 1)],
+        edge: [-2, -1, 0, transactional.epoch + 1],
+      }),
+    },
+  },
+  AddPartitionsToTxn: {
+    transactionalWeight: 10,
+    writes: 'data',
+    // Kafka handles the first entry in place of every other with the same transactional id.
+    singleElement: ['transactions'],
+  },
+  AddOffsetsToTxn: { transactionalWeight: 3, writes: 'data', fields: { groupId: privateGroup } },
+  TxnOffsetCommit: { transactionalWeight: 6, writes: 'data', fields: offsetCommitFields },
+  EndTxn: { transactionalWeight: 7, writes: 'data' },
+  WriteTxnMarkers: {
+    transactionalWeight: 1,
+    writes: 'data',
+    // Kafka merges the results of one producer, and never responds if a partition is repeated.
+    singleElement: ['markers'],
+    neverRepeat: ['markers.topics', 'markers.topics.partitionIndexes'],
+    fields: { coordinatorEpoch: oneOf([0], [-1, 1]), transactionVersion: oneOf([0, 1, 2]) },
+  },
+  DescribeProducers: { transactionalWeight: 1 },
+  DescribeTransactions: {
+    transactionalWeight: 1,
+    fields: {
+      'transactionalIds[]': ({ session }) => ({
+        ordinary: [session.name('t'), session.name('u')],
+        edge: [''],
+        isKey: true,
+      }),
+    },
+  },
+  ListTransactions: {
+    transactionalWeight: 2,
+    fields: {
+      stateFilters: oneOf(
+        [[], ['Ongoing'], ['Empty', 'CompleteCommit', 'CompleteAbort']],
+        [['ongoing'], ['Dead'], ['Empty', 'other', 'other']],
+      ),
+      producerIdFilters: ({ session }) => ({
+        ordinary: [[], [session.transactional.producerId]],
+        edge: [[-1n], [session.producerId]],
+      }),
+      // A short duration would race with the clock.
+      durationFilter: oneOf([-1n], [-2n, 3_600_000n, INT64_MAX]),
+      transactionalIdPattern: ({ session }) => ({
+        ordinary: [null, '.*-t', session.name('.')],
+        edge: ['', 't', '(', '.*-U'],
+      }),
+    },
+  },
+
+  FindCoordinator: {
+    fields: { keyType: oneOf([0, 1]), key: groupIds('g'), 'coordinatorKeys[]': groupIds('g', 'h') },
+  },
   JoinGroup: {
+    transactionalWeight: 1,
     weight: 8,
     writes: 'data',
     mayBlock: true,
@@ -99,6 +202,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     },
   },
   SyncGroup: {
+    transactionalWeight: 1,
     weight: 5,
     writes: 'data',
     mayBlock: true,
@@ -109,21 +213,20 @@ export const profiles: Readonly<Record<string, Profile>> = {
   OffsetCommit: {
     weight: 5,
     writes: 'data',
-    fields: {
-      groupId: privateGroup,
-      generationIdOrMemberEpoch: ({ session, siblings }) => ({
-        ordinary: [siblings.groupId === session.name('g') ? session.generationId : -1],
-      }),
-      memberId: ({ session, siblings }) => ({
-        ordinary: [siblings.generationIdOrMemberEpoch === -1 ? '' : (session.memberIds.at(-1) ?? '')],
-      }),
-      retentionTimeMs: oneOf([-1n], [3_600_000n]),
-      committedOffset: offset,
-      committedMetadata: oneOf(['', 'note'], ['€'.repeat(4_096), 'x'.repeat(4_097)]),
-    },
+    transactionalWeight: 2,
+    fields: offsetCommitFields,
   },
-  OffsetFetch: { weight: 3, fields: { groupId: groupIds('g', 'h'), memberId: oneOf([null]) } },
-  OffsetDelete: { weight: 2, writes: 'data', fields: { groupId: groupIds('g', 'h') } },
+  OffsetFetch: {
+    weight: 3,
+    transactionalWeight: 2,
+    fields: { groupId: groupIds('g', 'h'), memberId: oneOf([null]) },
+  },
+  OffsetDelete: {
+    weight: 2,
+    transactionalWeight: 1,
+    writes: 'data',
+    fields: { groupId: groupIds('g', 'h') },
+  },
   DescribeGroups: {},
   ListGroups: {
     fields: {
@@ -131,7 +234,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
       'typesFilter[]': keys(['classic', 'consumer'], ['', 'CLASSIC', ' classic ', 'other']),
     },
   },
-  DeleteGroups: { writes: 'data' },
+  DeleteGroups: { transactionalWeight: 1, writes: 'data' },
 
   ApiVersions: {
     fields: {
@@ -170,6 +273,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     },
   },
   CreateTopics: {
+    transactionalWeight: 1,
     weight: 3,
     writes: 'metadata',
     fields: {
@@ -197,6 +301,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     },
   },
   DeleteTopics: {
+    transactionalWeight: 1,
     writes: 'metadata',
     fields: {
       'topicNames[]': deletableTopic,

@@ -1,5 +1,6 @@
 /** Runs one seed's requests against both brokers in lockstep. */
 import { randomBytes } from 'node:crypto'
+import { errorCode } from '../../src/protocol/errors.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { apiByKey } from '../../src/protocol/messages/index.ts'
 import type { Value } from '../../src/protocol/schema/field.ts'
@@ -61,24 +62,28 @@ async function advertisedApis(address: string) {
   return (response as Value<typeof apiVersions.response>).apiKeys
 }
 
-/** Ends early once the brokers' states differ, because later responses would only repeat that difference. */
+/** Even seeds concentrate on transactions. Ends early once the brokers' states differ, because later responses would only repeat that difference. */
 export async function runSequence(setup: Setup, seed: number): Promise<Step[]> {
   const prefix = `diff-${randomBytes(4).toString('hex')}-`
   const startMs = Date.now() - CLOCK_GAP_MS
-  const sluice = new Session(setup.sluice, prefix, startMs)
-  const peer = new Session(setup.peer, prefix, startMs)
+  const isTransactional = seed % 2 === 0 && setup.apis.some(({ api }) => profileOf(api).transactionalWeight)
+  const sluice = new Session(setup.sluice, prefix, startMs, isTransactional)
+  const peer = new Session(setup.peer, prefix, startMs, isTransactional)
   const onBoth = <T>(action: (session: Session) => Promise<T>) => Promise.all([action(sluice), action(peer)])
   const random = new SeededRandom(seed)
-  const weighted = setup.apis.flatMap((shared) =>
-    Array<SharedApi>(profileOf(shared.api).weight ?? 1).fill(shared),
-  )
+  const weighted = setup.apis.flatMap((shared) => {
+    const { weight = 1, transactionalWeight = 0 } = profileOf(shared.api)
+    return Array<SharedApi>(isTransactional ? transactionalWeight : weight).fill(shared)
+  })
+  // Only the newest versions use the transaction protocol of KIP-890.
+  const newestShare = isTransactional ? random.pick([0, 0.5, 0.9]) : 0
   const steps: Step[] = []
   try {
     await onBoth((session) => session.open())
     await onBoth((session) => session.readState())
     while (steps.length < setup.steps) {
       const { api, versions } = random.pick(weighted)
-      const version = random.pick(versions)
+      const version = random.chance(newestShare) ? Math.max(...versions) : random.pick(versions)
       const requestSeed = random.below(2 ** 31)
       const [ours, theirs] = await onBoth((session) =>
         execute(session, generateRequest(api, version, session, requestSeed)),
@@ -106,7 +111,12 @@ export async function runSequence(setup: Setup, seed: number): Promise<Step[]> {
 
 async function execute(session: Session, request: GeneratedRequest) {
   const { writes, mayBlock, ignore } = profileOf(request.api)
-  const outcome = await session.wire.send(request, mayBlock ? BLOCKED_MS : undefined)
+  let outcome = await session.wire.send(request, mayBlock ? BLOCKED_MS : undefined)
+  // InitProducerId aborts an open transaction. Kafka makes the client retry meanwhile, and Sluice waits.
+  if (isStruct(outcome) && outcome.errorCode === errorCode.CONCURRENT_TRANSACTIONS) {
+    await session.awaitCompletion()
+    outcome = await session.wire.send(request)
+  }
   session.learn(request, outcome)
   if (writes === 'metadata' || request.body.acks === 0) await session.awaitMetadata()
   const state = writes === undefined ? null : normalize(await session.readState(), session)

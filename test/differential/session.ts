@@ -7,6 +7,8 @@ import { deleteTopics } from '../../src/protocol/messages/delete-topics.ts'
 import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts'
 import { describeGroups } from '../../src/protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../../src/protocol/messages/describe-log-dirs.ts'
+import { describeProducers } from '../../src/protocol/messages/describe-producers.ts'
+import { describeTransactions } from '../../src/protocol/messages/describe-transactions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../src/protocol/messages/find-coordinator.ts'
 import { incrementalAlterConfigs } from '../../src/protocol/messages/incremental-alter-configs.ts'
@@ -16,6 +18,7 @@ import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { offsetFetch } from '../../src/protocol/messages/offset-fetch.ts'
 import type { Fields, StructInput, StructValue } from '../../src/protocol/schema/field.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
+import { TRANSACTION_TIMEOUT_MS, TransactionalProducer } from './transactional-producer.ts'
 import { isStruct, type Outcome, type Request, type Struct, Wire } from './wire.ts'
 
 export const TOPIC_RESOURCE = 2
@@ -23,13 +26,20 @@ const TIMEOUT_MS = 30_000
 const FETCH_BYTES = 1_000_000
 const TOPIC_CONFIG_SOURCE = 1
 const EARLIEST = -2n
+const TRANSACTION_COORDINATOR = 1
+const READ_COMMITTED = 1
+/** A marker with an edge value can keep a transaction from ever completing. */
+const COMPLETION_MS_MAX = 3_000
 
 export class Session {
   /** Starts every name in this sequence, so that sequences can share a broker. */
   readonly prefix: string
   /** Records get timestamps near this time, out of retention's reach. */
   readonly startMs: number
+  /** Most requests belong to transactions. */
+  readonly isTransactional: boolean
   readonly wire: Wire
+  readonly transactional: TransactionalProducer
   readonly topicIds = new Map<string, string>()
   /** Oldest first. */
   readonly memberIds: string[] = []
@@ -40,18 +50,21 @@ export class Session {
   clusterId: string | null = null
   logDir = ''
   #barriers = 0
+  #isCompletionStuck = false
 
-  constructor(address: string, prefix: string, startMs: number) {
+  constructor(address: string, prefix: string, startMs: number, isTransactional: boolean) {
     this.wire = new Wire(address)
     this.prefix = prefix
     this.startMs = startMs
+    this.isTransactional = isTransactional
+    this.transactional = new TransactionalProducer(this.name('t'))
   }
 
   name(suffix: string): string {
     return `${this.prefix}${suffix}`
   }
 
-  /** Creates topics `a` and `b`, and waits until the broker serves them, groups and producer ids. */
+  /** Creates topics `a` and `b`, and waits until the broker serves them, groups, producer ids and transactions. */
   async open(): Promise<void> {
     const cluster = await this.#call(metadata, 12, { topics: [] })
     const [broker, ...others] = cluster.brokers
@@ -79,11 +92,33 @@ export class Session {
       this.producerId = (await this.#call(initProducerId, 4, request)).producerId
       return this.producerId >= 0n
     })
+    await until('the transaction coordinator', async () => {
+      await this.#call(findCoordinator, 3, { key: this.name('t'), keyType: TRANSACTION_COORDINATOR })
+      const states = await this.#transactions()
+      return states.every((state) => state.errorCode === errorCode.TRANSACTIONAL_ID_NOT_FOUND)
+    })
+    await until('a transactional producer id', async () => {
+      await this.#initTransactions()
+      return this.transactional.producerId >= 0n
+    })
+  }
+
+  /** Kafka responds to EndTxn before it has written the markers. */
+  async awaitCompletion(): Promise<void> {
+    const deadlineMs = Date.now() + COMPLETION_MS_MAX
+    await until('the markers', async () => {
+      const isPrepared = (await this.#transactions()).some(({ transactionState }) =>
+        transactionState.startsWith('Prepare'),
+      )
+      this.#isCompletionStuck = isPrepared && (this.#isCompletionStuck || Date.now() > deadlineMs)
+      return !isPrepared || this.#isCompletionStuck
+    })
   }
 
   /** Remembers the ids that later requests refer to. */
   learn({ api, body }: Request, response: Outcome): void {
     if (!isStruct(response)) return
+    this.transactional.learn({ body }, response)
     const { memberId, generationId, sessionId, errorCode: code } = response
     if (api.name === 'JoinGroup' && body.groupId === this.name('g')) {
       const isAssigned = code === errorCode.NONE || code === errorCode.MEMBER_ID_REQUIRED
@@ -117,8 +152,9 @@ export class Session {
     }
   }
 
-  /** Everything that a client can read back: topics, configs, records, committed offsets and groups. */
+  /** Everything that a client can read back: topics, configs, records, committed offsets, groups and transactions. */
   async readState(): Promise<Struct> {
+    await this.awaitCompletion()
     const topics = await this.#topics()
     for (const { name, topicId } of topics) this.topicIds.set(name, topicId)
     const configs = await this.#call(describeConfigs, 4, {
@@ -139,7 +175,7 @@ export class Session {
         partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, timestamp: EARLIEST })),
       })),
     })
-    const logs = await this.#call(fetch, 12, {
+    const fromStart = {
       maxWaitMs: 0,
       minBytes: 0,
       topics: starts.topics.map(({ name, partitions }) => ({
@@ -150,17 +186,34 @@ export class Session {
           partitionMaxBytes: FETCH_BYTES,
         })),
       })),
+    }
+    const logs = await this.#call(fetch, 12, fromStart)
+    const committed = await this.#call(fetch, 12, { ...fromStart, isolationLevel: READ_COMMITTED })
+    const producers = await this.#call(describeProducers, 0, {
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex),
+      })),
     })
-    const offsets = await this.#call(offsetFetch, 8, {
-      groups: this.#groups.map((groupId) => ({ groupId, topics: null })),
-      requireStable: true,
-    })
+    this.transactional.learnSequences(producers)
     const { groups } = await this.#call(describeGroups, 5, { groups: this.#groups })
-    return { topics, overrides, logs: logs.responses, offsets: offsets.groups, groups }
+    return {
+      topics,
+      overrides,
+      logs: logs.responses,
+      committedLogs: committed.responses,
+      producers: producers.topics,
+      transactions: await this.#transactions(),
+      offsets: await this.#offsets(false),
+      stableOffsets: await this.#offsets(true),
+      groups,
+    }
   }
 
   async close(): Promise<void> {
     try {
+      // Aborts an open transaction.
+      await this.#initTransactions()
       const topicNames = (await this.#topics()).map(({ name }) => name)
       await this.#call(deleteTopics, 5, { topicNames, timeoutMs: TIMEOUT_MS })
       await this.#call(deleteGroups, 2, { groupsNames: this.#groups })
@@ -171,6 +224,21 @@ export class Session {
 
   get #groups(): string[] {
     return [this.name('g'), this.name('h')]
+  }
+
+  async #offsets(requireStable: boolean) {
+    const groups = this.#groups.map((groupId) => ({ groupId, topics: null }))
+    return (await this.#call(offsetFetch, 8, { groups, requireStable })).groups
+  }
+
+  async #transactions() {
+    const transactionalIds = [this.name('t'), this.name('u')]
+    return (await this.#call(describeTransactions, 0, { transactionalIds })).transactionStates
+  }
+
+  async #initTransactions(): Promise<void> {
+    const body = { transactionalId: this.name('t'), transactionTimeoutMs: TRANSACTION_TIMEOUT_MS }
+    this.transactional.learn({ body }, await this.#call(initProducerId, 4, body))
   }
 
   async #topics() {

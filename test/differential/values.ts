@@ -21,6 +21,8 @@ export interface FieldContext {
   readonly version: number
   /** The fields of the same struct that were generated before this one. */
   readonly siblings: Struct
+  /** Like `siblings`, with those of all enclosing structs. */
+  readonly enclosing: Struct
 }
 
 /** Must return lists of the same length for both brokers. */
@@ -106,6 +108,23 @@ const TOPIC_CONFIGS: Readonly<Record<string, readonly string[]>> = {
   'unclean.leader.election.enable': ['true', 'FALSE'],
 }
 
+/** Transactional id `t` exists from the start, and `u` once a request has created it. */
+export const transactionalId: ValueSource = ({ session }) => ({
+  ordinary: [session.name('t')],
+  edge: ['', session.name('u')],
+})
+
+/** A small literal id could be the sequence's own on one broker only. */
+export const producerId: ValueSource = ({ session }) => ({
+  ordinary: [session.transactional.producerId],
+  edge: [-1n, session.producerId, INT64_MAX],
+})
+
+const producerEpoch: ValueSource = ({ session: { transactional } }) => ({
+  ordinary: [transactional.epoch],
+  edge: [transactional.epoch - 1, transactional.epoch - 1, transactional.epoch + 1, -1, 32_767],
+})
+
 const configName = keys(Object.keys(TOPIC_CONFIGS), ['', 'no.such.config', 'log.retention.ms'])
 const partition = keys([0, 1], [-1, 2, INT32_MAX])
 const anyGroup = groupIds('g', 'h')
@@ -127,7 +146,13 @@ export const commonFields: FieldTable = {
   timeoutMs: oneOf([20_000], [INT32_MAX]),
   validateOnly: oneOf([false, false, true]),
   clusterId: ({ session }) => ({ ordinary: [session.clusterId] }),
-  transactionalId: ({ session }) => ({ ordinary: [null], edge: ['', session.name('txn')] }),
+  transactionalId,
+  v3AndBelowTransactionalId: transactionalId,
+  producerId,
+  v3AndBelowProducerId: producerId,
+  producerEpoch,
+  v3AndBelowProducerEpoch: producerEpoch,
+  'v3AndBelowTopics.name': topicName,
 
   groupId: groupIds('g'),
   'groups.groupId': anyGroup,
