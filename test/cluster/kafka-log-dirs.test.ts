@@ -4,8 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { startBroker } from './support/broker-process.ts'
+import { RawConnection } from './support/raw-connection.ts'
+import { fetchFrom } from './support/raw-requests.ts'
+import { RawProducer } from './support/raw-transactions.ts'
 
 const ARCHIVES = resolve(import.meta.dirname, '../golden/log-dirs')
 
@@ -33,5 +36,23 @@ describe.each([
     expect(broker.errors()).toContain('Lowered feature')
     expect(await broker.kill('SIGTERM')).toBe(0)
     rmSync(dataDirectory, { recursive: true })
+  })
+
+  it('aborts the transaction that Kafka left open, without a request from its producer', async () => {
+    const dataDirectory = mkdtempSync(join(tmpdir(), 'sluice-kafka-'))
+    execFileSync('tar', ['xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
+    const broker = await startBroker({ dataDirectory })
+    const raw = await RawConnection.open(broker.port)
+    onTestFinished(async () => {
+      raw.close()
+      await broker.close()
+      rmSync(dataDirectory, { recursive: true })
+    })
+    // It began at offset 33, and its timeout passed an hour after the recording.
+    await expect
+      .poll(() => fetchFrom(raw, 'txn', { isolationLevel: 1, offset: 33n }), { timeout: 10_000 })
+      .toMatchObject({ lastStableOffset: 35n, abortedTransactions: [{ producerId: 7n, firstOffset: 33n }] })
+    await expect.poll(() => new RawProducer(raw, 'tx-b').state()).toBe('CompleteAbort')
+    expect(await RawProducer.start(raw, 'tx-a')).toMatchObject({ producerId: 6n, producerEpoch: 6 })
   })
 })

@@ -150,7 +150,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       if (isLost && loadId === this.#loadId) this.#reload()
       done(code)
     }
-    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })
+    this.#partition.whenCommitted({ endOffset: outcome.lastOffset + 1, settle })
   }
 
   resign(): void {

@@ -48,6 +48,7 @@ function writeMarker(
 ): void {
   const partition = partitions.byName(topic, index)
   if (typeof partition === 'number') done(partition)
+  else if (marker.producerId < 0n || marker.producerEpoch < 0) done(errorCode.INVALID_PRODUCER_EPOCH)
   else if (topic === OFFSETS_TOPIC) {
     const coordinator = groups.at(index)
     if (typeof coordinator === 'number') done(errorCode.NOT_LEADER_OR_FOLLOWER)

@@ -58,7 +58,8 @@ function endWithEpochBump(
 }
 
 function isRetry({ producerId, producerEpoch }: EndTransactionCommand, known: TransactionMetadata): boolean {
-  if (known.status === 'Empty' || known.status === 'Ongoing') return false
+  // After a classic transaction, the previous epoch belongs to an instance that InitProducerId has fenced.
+  if (known.status === 'Ongoing' || known.transactionVersion < EPOCH_BUMP_VERSION) return false
   if (producerId === known.producerId) {
     // After a timeout at the last epoch, there is no epoch for the producer to continue with.
     const canContinue = producerAfterCompletion(known).producerEpoch < PRODUCER_EPOCH_MAX
