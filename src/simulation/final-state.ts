@@ -136,7 +136,7 @@ async function isAllCommitted(admin: Cluster): Promise<boolean> {
 /**
  * The nodes with a log of the partition. A former replica on a full disk may still have the empty directory.
  */
-function replicaNodesOf(
+export function replicaNodesOf(
   nodes: readonly SimulatedNode[],
   topic: string,
   partition: number,
@@ -149,12 +149,16 @@ function replicaNodesOf(
   )
 }
 
-/** Records each replica's bytes, and the leader's records from its log start offset. */
+/**
+ * Records each replica's bytes and, with `withRecords`, the leader's records from its log start offset. The
+ * record invariants expect a send for each of those.
+ */
 export async function recordLogs(
   { nodes }: Simulation,
   admin: Cluster,
   history: History,
   partitions: readonly TopicPartition[],
+  withRecords = true,
 ): Promise<void> {
   for (const { topic, partition } of partitions) {
     // This request refreshes the cached leader, which may predate a reassignment.
@@ -165,7 +169,8 @@ export async function recordLogs(
     )
     // Read the log start offset last, so that it covers whatever retention deleted meanwhile.
     const startOffset = await lookUpOffset(admin, topic, partition, EARLIEST)
-    history.finalLogs.push(finalLog(topic, partition, replicas, leader, startOffset))
+    const log = finalLog(topic, partition, replicas, leader, startOffset)
+    history.finalLogs.push(withRecords ? log : { ...log, records: [] })
   }
 }
 

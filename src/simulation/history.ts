@@ -6,6 +6,7 @@
  * milliseconds on one clock.
  */
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
+import { TransactionHistory } from './transaction-history.ts'
 
 export interface SentRecords {
   readonly writer: string
@@ -49,6 +50,14 @@ export interface EndRead {
   readonly endOffset: number
   readonly invokedMs: number
   readonly endedMs: number
+}
+
+/** A high watermark of a partition whose records the history does not list as sends. */
+export interface HighWatermark {
+  readonly topic: string
+  readonly partition: number
+  readonly endOffset: number
+  readonly atMs: number
 }
 
 /** A ListOffsets result for the earliest offset. */
@@ -338,7 +347,7 @@ export interface StoppedReplica {
   /** The log start offset, which may lie inside the first segment. */
   readonly startOffset: number
   readonly batches: readonly ObservedBatch[]
-  /** The batches from idempotent producers, in log order. */
+  /** The data batches of each idempotent producer's newest epoch, in log order. */
   readonly produced: readonly ProducedBatch[]
   /** The leader epoch checkpoint, oldest first. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[]
@@ -396,6 +405,7 @@ export class History {
   readonly sends: SentRecords[] = []
   readonly reads: ReadRecord[] = []
   readonly endReads: EndRead[] = []
+  readonly highWatermarks: HighWatermark[] = []
   readonly startReads: StartRead[] = []
   readonly deletions: RecordDeletion[] = []
   readonly keyedSends: KeyedSend[] = []
@@ -406,6 +416,7 @@ export class History {
   readonly joins: GroupJoin[] = []
   readonly expectedRecords: ExpectedRecords[] = []
   readonly consumerSessions: ConsumerSession[] = []
+  readonly transactional = new TransactionHistory()
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []
   readonly stoppedSegments: StoppedSegment[] = []

@@ -25,8 +25,18 @@ import { QuorumObserver } from './observers/quorum-observer.ts'
 import { SeededRandom } from './seeded-random.ts'
 import { Simulation } from './simulation.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
-import { partitionsOf, type SimulatedTopic, TOPIC, topicsOf } from './workload/topics.ts'
-import { GROUP, type Workload, workloadsOf } from './workload/workloads.ts'
+import {
+  hasTransactions,
+  OFFSETS,
+  partitionsOf,
+  type SimulatedTopic,
+  TOPIC,
+  TRANSACTION_STATE,
+  topicsOf,
+} from './workload/topics.ts'
+import * as transactions from './workload/transactions/final-state.ts'
+import type { Workload } from './workload/workload.ts'
+import { GROUP, workloadsOf } from './workload/workloads.ts'
 
 export interface RunOptions {
   readonly seed: number
@@ -55,11 +65,11 @@ export interface RunReport {
   readonly lines: readonly string[]
 }
 
-const OFFSETS_TOPIC = '__consumer_offsets'
 /** Liveness limits after the last fault. */
 const LEADERS_MS_MAX = 20_000
 const FULL_ISR_MS_MAX = 60_000
 const RESOLVED_MS_MAX = 120_000
+const TRANSACTIONS_MS_MAX = 60_000
 const READ_MS_MAX = 20_000
 const QUERIES_MS_MAX = 60_000
 const STOPPED_MS_MAX = 60_000
@@ -67,7 +77,9 @@ const STOPPED_MS_MAX = 60_000
 const FAULT_END_MS_MAX = 120_000
 const OBSERVE_INTERVAL_MS = 50
 const CONFIGS = {
-  'offsets.topic.num.partitions': '2',
+  'offsets.topic.num.partitions': String(OFFSETS.partitions),
+  'transaction.state.log.num.partitions': String(TRANSACTION_STATE.partitions),
+  'transaction.abort.timed.out.transaction.cleanup.interval.ms': String(transactions.ABORT_INTERVAL_MS),
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '500',
   'log.retention.check.interval.ms': '500',
@@ -101,6 +113,8 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
+    'transaction.state.log.replication.factor': String(replicationFactor),
+    'transaction.state.log.min.isr': String(insyncMin),
     'min.insync.replicas': String(insyncMin),
   }
 }
@@ -206,11 +220,16 @@ class SeedRun {
 
   #observedPartitions(): (final.TopicPartition & { readonly isCompacted: boolean })[] {
     return [
-      ...this.#partitions('plain', 'reassigned', 'short-retention').map((place) => ({
+      ...this.#partitions('plain', 'reassigned', 'short-retention', 'transactional', 'internal').map(
+        (place) => ({
+          ...place,
+          isCompacted: false,
+        }),
+      ),
+      ...this.#partitions('compacted', 'transactional-compacted').map((place) => ({
         ...place,
-        isCompacted: false,
+        isCompacted: true,
       })),
-      ...this.#partitions('compacted').map((place) => ({ ...place, isCompacted: true })),
     ]
   }
 
@@ -221,7 +240,7 @@ class SeedRun {
   /** Starts the cluster, the workloads and the disk observer. */
   async start(loads: readonly Workload[]): Promise<void> {
     await this.#simulation.start()
-    for (const topic of this.#topics) await this.#create(topic)
+    for (const topic of this.#topics) if (topic.policy !== 'internal') await this.#create(topic)
     this.#watching = this.#watch()
     const run = (isReader: boolean, isOver: () => boolean): Promise<unknown> =>
       Promise.all(loads.filter((load) => load.isConsumer === isReader).map((load) => load.run(isOver)))
@@ -243,7 +262,7 @@ class SeedRun {
     this.#history.corruptions = nemesis.corruptions
     this.#history.healedMs = simulation.queue.nowMs
     const admin = this.#admin
-    const names = [...this.#topics.map(({ name }) => name), OFFSETS_TOPIC]
+    const names = [...this.#topics.map(({ name }) => name), OFFSETS.name]
     const fullIsr = () => final.awaitFullIsr(simulation, admin, names)
     if (
       !(await this.#awaitMilestone(
@@ -261,6 +280,7 @@ class SeedRun {
       !(await this.#awaitMilestone('every ISR is full after the workloads end', fullIsr(), FULL_ISR_MS_MAX))
     )
       return false
+    if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false
     const read = final.awaitConsumers(
       admin,
       this.#history,
@@ -272,6 +292,19 @@ class SeedRun {
       return false
     this.#stopsConsumers = true
     return await this.#awaitMilestone('every consumer has stopped', this.#consuming, RESOLVED_MS_MAX)
+  }
+
+  /** Lets the abandoned transactions time out, then drains the pipeline. Returns false on timeout. */
+  async #endTransactions(): Promise<boolean> {
+    const { transactional } = this.#history
+    const work = async (): Promise<void> => {
+      await transactions.awaitTimeouts(this.#admin, transactional)
+      await transactions.fenceProducers(this.#admin, transactional)
+      if (transactional.stillOpen.length > 0) return
+      await transactions.drainPipeline(this.#admin, transactional)
+      await transactions.awaitTimeouts(this.#admin, transactional)
+    }
+    return await this.#awaitMilestone('the pipeline has processed every input', work(), TRANSACTIONS_MS_MAX)
   }
 
   /** Records the current state of the disks, unless observation has ended. */
@@ -324,17 +357,16 @@ class SeedRun {
     const plain = this.#partitions('plain')
     const logs = this.#partitions('plain', 'reassigned', 'short-retention')
     const group = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
-    const converged = final.awaitConvergence(
-      simulation,
-      admin,
-      this.#partitions('plain', 'reassigned', 'short-retention', 'compacted'),
-    )
+    const converged = final.awaitConvergence(simulation, admin, partitionsOf(this.#topics))
     if (!(await this.#awaitMilestone('replicas have converged', converged, FULL_ISR_MS_MAX))) return false
     this.#stopsObserving = true
     const selected = async (): Promise<void> => {
       await this.#watching
       await admin.retrying(() => group.fetchOffset())
       await final.recordLogs(simulation, admin, history, logs)
+      await final.recordLogs(simulation, admin, history, this.#partitions('transactional', 'internal'), false)
+      if (hasTransactions(this.#topics))
+        await transactions.recordTransactions(simulation, admin, history.transactional)
       await final.lookUpTimes(admin, history, simulation.random.stream('times'), plain)
       await final.recordAdvertisedTopics(simulation, admin, history)
     }

@@ -136,7 +136,7 @@ it('stops at an open transaction with --read-committed', async () => {
   })
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
   const body = { transactionalId: 'tx', acks: -1, timeoutMs: 1_000, topicData }
-  const send = (leader: number) => client.request(leader, produce, body, { versionMax: 12 })
+  const send = (leader: number) => client.request(leader, produce, body, { versionMax: 11 })
   const response = await world.settled(client.atLeader('orders', 0, send))
   expect(response.responses[0]?.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 1n })
   expect(await sluiceIn(world, 'consume orders -b')).toMatchObject({ output: 'a\nundecided\n', exitCode: 0 })
@@ -144,4 +144,7 @@ it('stops at an open transaction with --read-committed', async () => {
     output: 'a\n',
     exitCode: 0,
   })
+  const atLevel = (flags: string) => sluiceIn(world, `consume orders -b --isolation-level ${flags}`)
+  expect(await atLevel('read_committed')).toMatchObject({ output: 'a\n', exitCode: 0 })
+  expect(await atLevel('read_uncommitted')).toMatchObject({ output: 'a\nundecided\n', exitCode: 0 })
 })

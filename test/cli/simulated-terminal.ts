@@ -1,6 +1,7 @@
 /** Runs a CLI command against a simulated cluster and captures its output. */
 import { runProgram } from '../../src/cli/program.ts'
 import type { SimulatedCluster } from '../../src/embedded/start-simulation.ts'
+import type { Clock } from '../../src/runtime/clock.ts'
 import type { Terminal } from '../../src/runtime/terminal.ts'
 
 export interface CommandResult {
@@ -46,10 +47,18 @@ export async function sluiceIn(
       throw new Error(`The program called exit(${code})`)
     },
   }
+  const client = world.client().world
+  // `advance` moves the cluster's wall clock further than a simulated client's.
+  const clock: Clock = {
+    wallMs: () => world.nowMs,
+    monotonicMs: () => client.clock.monotonicMs(),
+    schedule: (delayMs, callback) => client.clock.schedule(delayMs, callback),
+    endOfTurn: (callback) => client.clock.endOfTurn(callback),
+  }
   await world.settled(
     runProgram(
       terminal,
-      world.client().world,
+      { ...client, clock },
       async () => {},
       () => Promise.reject(new Error('no disk')),
     ),

@@ -82,7 +82,10 @@ class FakeBroker {
   }
 }
 
-function open(wire: FakeBroker, clock: Clock = createNodeClock({ keepsAlive: false })): Promise<BrokerConnection> {
+function open(
+  wire: FakeBroker,
+  clock: Clock = createNodeClock({ keepsAlive: false }),
+): Promise<BrokerConnection> {
   return BrokerConnection.open(wire.network as Network, clock, 'broker', 9092, OPTIONS)
 }
 

@@ -8,6 +8,8 @@ export interface Mutation {
   /** Must occur exactly once in the file. */
   readonly from: string
   readonly to: string
+  /** The invariant that must report the bug. Without it, any violation or crash counts. */
+  readonly invariant?: string
 }
 
 export const mutations: readonly Mutation[] = [
@@ -242,8 +244,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'offsets are acknowledged before they are committed',
     file: 'src/broker/coordinators/runtime/coordinator.ts',
-    from: '    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })\n',
-    to: '    this.#partition.whenWritten({ endOffset: this.#lastEndOffset, settle })\n',
+    from: '      onResult(code)\n    }\n    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })\n',
+    to: '      onResult(code)\n    }\n    this.#partition.whenWritten({ endOffset: this.#lastEndOffset, settle })\n',
   },
   {
     name: 'a coordinator serves before it has loaded',
@@ -304,5 +306,68 @@ export const mutations: readonly Mutation[] = [
     file: 'src/broker/quorum/leadership.ts',
     from: ' || offset < this.#beginOffset)',
     to: ' || this.#beginOffset < 0)',
+  },
+  {
+    name: 'fetch responses omit the aborted transactions',
+    file: 'src/broker/fetch/partition-fetch.ts',
+    from: 'this.#params.readCommitted ? aborted : null',
+    to: 'this.#params.readCommitted ? [] : null',
+    invariant: 'no reads of aborted transactions',
+  },
+  {
+    name: 'read_committed reads up to the high watermark',
+    file: 'src/broker/fetch/partition-fetch.ts',
+    from: '          ? log.lastStableOffset\n',
+    to: '          ? log.highWatermark\n',
+    invariant: 'no precommitted reads',
+  },
+  {
+    name: 'a commit marker loses a pending offset',
+    file: 'src/coordination/groups/apply.ts',
+    from: '  if (committed) for (const write of pending)',
+    to: '  if (committed) for (const write of pending.slice(1))',
+    invariant: 'transactions are atomic',
+  },
+  {
+    name: 'open transactions do not hold back the last stable offset',
+    file: 'src/storage/producers/producer-state.ts',
+    from: '      first = offset\n      break\n',
+    to: '      break\n',
+    invariant: 'no circular information flow',
+  },
+  {
+    name: 'a transaction forgets its earlier partitions',
+    file: 'src/coordination/transactions/decide/add-partitions.ts',
+    from: 'partitions: union(ongoing.partitions, added)',
+    to: 'partitions: added',
+    invariant: 'one marker per transaction',
+  },
+  {
+    name: 'transactions never time out',
+    file: 'src/coordination/transactions/decide.ts',
+    from: "      if (transaction.status === 'Ongoing')\n",
+    to: "      if (transaction.status === 'Empty')\n",
+    invariant: 'no hanging transactions',
+  },
+  {
+    name: 'the coordinator adds partitions for an old epoch',
+    file: 'src/coordination/transactions/decide/add-partitions.ts',
+    from: 'producerEpoch !== known.producerEpoch ||',
+    to: 'producerEpoch > known.producerEpoch ||',
+    invariant: 'zombies are fenced',
+  },
+  {
+    name: 'a repeated EndTxn succeeds with either result',
+    file: 'src/coordination/transactions/decide/end-transaction.ts',
+    from: 'if (outcomes.includes(known.status))',
+    to: "if (known.status !== 'Empty')",
+    invariant: 'transaction outcomes are final',
+  },
+  {
+    name: 'an abort marker applies the pending offsets',
+    file: 'src/coordination/groups/apply.ts',
+    from: '  if (committed) for (',
+    to: '  for (',
+    invariant: 'exactly-once processing',
   },
 ]

@@ -63,21 +63,30 @@ class BaselineSeeds {
 }
 
 /**
- * Runs seeds until one fails that passes without the bug. A crash counts as a failure. Returns null if none
- * fails.
+ * Runs seeds until one fails that passes without the bug. Returns null if none fails. With `invariant`, only its
+ * violations count. Otherwise a crash counts too.
  */
-async function seedsToCatch(main: string, seedsMax: number, baseline: BaselineSeeds): Promise<Caught | null> {
+async function seedsToCatch(
+  main: string,
+  invariant: string | undefined,
+  seedsMax: number,
+  baseline: BaselineSeeds,
+): Promise<Caught | null> {
   for (let next = 1; next <= seedsMax; ) {
     let seed = next - 1
     let violation: string | null = null
     try {
       for await (const { violations } of resultsOf(main, [], next, seedsMax - next + 1, 1)) {
         seed++
-        violation = firstOf(violations)
+        violation = firstOf(
+          violations.filter((one) => invariant === undefined || one.startsWith(`${invariant}: `)),
+        )
         if (violation !== null) break
       }
     } catch (error) {
       seed++
+      next = seed + 1
+      if (invariant !== undefined) continue
       violation = `the run crashed: ${firstLine(String(error))}`
     }
     if (violation === null) return null
@@ -96,7 +105,7 @@ async function caughtWith(
   const copy = mkdtempSync(join(tmpdir(), 'sluice-planted-'))
   try {
     plant(mutation, copy)
-    return await seedsToCatch(join(copy, 'test/simulation/main.ts'), seedsMax, baseline)
+    return await seedsToCatch(join(copy, 'test/simulation/main.ts'), mutation.invariant, seedsMax, baseline)
   } finally {
     rmSync(copy, { recursive: true, force: true })
   }

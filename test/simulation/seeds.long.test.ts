@@ -11,18 +11,23 @@ const WORKLOADS = [
   'group consumer',
   'group member',
   'group without members',
+  'high watermark poller',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
   'node changes',
+  'pipeline in a group',
+  'pipeline with fixed partitions',
   'pipelined producer',
   'producer for a group',
   'producer with acks=-1',
   'producer with acks=-1, idempotent',
   'producer with acks=0',
   'producer with acks=1',
+  'read_committed consumer',
   'reassignments',
   'record deletions',
   'topic admin',
+  'transactional producer',
 ]
 
 it.each([1_000, 7_000])(

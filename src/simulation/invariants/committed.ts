@@ -1,4 +1,4 @@
-/** The offsets that clients knew to be committed over time, from acks=all responses and from reads. */
+/** The offsets that clients knew to be committed over time, from acks=all responses, reads and ListOffsets. */
 import type { History } from '../history.ts'
 
 export interface Committed {
@@ -12,6 +12,7 @@ export function committedByPartition(
   sends: History['sends'],
   reads: History['reads'],
   keyedSends: History['keyedSends'] = [],
+  highWatermarks: History['highWatermarks'] = [],
 ): Map<string, Committed[]> {
   const known = new Map<string, Committed[]>()
   const add = (topic: string, partition: number, atMs: number, endOffset: number): void => {
@@ -25,6 +26,7 @@ export function committedByPartition(
   for (const { topic, partition, records, baseOffset, endedMs } of keyedSends)
     if (baseOffset >= 0) add(topic, partition, endedMs, baseOffset + records.length)
   for (const { topic, partition, atMs, offset } of reads) add(topic, partition, atMs, offset + 1)
+  for (const { topic, partition, atMs, endOffset } of highWatermarks) add(topic, partition, atMs, endOffset)
   return new Map([...known].map(([key, list]) => [key, ascending(list)]))
 }
 

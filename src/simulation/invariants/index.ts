@@ -43,6 +43,7 @@ import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
 import { deletedRecordsStayDeleted } from './storage/deleted-records-stay-deleted.ts'
 import { indexesMatchSegments } from './storage/indexes-match-segments.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
+import { transactionInvariants } from './transactions/index.ts'
 
 export const invariants: Readonly<Record<string, (history: History) => string[]>> = {
   'no lost writes': noLostWrites,
@@ -87,5 +88,6 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'at-least-once delivery': atLeastOnceDelivery,
   'groups resume at their committed offsets': noGroupRewind,
   'group consumers survive faults': consumersSurvive,
+  ...transactionInvariants,
   liveness: liveness,
 }

@@ -5,8 +5,10 @@
 import {
   baseSequence,
   hasProducerId,
+  isControl,
   lastOffset,
   lastOffsetDelta,
+  producerEpoch,
   producerId,
 } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
@@ -38,9 +40,10 @@ export function stoppedReplica(
     isCompacted,
     startOffset: startOffsetOf(node, topic, partition) ?? batches[0]?.baseOffset ?? 0,
     batches,
-    produced: batches
-      .filter(({ position }) => hasProducerId(bytes, position))
-      .map(({ position }) => producedAt(bytes, position)),
+    produced: inNewestEpochs(
+      bytes,
+      batches.map(({ position }) => position),
+    ).map((position) => producedAt(bytes, position)),
     epochs: (epochs === null ? null : decodeEpochStarts(epochs)) ?? [],
     snapshotBatches: ((snapshot === null ? null : decodeProducerSnapshot(snapshot)) ?? []).flatMap((entry) =>
       entry.batches.map((batch) => ({ producerId: entry.producerId, ...batch })),
@@ -53,6 +56,19 @@ function startOffsetOf({ disk }: SimulatedNode, topic: string, partition: number
   const content = contentOf(disk, joinPath(DATA, LOG_START_FILE))
   const lines = content === null ? null : decodePartitionOffsets(content)
   return lines?.find((line) => line.topic === topic && line.partition === partition)?.offset
+}
+
+/** The data batches of each producer's newest epoch. A marker that bumps the epoch clears the older ones. */
+function inNewestEpochs(bytes: Buffer, positions: readonly number[]): number[] {
+  const produced = positions.filter((position) => hasProducerId(bytes, position))
+  const epochs = new Map(
+    produced.map((position) => [producerId(bytes, position), producerEpoch(bytes, position)]),
+  )
+  return produced.filter(
+    (position) =>
+      !isControl(bytes, position) &&
+      producerEpoch(bytes, position) === epochs.get(producerId(bytes, position)),
+  )
 }
 
 function producedAt(bytes: Buffer, position: number): ProducedBatch {

@@ -1,8 +1,18 @@
 /** The topics of one seed. The first always exists, and the seed selects the others (swarm testing). */
 import type { SeededRandom } from '../seeded-random.ts'
 
-/** A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes. */
-export type TopicPolicy = 'plain' | 'reassigned' | 'short-retention' | 'compacted'
+/**
+ * A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes. The
+ * brokers create the `internal` ones.
+ */
+export type TopicPolicy =
+  | 'plain'
+  | 'reassigned'
+  | 'short-retention'
+  | 'compacted'
+  | 'transactional'
+  | 'transactional-compacted'
+  | 'internal'
 
 export interface SimulatedTopic {
   readonly name: string
@@ -13,6 +23,9 @@ export interface SimulatedTopic {
 
 export const TOPIC = 'orders'
 const ON_SHARE = 0.35
+
+const TRANSACTIONS_SHARE = 0.4
+const COMPACTION = { 'segment.ms': '500', 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0.01' }
 
 // Segments roll often, so that files are created and deleted during faults.
 const PLAIN: SimulatedTopic = {
@@ -29,17 +42,38 @@ const OTHERS: readonly SimulatedTopic[] = [
     partitions: 1,
     configs: { 'segment.ms': '500' },
   },
-  {
-    name: 'latest',
-    policy: 'compacted',
-    partitions: 1,
-    configs: {
-      'segment.ms': '500',
-      'cleanup.policy': 'compact',
-      'min.cleanable.dirty.ratio': '0.01',
-    },
-  },
+  { name: 'latest', policy: 'compacted', partitions: 1, configs: COMPACTION },
 ]
+
+/** Transactions write to the ledger and the balances. The pipeline copies the ledger to the outputs. */
+export const LEDGER = 'ledger'
+export const BALANCES = 'balances'
+export const OUTPUTS = 'outputs'
+export const LEDGER_PARTITIONS = [0, 1] as const
+export const TRANSACTIONAL_TOPICS: readonly SimulatedTopic[] = [
+  {
+    name: LEDGER,
+    policy: 'transactional',
+    partitions: LEDGER_PARTITIONS.length,
+    configs: { 'segment.ms': '1500' },
+  },
+  { name: BALANCES, policy: 'transactional-compacted', partitions: 1, configs: COMPACTION },
+  { name: OUTPUTS, policy: 'transactional', partitions: 1, configs: {} },
+]
+
+export const OFFSETS: SimulatedTopic = {
+  name: '__consumer_offsets',
+  policy: 'internal',
+  partitions: 2,
+  configs: {},
+}
+/** A run never fills a segment of this topic, so it is never compacted. */
+export const TRANSACTION_STATE: SimulatedTopic = {
+  name: '__transaction_state',
+  policy: 'internal',
+  partitions: 2,
+  configs: {},
+}
 
 /** With the shorter value, records expire before they are replicated if replication stalls. */
 const RETENTION_MS = ['300', '1500'] as const
@@ -47,9 +81,16 @@ const RETENTION_MS = ['300', '1500'] as const
 export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   const others = OTHERS.filter(() => random.chance(ON_SHARE))
   const retention = { 'retention.ms': random.pick(RETENTION_MS) }
-  return [PLAIN, ...others].map((topic) =>
+  const transactional = random.stream('transactions').chance(TRANSACTIONS_SHARE)
+    ? [...TRANSACTIONAL_TOPICS, TRANSACTION_STATE]
+    : []
+  return [PLAIN, ...others, ...transactional].map((topic) =>
     topic.policy === 'short-retention' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
   )
+}
+
+export function hasTransactions(topics: readonly SimulatedTopic[]): boolean {
+  return topics.includes(TRANSACTION_STATE)
 }
 
 export function partitionsOf(

@@ -21,16 +21,9 @@ import { RecordDeleter } from './record-deleter.ts'
 import { SharedTopics } from './shared-topics.ts'
 import { TailConsumer } from './tail-consumer.ts'
 import { TopicAdmin } from './topic-admin.ts'
-import { type SimulatedTopic, TOPIC } from './topics.ts'
-
-export interface Workload {
-  /** The kind of workload, for reports. */
-  readonly name: string
-  /** A consumer outlives the other workloads, until it has read everything. */
-  readonly isConsumer: boolean
-  /** Runs until `isOver` returns true, then resolves once no request is in flight. */
-  run(isOver: () => boolean): Promise<void>
-}
+import { hasTransactions, type SimulatedTopic, TOPIC } from './topics.ts'
+import { transactionalWorkloads } from './transactions/transactional-workloads.ts'
+import type { Workload } from './workload.ts'
 
 export const GROUP = 'group'
 const MEMBER_GROUP = 'team'
@@ -71,10 +64,12 @@ class WorkloadFactory {
   readonly #leaving = new Set<number>()
   readonly #pauseMsMax: number
 
-  constructor(simulation: Simulation, history: History) {
+  constructor(simulation: Simulation, history: History, isQuiet: boolean) {
     this.#simulation = simulation
     this.#history = history
-    this.#pauseMsMax = simulation.random.stream('pace').pick(PAUSE_MS_MAX)
+    this.#pauseMsMax = isQuiet
+      ? Math.max(...PAUSE_MS_MAX)
+      : simulation.random.stream('pace').pick(PAUSE_MS_MAX)
   }
 
   #client(name: string, retries: keyof typeof RETRY_MS): Cluster {
@@ -201,7 +196,8 @@ export function workloadsOf(
   topics: readonly SimulatedTopic[],
   atlas: FaultAtlas,
 ): readonly Workload[] {
-  const loads = new WorkloadFactory(simulation, history)
+  // Transactions already make a seed busy.
+  const loads = new WorkloadFactory(simulation, history, hasTransactions(topics))
   const drawn = simulation.random.stream('loads')
   const changesNodes =
     simulation.nodes.length >= CHANGED_NODES_MIN &&
@@ -214,6 +210,7 @@ export function workloadsOf(
     ...topics.flatMap((topic) => workloadsOn(topic, loads)),
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
+    ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
   ]
 }
 
@@ -243,5 +240,9 @@ function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Wo
       ]
     case 'compacted':
       return [loads.keyedWriter('keys', name, -1), loads.keyedWriter('keys of one', name, 1)]
+    case 'transactional':
+    case 'transactional-compacted':
+    case 'internal':
+      return []
   }
 }

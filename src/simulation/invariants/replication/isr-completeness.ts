@@ -14,7 +14,7 @@ import { metadataAt } from '../metadata-at.ts'
 
 export function isrCompleteness(history: History): string[] {
   const violations: string[] = []
-  const committed = committedByPartition(history.sends, history.reads)
+  const committed = committedByPartition(history.sends, history.reads, [], history.highWatermarks)
   const finals = new Map(
     history.finalLogs.map(({ topic, partition, batches }) => [`${topic}-${partition}`, batches]),
   )

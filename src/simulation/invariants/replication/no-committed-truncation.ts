@@ -11,7 +11,12 @@ import { isCorrupted } from '../is-corrupted.ts'
 
 export function noCommittedTruncation(history: History): string[] {
   const violations: string[] = []
-  const committed = committedByPartition(history.sends, history.reads, history.keyedSends)
+  const committed = committedByPartition(
+    history.sends,
+    history.reads,
+    history.keyedSends,
+    history.highWatermarks,
+  )
   const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
   const released = firstReleases(history.metadataStates)
   /** The committed end offset that each disk has held. */

@@ -15,9 +15,10 @@ export function proposedIsrCompleteness({
   observations,
   proposals,
   metadataStates,
+  highWatermarks,
 }: History): string[] {
   const violations: string[] = []
-  const committed = committedByPartition(sends, reads)
+  const committed = committedByPartition(sends, reads, [], highWatermarks)
   const stateAt = metadataAt(metadataStates)
   let next = 0
   for (const proposal of proposals) {

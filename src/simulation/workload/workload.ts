@@ -1,0 +1,10 @@
+/** The interface through which a run drives its clients. */
+
+export interface Workload {
+  /** The kind of workload, for reports. */
+  readonly name: string
+  /** A consumer outlives the other workloads, until it has read everything. */
+  readonly isConsumer: boolean
+  /** Runs until `isOver` returns true, then resolves once no request is in flight. */
+  run(isOver: () => boolean): Promise<void>
+}
