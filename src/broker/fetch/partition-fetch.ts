@@ -9,6 +9,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { AbortedTransaction, ReadOutcome } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import { inResponseOrder } from './aborted-order.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 
 export interface FetchedPartition {
@@ -286,7 +287,11 @@ class FetchRead {
     if (slice !== undefined) this.#releases.push(() => slice.release())
     const aborted =
       this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0
-        ? log.abortedTransactions(slice.baseOffset, slice.nextOffset)
+        ? inResponseOrder(
+            log.abortedTransactions(slice.baseOffset, slice.nextOffset),
+            slice.baseOffset,
+            slice.buffers,
+          )
         : []
     return {
       wanted,

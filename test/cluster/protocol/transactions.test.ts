@@ -172,6 +172,17 @@ describe('offsets', () => {
   })
 })
 
+test('lists aborted transactions in the order of their first batch in the response, as kafkajs requires', async () => {
+  const other = await RawProducer.start(raw, unique('tx'))
+  await producer.send(topic, 'a', 0, 12)
+  for (const sequence of [0, 1]) await other.send(topic, 'b', sequence, 12)
+  await producer.send(topic, 'a', 1, 12)
+  await other.end(false, 5)
+  await producer.end(false, 5)
+  await expect.poll(() => stable(), WAIT).toEqual([6n, [0n, 1n]])
+  expect(await stable(2n)).toEqual([6n, [1n, 0n]])
+})
+
 test('a transaction completes after its topic was deleted', async () => {
   await producer.send(topic, 'a', 0, 12)
   await raw.request(deleteTopics, 5, { topicNames: [topic], timeoutMs: 5_000 })
