@@ -107,8 +107,9 @@ export function openLog(
     removeMarkedDir(environment.disk, identity.folder)
     return null
   }
-  // After a power loss, only the directory of a new log may remain, without its marker.
-  const isEmptyDir = files.length === 0 && !checkpointed.wasClean
+  // After a power loss, only the directory of a new log may remain, without its marker. An operator also
+  // leaves an empty directory to have a log fetched again, and the old recovery point must not apply after a crash.
+  const isEmptyDir = files.length === 0
   if (isEmptyDir) markAsNew(environment.disk, identity.folder)
   const isMarked = isEmptyDir || has(NEW_LOG_FILE)
   const checkpoints =

@@ -61,6 +61,19 @@ describe('the log manager', () => {
     expect(world.disk.status('/data/.kafka_cleanshutdown')).toBeNull()
   })
 
+  it('ignores the checkpoints of a log that was emptied after a clean shutdown, also after a crash', async () => {
+    const world = new ManagedWorld()
+    await world.start()
+    world.create().append(testBatch(), OPTIONS)
+    await world.stop()
+    world.disk.removeDirectory('/data/t-0')
+    world.disk.makeDirectory('/data/t-0')
+    await world.start()
+    world.kill()
+    await world.start()
+    expect([world.log().corruption, world.log().logEndOffset]).toEqual([null, 0])
+  })
+
   it('syncs a directory whose creator crashed immediately', async () => {
     const world = new ManagedWorld({}, ['/var/lib/data'])
     world.disk.makeDirectory('/var/lib/data')
