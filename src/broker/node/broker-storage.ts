@@ -4,7 +4,8 @@
  * A directory that fails is left out, as long as another one works.
  */
 import { type ClusterHistory, encodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
-import { joinPath } from '../../runtime/disk.ts'
+import { markAsNew } from '../../storage/directories/stale-checkpoints.ts'
+import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -80,6 +81,7 @@ export async function openStorage(
     config.quorum.clusterId ??
     randomUuid(world.random)
   manager.format(config.nodeId, clusterId)
+  disownCheckpoints(manager, world.disk, stored)
   const loaded = await manager.load()
   world.log.info(`Loaded ${loaded.logCount} logs`, { logs: loaded.logCount, clean: loaded.wasClean })
   const close = (brokerEpoch: bigint): Promise<void> =>
@@ -90,6 +92,8 @@ export async function openStorage(
   )
   try {
     const log = openMetadataLog(manager, config, world, stored, rejoin !== null)
+    // The log start checkpoint may still be that of a removed log.
+    if (log.logEndOffset > 0 && isEmptied(stored)) await new Promise<void>((resolve) => log.truncateFullyAndStartAt(0, resolve))
     // A power loss right after the log was created may have dropped its topic id.
     if (log.topicId === null) logs.assignTopicId(log, METADATA_TOPIC_ID)
     // An empty log beside partitions must be filled from their history, and must never start a new one.
@@ -146,6 +150,24 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
   )
 }
 
+/** Whether the operator has replaced the metadata log of a node with data by an empty directory. */
+function isEmptied({ isBlank, directories }: StoredNode): boolean {
+  return !isBlank && directories.some(({ metadataLog }) => metadataLog === 'empty')
+}
+
+/** After a crash, the recovery point of the removed metadata log would make the empty one look corrupt. */
+function disownCheckpoints(manager: LogManager, disk: Disk, stored: StoredNode): void {
+  const holder = stored.directories.find(({ metadataLog }) => metadataLog === 'empty')
+  if (holder === undefined || stored.isBlank) return
+  const path = joinPath(holder.path, METADATA_LOG_NAME)
+  manager.allDirectories
+    .find((directory) => directory.path === holder.path)
+    ?.tryIo(() => {
+      markAsNew(disk, path)
+      disk.syncDirectorySync(path)
+    })
+}
+
 function createMaintenance(manager: LogManager, settings: Settings, world: World): CleanupScheduler {
   return new CleanupScheduler(manager, world.calendar, world.log, {
     retentionCheckIntervalMs: settings.number('log.retention.check.interval.ms'),
@@ -179,7 +201,7 @@ function openMetadataLog(
   const statePath = joinPath(directory?.path ?? '', METADATA_LOG_NAME, QUORUM_STATE_FILE)
   const votes = readSmallFile(disk, statePath)
   // A voter that lost its votes could vote twice in an epoch. Under a new directory id it is no longer that voter.
-  if (!stored.isBlank && holder?.metadataLog === 'empty' && votes === null)
+  if (isEmptied(stored) && votes === null)
     directory?.updateProperties({ ...identity, directoryId: randomUuid(world.random) })
   if (existing !== null && !(isRejoining && holder?.metadataLog === 'present')) return existing
   if (existing !== null) manager.remove(existing, 'stray')

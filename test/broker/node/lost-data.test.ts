@@ -13,8 +13,8 @@ const LOG = '/data/t-0'
 const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
 const RECORDS = 10
 
-async function clusterWithRecords(nodes: number, replicationFactor: number, configs = {}, seed = 1) {
-  const simulation = new Simulation({ seed, nodes, keepsLines: true, hostTurn: promiseTurn })
+async function clusterWithRecords(nodes: number, replicationFactor: number, configs = {}, settings = {}) {
+  const simulation = new Simulation({ seed: 1, nodes, settings, keepsLines: true, hostTurn: promiseTurn })
   await simulation.start()
   const client = simulation.client('client')
   await simulation.settled(createTopic(client, { name: 't', partitions: 1, replicationFactor, configs }))
@@ -183,4 +183,20 @@ it('a recovery reports a replica that was out of sync, and serves what it has', 
   await simulation.start()
   await write(1)
   expect(await endOffset()).toBe(RECORDS + 1)
+})
+
+it('an emptied metadata log ignores the checkpoints of the removed one, also after a crash', async () => {
+  const snapshots = { 'metadata.log.max.record.bytes.between.snapshots': '1' }
+  const { simulation, replicas, partition } = await clusterWithRecords(3, 3, {}, snapshots)
+  const [node] = replicas
+  await simulation.settled(Promise.all(replicas.map((replica) => replica.stop())))
+  node.disk.removeDirectory('/data/__cluster_metadata-0')
+  node.disk.makeDirectory('/data/__cluster_metadata-0')
+  node.disk.syncDirectorySync('/data')
+  void node.start()
+  await simulation.pass(500)
+  node.losePower()
+  await simulation.start()
+  await simulation.pass(3_000)
+  expect((await partition()).isrNodes).toHaveLength(3)
 })
