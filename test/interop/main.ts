@@ -1,0 +1,104 @@
+/**
+ * Runs transactional programs in other languages against three Sluice nodes. Needs a JDK with Maven, Python and Go.
+ *
+ *   npm run interop -- [--only NAME]
+ *   npm run interop -- --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
+ *
+ * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
+ */
+import { execFile, spawn } from 'node:child_process'
+import { promisify } from 'node:util'
+import { Producer } from '../../src/client/producer.ts'
+import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
+import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
+import { CommittedReader } from '../faults/support/committed-reader.ts'
+import { conclude, pause, textArgument, until } from '../faults/support/script.ts'
+import { connectTo } from '../faults/support/test-client.ts'
+import { franzGo, java, librdkafka } from './programs.ts'
+
+const TIMEOUT_MS = 180_000
+const CLIENTS = {
+  java: { build: () => java('Client'), fencedWith: 'ProducerFencedException' },
+  librdkafka: { build: librdkafka, fencedWith: '_FENCED' },
+  'franz-go': { build: franzGo, fencedWith: 'PRODUCER_FENCED' },
+}
+const FRAMEWORKS = ['StreamsApp', 'SpringApp', 'FlinkApp']
+
+const only = textArgument('only')
+const peer = textArgument('peer')
+const cluster = peer === null ? await BrokerCluster.start() : null
+const bootstrap = cluster?.bootstrap ?? peer ?? ''
+const kafka = kafkaOf({ bootstrap })
+const violations: string[] = []
+
+async function createTopic(name: string, numPartitions: number): Promise<string> {
+  const topic = `${name}-${Date.now()}`
+  const admin = kafka.admin()
+  await admin.connect()
+  await admin.createTopics({ topics: [{ topic, numPartitions }], waitForLeaders: false })
+  await admin.disconnect()
+  return topic
+}
+
+async function runClient(name: string, [command = '', ...args]: string[], fencedWith: string): Promise<void> {
+  const topic = await createTopic(name, 1)
+  const { stdout } = await promisify(execFile)(command, [...args, bootstrap, topic], { timeout: TIMEOUT_MS })
+  const reader = await CommittedReader.start(kafka, topic)
+  await until(`${name}'s last record`, TIMEOUT_MS, async () => reader.values.includes('successor') || null)
+  await reader.stop()
+  const outcome = `${reader.values}; ${stdout.trim()}`
+  console.log(`${name}: ${outcome}`)
+  if (outcome !== `committed,successor; ${fencedWith}`) violations.push(`${name}: ${outcome}`)
+}
+
+async function runFramework(name: string, nodes: BrokerCluster): Promise<void> {
+  const [command = '', ...args] = java(name)
+  const [input, output] = [await createTopic(`${name}-in`, 3), await createTopic(`${name}-out`, 3)]
+  const app = spawn(command, [...args, bootstrap, input, output], { stdio: 'inherit' })
+  const reader = await CommittedReader.start(kafka, output)
+  // Not kafkajs: its idempotent producer loses track of its sequences when only some partitions of a send fail.
+  const client = connectTo(bootstrap, TIMEOUT_MS)
+  const producer = new Producer(client, { idempotent: true })
+  let sent = 0
+  const sendUntilCopied = async (): Promise<void> => {
+    const target = sent + 100
+    await until(`${name} copies records`, TIMEOUT_MS, async () => {
+      const messages = Array.from({ length: 10 }, () => Buffer.from(String(sent++))).map((value) => ({
+        key: value,
+        value,
+      }))
+      await producer.send(input, messages)
+      await pause(50)
+      return reader.values.length >= target || null
+    })
+  }
+  try {
+    await sendUntilCopied()
+    for (const node of [1, 2, 3]) {
+      await Promise.all([sendUntilCopied(), pause(50).then(() => nodes.kill(node))])
+      await sendUntilCopied()
+      await nodes.startNode(node)
+      await sendUntilCopied()
+    }
+    await until(
+      `${name} copies everything`,
+      TIMEOUT_MS,
+      async () => new Set(reader.values).size >= sent || null,
+    )
+    console.log(`${name}: ${sent} records in, ${reader.values.length} out, through three kills`)
+    if (reader.values.length !== sent) violations.push(`${name} wrote duplicates`)
+  } finally {
+    app.kill('SIGKILL')
+    await Promise.all([client.close(), reader.stop()])
+  }
+}
+
+try {
+  for (const [name, { build, fencedWith }] of Object.entries(CLIENTS))
+    if ((only ?? name) === name) await runClient(name, build(), fencedWith)
+  for (const name of FRAMEWORKS)
+    if (cluster !== null && (only ?? name) === name) await runFramework(name, cluster)
+} finally {
+  await cluster?.close()
+}
+conclude(violations, 'every program behaved as on Kafka')

@@ -1,0 +1,47 @@
+/** Builds the programs of this directory outside the checkout, and returns the commands that run them. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+const HERE = import.meta.dirname
+const CACHE = join(tmpdir(), 'sluice-interop')
+
+function run(cwd: string, command: string, ...args: string[]): void {
+  mkdirSync(cwd, { recursive: true })
+  execFileSync(command, args, { cwd, stdio: 'inherit' })
+}
+
+export function java(name: string): string[] {
+  const directory = join(CACHE, name)
+  const classPath = `${directory}:${directory}/libs/*`
+  if (!existsSync(join(directory, 'libs')))
+    run(
+      directory,
+      'mvn',
+      '-q',
+      '-B',
+      '-f',
+      join(HERE, 'java/pom.xml'),
+      '-P',
+      name,
+      'dependency:copy-dependencies',
+      `-DoutputDirectory=${directory}/libs`,
+    )
+  run(directory, 'javac', '-cp', classPath, '-d', '.', join(HERE, `java/${name}.java`))
+  return ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, name]
+}
+
+export function librdkafka(): string[] {
+  const directory = join(CACHE, 'python')
+  if (!existsSync(join(directory, 'confluent_kafka')))
+    run(directory, 'python3', '-m', 'pip', 'install', '-q', '--target', '.', 'confluent-kafka')
+  return ['env', `PYTHONPATH=${directory}`, 'python3', join(HERE, 'librdkafka.py')]
+}
+
+export function franzGo(): string[] {
+  const directory = join(CACHE, 'franz-go')
+  cpSync(join(HERE, 'franz-go'), directory, { recursive: true })
+  run(directory, 'go', 'build', '-mod=mod', '-o', 'client')
+  return [join(directory, 'client')]
+}
