@@ -24,6 +24,11 @@ export interface DeliberateDifference {
   readonly changesState?: boolean
 }
 
+const MARKER_ATTRIBUTES = 0x30
+const LOG_APPEND_TIME = 0x08
+const UNVERIFIED = ['INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE']
+const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH']
+
 /** Every value of the fields called `name`, at any depth. */
 function valuesOf(message: unknown, name: string): unknown[] {
   if (Array.isArray(message)) return message.flatMap((entry) => valuesOf(entry, name))
@@ -77,6 +82,7 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'OffsetFetch',
       'DescribeGroups',
       'DescribeConfigs',
+      'AddPartitionsToTxn',
       'DescribeProducers',
       'DescribeTransactions',
     ],
@@ -100,6 +106,13 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     matches: (seen) => bothFail(seen) && seen.sluice === 'INVALID_REQUIRED_ACKS',
   },
   {
+    // Only a marker from a client can fence a producer in a partition without its coordinator knowing.
+    title: 'Two errors at once',
+    apis: ['Produce', 'TxnOffsetCommit'],
+    matches: (seen) =>
+      bothFail(seen) && seen.peer === 'INVALID_PRODUCER_EPOCH' && seen.history.includes('WriteTxnMarkers'),
+  },
+  {
     title: 'One invalid entry',
     apis: ['DescribeConfigs'],
     matches: ({ edge, peer }) => edge === 'resources.resourceType' && peer === 'INVALID_REQUEST',
@@ -108,6 +121,15 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     title: 'One invalid entry',
     apis: ['Produce'],
     matches: (seen) => hasBatch(seen, /^unknown magic/) && seen.peer === 'CORRUPT_MESSAGE',
+    changesState: true,
+  },
+  {
+    title: 'One invalid entry',
+    apis: ['Produce'],
+    matches: ({ responses }) =>
+      valuesOf(responses.peer, 'errorMessage').some((message) =>
+        /more than one producer/.test(String(message)),
+      ),
     changesState: true,
   },
   {
@@ -157,6 +179,59 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     matches: (seen) => seen.path.endsWith('logAppendTimeMs') && hasBatch(seen, /^epoch/),
   },
   {
+    title: 'Rejected transactional requests',
+    apis: ['InitProducerId'],
+    matches: ({ path, responses }) =>
+      path.startsWith('state') &&
+      valuesOf([responses.sluice, responses.peer], 'errorCode').every((code) =>
+        FENCED.includes(String(code)),
+      ),
+  },
+  {
+    title: 'Rejected transactional requests',
+    apis: ['Produce'],
+    matches: ({ path, responses }) =>
+      path.startsWith('state.transactions') &&
+      valuesOf(responses.sluice, 'errorCode').some((code) => code !== 'NONE'),
+  },
+  {
+    title: 'Deleting a group with pending offsets',
+    apis: ['DeleteGroups'],
+    matches: ({ sluice, peer, history }) =>
+      sluice === 'NON_EMPTY_GROUP' && peer === 'NONE' && history.includes('TxnOffsetCommit'),
+    changesState: true,
+  },
+  {
+    title: 'Deleted start of a transaction',
+    apis: ['DeleteRecords'],
+    matches: ({ path, sluice, peer, responses }) =>
+      path.endsWith('lastStableOffset') &&
+      Number(peer) < Number(sluice) &&
+      valuesOf(responses.peer, 'lowWatermark').includes(sluice),
+  },
+  {
+    title: 'Unverified writes',
+    apis: ['Produce', 'TxnOffsetCommit'],
+    matches: ({ api, version, sluice, peer }) => {
+      const knowsAbortable = version >= (api.name === 'Produce' ? 11 : 4)
+      return sluice === (knowsAbortable ? UNVERIFIED[1] : UNVERIFIED[0]) && UNVERIFIED.includes(String(peer))
+    },
+  },
+  {
+    title: 'Marker timestamps',
+    apis: ['WriteTxnMarkers', 'EndTxn', 'InitProducerId'],
+    matches: ({ path, sluice, peer }) =>
+      path.endsWith('attributes') &&
+      sluice === MARKER_ATTRIBUTES &&
+      peer === (MARKER_ATTRIBUTES | LOG_APPEND_TIME),
+  },
+  {
+    title: 'Deleted topics in fetch sessions',
+    apis: ['Fetch'],
+    matches: ({ body, sluice, peer }) =>
+      body.sessionId !== 0 && sluice === 'UNKNOWN_TOPIC_ID' && peer === 'UNKNOWN_TOPIC_OR_PARTITION',
+  },
+  {
     title: 'Automatic topic creation',
     apis: ['Metadata'],
     matches: ({ body, sluice, peer }) =>
@@ -194,6 +269,17 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     matches: (seen) =>
       seen.sluice === 'VOTER_NOT_FOUND' &&
       (seen.peer === 'UNSUPPORTED_VERSION' || seen.body.voterDirectoryId === ZERO_UUID),
+  },
+  {
+    title: 'Unused response fields',
+    apis: ['Fetch', 'WriteTxnMarkers'],
+    matches: ({ path, edge, sluice, peer }) =>
+      (path.endsWith('abortedTransactions') &&
+        peer === null &&
+        valuesOf(sluice, 'producerId').length === 0) ||
+      (path === 'markers' &&
+        edge?.startsWith('markers.topics') === true &&
+        valuesOf(sluice, 'errorCode').length === 0),
   },
   {
     title: 'Unused response fields',

@@ -44,7 +44,7 @@ export function normalize(response: unknown, session: Session, ignore: readonly 
   const visit = (value: unknown, field: string): unknown => {
     if (field === 'partitions' && isNumberList(value)) return value.toSorted((a, b) => a - b)
     if (Array.isArray(value))
-      return value
+      return (field === 'responses' ? mergeFetchedTopics(value) : value)
         .filter(
           (entry) =>
             !isEmptyTopic(entry) &&
@@ -61,6 +61,16 @@ export function normalize(response: unknown, session: Session, ignore: readonly 
   return visit(response, '')
 }
 
+/** A fetch session orders partitions, so a response can name a topic more than once. */
+function mergeFetchedTopics(entries: readonly unknown[]): readonly unknown[] {
+  const topics = entries.filter(isStruct).filter((entry) => 'topic' in entry)
+  if (topics.length === 0) return entries
+  return [...Map.groupBy(topics, ({ topic, topicId }) => `${topic}/${topicId}`).values()].map((same) => ({
+    ...same[0],
+    partitions: same.flatMap(({ partitions }) => partitions),
+  }))
+}
+
 function isNumberList(value: unknown): value is number[] {
   return Array.isArray(value) && typeof value[0] === 'number'
 }
@@ -68,7 +78,8 @@ function isNumberList(value: unknown): value is number[] {
 /** A topic with neither partitions nor an error code says nothing, and brokers may omit it. */
 function isEmptyTopic(entry: unknown): boolean {
   if (!isStruct(entry) || 'errorCode' in entry) return false
-  const partitions = entry.partitions ?? entry.partitionResponses ?? entry.partitionResult
+  const partitions =
+    entry.partitions ?? entry.partitionResponses ?? entry.partitionResult ?? entry.resultsByPartition
   return Array.isArray(partitions) && partitions.length === 0
 }
 

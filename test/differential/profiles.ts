@@ -127,11 +127,8 @@ export const profiles: Readonly<Record<string, Profile>> = {
         ordinary: [-1n, context.session.transactional.producerId],
       }),
       producerEpoch: ({ session: { transactional }, siblings }) => ({
-        ordinary:
-          siblings.producerId === -1n
-            ? [-1, -1]
-            : [transactional.epoch, Math.max(0, transactional.epoch - 1)],
-        edge: [-2, -1, 0, transactional.epoch + 1],
+        ordinary: [siblings.producerId === -1n ? -1 : transactional.epoch],
+        edge: [-2, -1, 0, transactional.epoch - 1, transactional.epoch - 1, transactional.epoch + 1],
       }),
     },
   },
@@ -142,7 +139,12 @@ export const profiles: Readonly<Record<string, Profile>> = {
     singleElement: ['transactions'],
   },
   AddOffsetsToTxn: { transactionalWeight: 3, writes: 'data', fields: { groupId: privateGroup } },
-  TxnOffsetCommit: { transactionalWeight: 6, writes: 'data', fields: offsetCommitFields },
+  TxnOffsetCommit: {
+    transactionalWeight: 6,
+    writes: 'data',
+    // If it rejects every offset for its size, Kafka creates a group that appears only with a later write.
+    fields: { ...offsetCommitFields, committedMetadata: oneOf(['', 'note'], ['€'.repeat(4_096)]) },
+  },
   EndTxn: { transactionalWeight: 7, writes: 'data' },
   WriteTxnMarkers: {
     transactionalWeight: 1,

@@ -4,7 +4,7 @@
  * Like a Produce request, the first write of a transaction is verified with the transaction coordinator. From version 5
  * that also adds the partition of `__consumer_offsets` to the transaction (KIP-890).
  */
-import { offsetCommitError } from '../../coordination/groups/decide/offset-commit.ts'
+import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type TxnOffsetCommitRequest,
@@ -32,13 +32,31 @@ async function commit(
   request: TxnOffsetCommitRequest,
   { broker, apiVersion }: Call<Response>,
 ): Promise<Response> {
-  const fail = (code: number): Response =>
-    offsetCommitError(request, codeForVersion(txnOffsetCommit.key, apiVersion, code))
+  const exists = (topic: string, partition: number): boolean =>
+    topicByName(broker.quorum.image, topic)?.partitions.has(partition) === true
+  // As in Kafka, an unknown partition is reported whatever else is wrong.
+  const fail = (code: number): Response => ({
+    throttleTimeMs: 0,
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: exists(name, partitionIndex)
+          ? codeForVersion(txnOffsetCommit.key, apiVersion, code)
+          : errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      })),
+    })),
+  })
   const { transactionalId, groupId, producerId, producerEpoch } = request
   if (groupId === '') return fail(errorCode.INVALID_GROUP_ID)
   const coordinator = broker.groups.of(groupId)
   if (typeof coordinator === 'number') return fail(coordinator)
   if (coordinator.unavailableCode !== 0) return fail(coordinator.unavailableCode)
+  // Without an offset to write, the verification must not begin a transaction.
+  const hasOffsets = request.topics.some(({ name, partitions }) =>
+    partitions.some(({ partitionIndex }) => exists(name, partitionIndex)),
+  )
+  if (!hasOffsets) return fail(errorCode.UNKNOWN_TOPIC_OR_PARTITION)
   // With verification disabled, nothing else would stop such a batch from reaching the log.
   if (producerId < 0n) return fail(errorCode.INVALID_PRODUCER_ID_MAPPING)
   if (producerEpoch < 0) return fail(errorCode.INVALID_PRODUCER_EPOCH)

@@ -97,7 +97,13 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
 function withPending(state: GroupsState, write: PendingOffset, position: RecordPosition): GroupsState {
   const key = String(position.producerId)
   const pending = [...(state.transactions.get(key) ?? []), write]
-  return { ...state, transactions: state.transactions.with(key, pending) }
+  return { ...withSimpleGroup(state, write.groupId), transactions: state.transactions.with(key, pending) }
+}
+
+/** A commit for an unknown group creates a simple group, which has offsets but no members. */
+function withSimpleGroup(state: GroupsState, groupId: string): GroupsState {
+  if (state.groups.has(groupId) || state.foreign.has(groupId)) return state
+  return { ...state, groups: state.groups.with(groupId, newGroup(groupId)) }
 }
 
 /**
@@ -127,11 +133,8 @@ function withOffset(
     return withGroupOffsets(state, groupId, withTopic(offsets, topic, partitions.without(partition)))
   }
   if (before !== undefined && before.logOffset > committed.logOffset) return state
-  // A commit for an unknown group creates a simple group, which has offsets but no members.
-  const isSimple = !state.groups.has(groupId) && !state.foreign.has(groupId)
-  const groups = isSimple ? state.groups.with(groupId, newGroup(groupId)) : state.groups
   const changed = withTopic(offsets, topic, partitions.with(partition, committed))
-  return withGroupOffsets({ ...state, groups }, groupId, changed)
+  return withGroupOffsets(withSimpleGroup(state, groupId), groupId, changed)
 }
 
 function withTopic(

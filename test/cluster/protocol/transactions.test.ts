@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
+import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { offsetDelete } from '../../../src/protocol/messages/offset-delete.ts'
@@ -223,4 +224,36 @@ test('at transaction.version 0, clients and the log name the upgrade command', a
 
 test('no request failed with an internal error', () => {
   expect(broker.errors()).not.toContain('internal error')
+})
+
+describe('cases that the differential test found', () => {
+  test('TxnOffsetCommit reports an unknown topic first, and begins no transaction for it', async () => {
+    await raw.request(findCoordinator, 3, { key: group })
+    // Without AddOffsetsToTxn, version 4 fails once the coordinator has loaded.
+    await expect.poll(() => producer.commitOffset(group, topic, 1n, 4), WAIT).toBe(TRANSACTION_ABORTABLE)
+    for (const version of [4, 5])
+      expect(await producer.commitOffset(group, 'absent', 1n, version)).toBe(
+        errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      )
+    expect(await producer.state()).toBe('Empty')
+  })
+
+  test('a pending offset creates its group', async () => {
+    await raw.request(findCoordinator, 3, { key: group })
+    await expect.poll(() => producer.commitOffset(group, topic, 1n, 5), WAIT).toBe(0)
+    const { groups } = await raw.request(describeGroups, 5, { groups: [group] })
+    expect(groups[0]?.groupState).toBe('Empty')
+    expect(await producer.end(false, 5)).toBe(0)
+  })
+
+  test.each([
+    [-1n, 0],
+    [7n, -1],
+  ])('a marker with producer id %s and epoch %i is not appended', async (producerId, producerEpoch) => {
+    const topics = [{ name: topic, partitionIndexes: [0] }]
+    const marker = { producerId, producerEpoch, transactionResult: false, coordinatorEpoch: 0, topics }
+    const { markers } = await raw.request(writeTxnMarkers, 1, { markers: [marker] })
+    expect(markers[0]?.topics[0]?.partitions[0]?.errorCode).toBe(INVALID_PRODUCER_EPOCH)
+    expect(await stable()).toEqual([0n, []])
+  })
 })
