@@ -4,8 +4,7 @@
  * A directory that fails is left out, as long as another one works.
  */
 import { type ClusterHistory, encodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
-import { markAsNew } from '../../storage/directories/stale-checkpoints.ts'
-import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -81,7 +80,6 @@ export async function openStorage(
     config.quorum.clusterId ??
     randomUuid(world.random)
   manager.format(config.nodeId, clusterId)
-  disownCheckpoints(manager, world.disk, stored)
   const loaded = await manager.load()
   world.log.info(`Loaded ${loaded.logCount} logs`, { logs: loaded.logCount, clean: loaded.wasClean })
   const close = (brokerEpoch: bigint): Promise<void> =>
@@ -153,19 +151,6 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
 /** Whether the operator has replaced the metadata log of a node with data by an empty directory. */
 function isEmptied({ isBlank, directories }: StoredNode): boolean {
   return !isBlank && directories.some(({ metadataLog }) => metadataLog === 'empty')
-}
-
-/** After a crash, the recovery point of the removed metadata log would make the empty one look corrupt. */
-function disownCheckpoints(manager: LogManager, disk: Disk, stored: StoredNode): void {
-  const holder = stored.directories.find(({ metadataLog }) => metadataLog === 'empty')
-  if (holder === undefined || stored.isBlank) return
-  const path = joinPath(holder.path, METADATA_LOG_NAME)
-  manager.allDirectories
-    .find((directory) => directory.path === holder.path)
-    ?.tryIo(() => {
-      markAsNew(disk, path)
-      disk.syncDirectorySync(path)
-    })
 }
 
 function createMaintenance(manager: LogManager, settings: Settings, world: World): CleanupScheduler {

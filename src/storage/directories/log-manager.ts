@@ -186,7 +186,8 @@ export class LogManager {
     const log = openLog(environment, identity, this.#options.configOf(topic), checkpoints)
     if (log === null) return
     const checkpointedOffset = Math.max(checkpoints.recoveryPoint ?? 0, checkpoints.highWatermark ?? 0)
-    if (log.logEndOffset < checkpointedOffset && !log.state.hasNewMarker) this.#shortened.add(log)
+    const areOwn = checkpoints.wasClean || !log.state.hasNewMarker
+    if (areOwn && log.logEndOffset < checkpointedOffset) this.#shortened.add(log)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error(`Found a duplicate of partition ${key}`, { directory: path, folder: name })
