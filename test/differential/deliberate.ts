@@ -218,6 +218,20 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     },
   },
   {
+    title: 'EndTxn with the previous epoch',
+    apis: ['EndTxn'],
+    matches: ({ version, edge, sluice }) =>
+      version >= 5 && edge === 'producerEpoch' && sluice === 'PRODUCER_FENCED',
+  },
+  {
+    title: 'Aborted transactions in a fetch',
+    apis: ['Fetch'],
+    matches: ({ path, edge, sluice, peer }) =>
+      path.endsWith('abortedTransactions') &&
+      /maxBytes$/i.test(edge ?? '') &&
+      valuesOf(sluice, 'firstOffset').length < valuesOf(peer, 'firstOffset').length,
+  },
+  {
     title: 'Marker timestamps',
     apis: ['WriteTxnMarkers', 'EndTxn', 'InitProducerId'],
     matches: ({ path, sluice, peer }) =>
