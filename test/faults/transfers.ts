@@ -13,6 +13,7 @@ import { conclude, isProgram, numberArgument, pause, until } from './support/scr
 
 const APP = resolve(import.meta.dirname, '../../examples/exactly-once.js')
 const TIMEOUT_MS = 120_000
+const PARTITIONS = 3
 
 /** Restarts the application whenever it exits, as a supervisor would. */
 function supervise(bootstrap: string) {
@@ -34,7 +35,7 @@ function supervise(bootstrap: string) {
 
 /** Returns the violations. */
 export async function runTransfers(kills: number, report: (line: string) => void): Promise<string[]> {
-  const cluster = await BrokerCluster.start({ settings: { 'num.partitions': '3' } })
+  const cluster = await BrokerCluster.start({ settings: { 'num.partitions': String(PARTITIONS) } })
   const kafka = kafkaOf(cluster)
   const producer = kafka.producer({
     idempotent: true,
@@ -49,7 +50,9 @@ export async function runTransfers(kills: number, report: (line: string) => void
   const sending = (async () => {
     for (; isSending; await pause(10)) {
       const transfer = { id: sent, from: `account-${sent % 7}`, to: `account-${7 + (sent % 5)}`, amount: 1 }
-      await producer.send({ topic: 'transfers', messages: [{ value: JSON.stringify(transfer) }] })
+      // Without a partition, kafkajs picks another one for a retry, and so repeats this record and drops a later one.
+      const message = { partition: sent % PARTITIONS, value: JSON.stringify(transfer) }
+      await producer.send({ topic: 'transfers', messages: [message] })
       sent++
     }
   })()

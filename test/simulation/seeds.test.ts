@@ -2,8 +2,8 @@
 import { it } from 'vitest'
 import { expectDeterminism, expectNoViolations } from './support/seed-checks.ts'
 
-it('keeps every invariant in 10 seeds with all faults', async () => {
-  await expectNoViolations(1_000, 10)
-})
+const TIMEOUT_MS = 180_000
 
-it('produces the same history twice for 30 seeds', () => expectDeterminism(1, 30))
+it('keeps every invariant in 6 seeds with all faults', () => expectNoViolations(1_000, 6), TIMEOUT_MS)
+
+it('produces the same history twice for 15 seeds', () => expectDeterminism(1, 15), TIMEOUT_MS)

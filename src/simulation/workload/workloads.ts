@@ -32,7 +32,6 @@ const CHANGED_SHARE = 0.25
 /** A smaller cluster cannot spare a node. */
 const CHANGED_NODES_MIN = 3
 const REASSIGNMENT_NODES = 3
-/** Low enough that the pinned seeds keep their histories. */
 const SHARED_SHARE = 0.13
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
