@@ -7,8 +7,8 @@ import { findCoordinator } from '../../../src/protocol/messages/find-coordinator
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import type { RawConnection } from './raw-connection.ts'
-import { batchOf } from './raw-requests.ts'
 
 const COORDINATOR_LOAD_IN_PROGRESS = 14
 
@@ -68,7 +68,7 @@ export class RawProducer {
     )
   }
 
-  /** Writes to partition 0. */
+  /** Writes to partition 0. Every record has the same key. */
   async send(
     name: string,
     value: string,
@@ -76,7 +76,8 @@ export class RawProducer {
     version = 11,
     leader = this.connection,
   ): Promise<number> {
-    const records = batchOf([value], { ...this.identity, baseSequence, isTransactional: true }, Date.now())
+    const record = { key: Buffer.from('key'), value: Buffer.from(value), timestampMs: Date.now() }
+    const records = buildBatch([record], { ...this.identity, baseSequence, isTransactional: true })
     const { responses } = await leader.request(produce, version, {
       transactionalId: this.transactionalId,
       acks: -1,
