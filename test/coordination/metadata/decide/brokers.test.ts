@@ -264,6 +264,7 @@ describe('bootstrapRecords', () => {
     expect([...applied(emptyImage, bootstrapRecords(node)).features]).toEqual([
       ['eligible.leader.replicas.version', 1],
       ['metadata.version', 30],
+      ['transaction.version', 2],
     ])
     const more = bootstrapRecords(node, [
       { name: 'group.version', level: 1 },
