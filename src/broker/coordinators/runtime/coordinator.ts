@@ -276,11 +276,12 @@ export class Coordinator<T extends CoordinatorTypes> {
     return { baseOffset: outcome.baseOffset }
   }
 
-  #updateTimers(changes: readonly TimerChange<T['event']>[]): void {
+  #updateTimers(changes: readonly TimerChange<T['event']>[], delayMsMin = 0): void {
     for (const change of changes) {
       this.#timers.get(change.key)?.cancel()
       this.#timers.delete(change.key)
-      if (change.type === 'set') this.#setTimer(change.key, change.delayMs, change.command)
+      if (change.type === 'set')
+        this.#setTimer(change.key, Math.max(delayMsMin, change.delayMs), change.command)
     }
   }
 
@@ -312,7 +313,8 @@ export class Coordinator<T extends CoordinatorTypes> {
     // Set the phase first. A response starts the connection's next request, which must not see the empty state.
     this.#phase = 'loading'
     this.#unload()
-    this.#load()
+    // An overdue timer would repeat the failed append at once, and on a full disk do so in a busy loop.
+    this.#load(limits.coordinatorTimerRetryMs)
   }
 
   #unload(): void {
@@ -326,7 +328,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       respond(this.#machine.errorReply(request, errorCode.NOT_COORDINATOR))
   }
 
-  #load(): void {
+  #load(timerDelayMsMin = 0): void {
     const loadId = ++this.#loadId
     const { world } = this.#options
     const { log, index: partition } = this.#partition
@@ -336,7 +338,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       if (loadId !== this.#loadId) return
       if (!loaded.ok && log !== this.#partition.log) {
         // The replica moved to another log directory during the load, which closed the old log.
-        this.#load()
+        this.#load(timerDelayMsMin)
         return
       }
       if (!loaded.ok) {
@@ -351,7 +353,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       this.#lastEndOffset = this.#partition.log.logEndOffset
       this.#phase = 'serving'
       this.#loadTimeMs = world.clock.monotonicMs() - startMs
-      this.#updateTimers(this.#machine.timersAfterLoad(this.#state))
+      this.#updateTimers(this.#machine.timersAfterLoad(this.#state), timerDelayMsMin)
     })
   }
 

@@ -4,6 +4,7 @@ import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordin
 import type { Decision, StateMachine } from '../../../../src/broker/coordinators/runtime/state-machine.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
+import { limits } from '../../../../src/runtime/limits.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 import { partitionOn } from '../../support/partition.ts'
@@ -41,10 +42,10 @@ let partition: Partition
 let coordinator: Coordinator<SumTypes>
 let replies: SumTypes['reply'][]
 
-function start(): Coordinator<SumTypes> {
+function start(machine = sumMachine): Coordinator<SumTypes> {
   const world = { clock: storage.clock, calendar: storage.clock, log: silentLog }
   const options = { world, commitTimeoutMs: () => 5_000, mayBeDeposed: () => false }
-  return new Coordinator(partition, sumMachine, options)
+  return new Coordinator(partition, machine, options)
 }
 
 function add(amount: number): void {
@@ -108,4 +109,17 @@ it('reloads after a failed append', () => {
   expect(replies).toMatchObject([{ errorCode: errorCode.NOT_COORDINATOR }])
   storage.settle()
   expect(coordinator.phase).toBe('serving')
+})
+
+it('delays an overdue timer after a reload, so that a full disk causes no busy loop', () => {
+  add(2)
+  coordinator.resign()
+  coordinator = start({ ...sumMachine, timersAfterLoad: () => [{ ...resetTimer, delayMs: 0 }] })
+  storage.settle()
+  expect(partition.log.logEndOffset).toBe(2)
+  partition.failed(0, errorCode.KAFKA_STORAGE_ERROR)
+  storage.settle()
+  expect([coordinator.phase, partition.log.logEndOffset]).toEqual(['serving', 2])
+  storage.clock.advance(limits.coordinatorTimerRetryMs)
+  expect(partition.log.logEndOffset).toBe(3)
 })
