@@ -201,6 +201,8 @@ export interface ReplicaObservation {
    * `count`.
    */
   readonly isIntact: boolean
+  /** True if the node was not running. */
+  readonly isDown?: boolean
 }
 
 /** The log end offset after the first `count` batches, by default all of them. */

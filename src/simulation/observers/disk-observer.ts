@@ -93,7 +93,7 @@ export class DiskObserver {
     const isThisPartition = (line: PartitionOffset): boolean =>
       line.topic === topic && line.partition === partition
     const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
-    const held = { batches, count, startOffset, cleanedOffset, isIntact }
+    const held = { batches, count, startOffset, cleanedOffset, isIntact, isDown: !node.isRunning }
     return { topic, partition, node: node.id, ...held }
   }
 }

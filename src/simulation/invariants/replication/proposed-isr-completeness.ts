@@ -46,6 +46,8 @@ function isProposed({ image }: MetadataState, proposal: IsrProposal, replica: Re
   const now = topic.partitions.get(proposal.partition)
   if (now?.leaderEpoch !== proposal.leaderEpoch || now.partitionEpoch !== proposal.partitionEpoch)
     return false
+  // A member that is down stays in the ISR until it is fenced. The leader cannot see what its disk loses meanwhile.
+  if (replica.isDown && now.isr.includes(replica.node)) return false
   const member = proposal.isr.find(({ brokerId }) => brokerId === replica.node)
   const broker = image.brokers.get(replica.node)
   if (member === undefined || broker?.epoch !== member.brokerEpoch || replica.directoryId === null)
