@@ -413,7 +413,7 @@ export class Partition implements LogListener {
       nowMs,
     })
     this.#isYielding = verdict.kind !== 'lead'
-    // A proposal that may still commit decides who is in the ISR, so neither side may change roles before it.
+    // A pending AlterPartition may still change the ISR, so the leader waits for its result before it yields or serves.
     if (this.#requests.hasPendingProposal) return false
     if (verdict.kind === 'lead') {
       if (verdict.isVerified) this.#unverified = null
