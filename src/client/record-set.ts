@@ -91,14 +91,16 @@ function applyMarker(bytes: Buffer, position: number, open: Set<bigint>): void {
 function payloadOf(bytes: Buffer, position: number): Buffer {
   const payload = batchPayload(bytes, position, limits.decompressedBatchBytesMax)
   if (!payload.ok)
-    throw corruptError(`a batch that cannot be decompressed (${payload.error.message})`, baseOffset(bytes, position))
+    throw corruptError(
+      `a batch that cannot be decompressed (${payload.error.message})`,
+      baseOffset(bytes, position),
+    )
   return payload.value
 }
 
 function readBatch(bytes: Buffer, position: number, fromOffset: number, records: ReceivedRecord[]): void {
   const batch = decodeRecords(payloadOf(bytes, position), recordCount(bytes, position))
-  if (!batch.ok)
-    throw corruptError(`a malformed batch (${batch.error.message})`, baseOffset(bytes, position))
+  if (!batch.ok) throw corruptError(`a malformed batch (${batch.error.message})`, baseOffset(bytes, position))
   const base = baseOffset(bytes, position)
   const baseMs = baseTimestamp(bytes, position)
   const appendedMs = hasLogAppendTime(bytes, position) ? maxTimestamp(bytes, position) : null

@@ -10,6 +10,8 @@ export function durationMs(duration: Duration): number {
   const ms =
     typeof duration === 'number' ? duration : Number(match?.[1]) * UNITS[match?.[2] as keyof typeof UNITS]
   if (!Number.isFinite(ms) || ms < 0)
-    throw new RangeError(`"${duration}" is not a duration; use a form such as '500ms', '90s', '15m', '36h' or '7d'`)
+    throw new RangeError(
+      `"${duration}" is not a duration; use a form such as '500ms', '90s', '15m', '36h' or '7d'`,
+    )
   return ms
 }

@@ -2,7 +2,12 @@
 import { createTopic } from '../client/admin-topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type OutgoingRecord, Producer } from '../client/producer.ts'
-import { type InitialRecord, replicaCount, stringifyConfigs, type TestClusterOptions } from './cluster-options.ts'
+import {
+  type InitialRecord,
+  replicaCount,
+  stringifyConfigs,
+  type TestClusterOptions,
+} from './cluster-options.ts'
 
 export function hasInitialData({ topics = [], records = {} }: TestClusterOptions): boolean {
   return topics.length > 0 || Object.keys(records).length > 0

@@ -91,7 +91,8 @@ export async function openStorage(
   try {
     const log = openMetadataLog(manager, config, world, stored, rejoin !== null)
     // The log start checkpoint may still be that of a removed log.
-    if (log.logEndOffset > 0 && isEmptied(stored)) await new Promise<void>((resolve) => log.truncateFullyAndStartAt(0, resolve))
+    if (log.logEndOffset > 0 && isEmptied(stored))
+      await new Promise<void>((resolve) => log.truncateFullyAndStartAt(0, resolve))
     // A power loss right after the log was created may have dropped its topic id.
     if (log.topicId === null) logs.assignTopicId(log, METADATA_TOPIC_ID)
     // An empty log beside partitions must be filled from their history, and must never start a new one.

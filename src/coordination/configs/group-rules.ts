@@ -51,7 +51,8 @@ function brokerNumber(name: string, layers: BrokerConfigLayers): number | undefi
 function boundProblem(name: string, value: number, layers: BrokerConfigLayers): Problem | undefined {
   const min = boundName(name, 'min')
   const least = min === undefined ? undefined : brokerNumber(min, layers)
-  if (least !== undefined && value < least) return rejection(`${name} must be greater than or equal to ${min}`)
+  if (least !== undefined && value < least)
+    return rejection(`${name} must be greater than or equal to ${min}`)
   const max = boundName(name, 'max')
   const most = max === undefined ? undefined : brokerNumber(max, layers)
   if (most !== undefined && value > most) return rejection(`${name} must be less than or equal to ${max}`)

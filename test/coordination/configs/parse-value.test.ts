@@ -77,7 +77,7 @@ const refused: [string, string, string][] = [
 ]
 
 describe('parseConfigValue', () => {
-  it.each(refused)('rejects %s=%s with Kafka\'s message', (name, text, problem) => {
+  it.each(refused)("rejects %s=%s with Kafka's message", (name, text, problem) => {
     expect(parseTopic(name, text)).toEqual({ ok: false, problem })
   })
 
@@ -114,7 +114,7 @@ describe('parseConfigValue', () => {
     expect(bad.map(({ name }) => name)).toEqual([])
   })
 
-  it('parses a share group\'s offset reset duration', () => {
+  it("parses a share group's offset reset duration", () => {
     const definition = groupDefinitions.get('share.auto.offset.reset')
     if (definition === undefined) throw new Error('no share.auto.offset.reset')
     expect(parseConfigValue(definition, 'by_duration:PT1H').ok).toBe(true)

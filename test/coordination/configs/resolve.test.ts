@@ -148,6 +148,8 @@ describe('typed values', () => {
   })
 
   it('throws for the wrong type', () => {
-    expect(() => booleanValue(topic('retention.ms', {}, layers({})))).toThrow('retention.ms is not of type boolean')
+    expect(() => booleanValue(topic('retention.ms', {}, layers({})))).toThrow(
+      'retention.ms is not of type boolean',
+    )
   })
 })

@@ -9,9 +9,9 @@ import type { GroupCommand, GroupsContext } from '../../../src/coordination/grou
 import { describeGroup } from '../../../src/coordination/groups/describe/describe-groups.ts'
 import { findCoordinator } from '../../../src/coordination/groups/describe/find-coordinator.ts'
 import {
-  requestedGroups,
   fetchOffsets,
   offsetFetchResponse,
+  requestedGroups,
 } from '../../../src/coordination/groups/describe/offset-fetch.ts'
 import type { GroupRecord } from '../../../src/coordination/groups/record.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'

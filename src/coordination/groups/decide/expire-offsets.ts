@@ -42,7 +42,8 @@ function expiredOffsets(state: GroupsState, group: ClassicGroup, context: Groups
     for (const [partition, committed] of partitions) {
       const expiresMs = expiryMs(group, committed, context, subscribed, topic)
       const isExpired = expiresMs !== null && expiresMs <= context.nowMs
-      if (isExpired && !hasPendingOffset(state, group.id, topic, partition)) toDelete.push({ topic, partition })
+      if (isExpired && !hasPendingOffset(state, group.id, topic, partition))
+        toDelete.push({ topic, partition })
       else kept++
     }
   }
