@@ -265,6 +265,10 @@ export const limits = {
    * One Ctrl-C may arrive from the terminal, npm and a parent process. Signals within this time count as one.
    */
   duplicateSignalMs: 500,
+  /** The audit log writes at most this many events of one kind per window, and counts the rest. */
+  auditEventsPerWindowMax: 100,
+  auditWindowMs: 10_000,
+  auditFieldCharactersMax: 1_000,
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

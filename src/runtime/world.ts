@@ -9,6 +9,7 @@ import type { Log } from './log.ts'
 import type { Network } from './network.ts'
 import type { PeerNetwork } from './peers.ts'
 import type { Random } from './random.ts'
+import type { Tls } from './tls.ts'
 
 export interface World {
   /** Drives the timeouts between nodes. */
@@ -22,6 +23,8 @@ export interface World {
   /** Unset in worlds that control time. They compress on the calling thread, which is deterministic. */
   readonly codecPool?: CodecPool
   readonly network: Network
+  /** Unset in the simulator. */
+  readonly tls?: Tls
   readonly peers: PeerNetwork
   readonly random: Random
   readonly log: Log

@@ -1,4 +1,6 @@
 /** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
+
+import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
 import {
   COMMAND_LINE,
   type ConfigEntries,
@@ -10,7 +12,6 @@ import {
 import { resolvePlaceholders } from './config-providers.ts'
 import { mountedConfigFile } from './container-defaults.ts'
 import { environmentEntries } from './environment.ts'
-import { decodeProperties, parseProperties } from './properties.ts'
 
 export interface ConfigSources {
   /** Path of the properties file given on the command line. */

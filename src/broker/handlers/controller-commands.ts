@@ -16,6 +16,9 @@ import { describeQuorumCommand } from './describe-quorum.ts'
 import { electLeadersCommand } from './elect-leaders.ts'
 import { incrementalAlterConfigsCommand } from './incremental-alter-configs.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand, updateRaftVoterCommand } from './raft-voters.ts'
+import { aclCommands } from './security/acls.ts'
+import { quotaCommands } from './security/client-quotas.ts'
+import { scramCommands } from './security/scram-credentials.ts'
 import { unregisterBrokerCommand } from './unregister-broker.ts'
 import { updateFeaturesCommand } from './update-features.ts'
 
@@ -37,4 +40,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(brokerRegistrationCommand),
   untyped(brokerHeartbeatCommand),
   untyped(allocateProducerIdsCommand),
+  ...scramCommands,
+  ...aclCommands,
+  ...quotaCommands,
 ]

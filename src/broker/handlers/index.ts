@@ -41,6 +41,10 @@ import { offsetFetchHandler } from './offset-fetch.ts'
 import { offsetForLeaderEpochHandler } from './offset-for-leader-epoch.ts'
 import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
+import { aclHandlers } from './security/acls.ts'
+import { quotaHandlers } from './security/client-quotas.ts'
+import { saslHandlers } from './security/sasl.ts'
+import { scramHandlers } from './security/scram-credentials.ts'
 import { syncGroupHandler } from './sync-group.ts'
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
@@ -94,4 +98,8 @@ export const handlers: readonly Handler[] = [
   describeProducersHandler,
   describeTransactionsHandler,
   listTransactionsHandler,
+  ...saslHandlers,
+  ...scramHandlers,
+  ...aclHandlers,
+  ...quotaHandlers,
 ]

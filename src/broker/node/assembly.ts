@@ -26,6 +26,7 @@ import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
+import type { AuditLog } from '../security/audit-log.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
 
@@ -36,6 +37,7 @@ export interface NodeContext {
   readonly config: BrokerConfig
   readonly world: World
   readonly metrics: MetricsRegistry
+  readonly audit: AuditLog
   readonly settings: Settings
   readonly storage: BrokerStorage
   readonly quorum: ClusterQuorum
@@ -80,6 +82,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     world,
     config,
     metrics,
+    audit: context.audit,
     settings,
     handlers,
     quorum,

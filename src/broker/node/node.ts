@@ -25,6 +25,7 @@ import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
 import { Dispatcher } from '../requests/dispatcher.ts'
+import { AuditLog } from '../security/audit-log.ts'
 import { assembleParts, type BrokerParts } from './assembly.ts'
 import { resolveBootstrapServers } from './bootstrap-servers.ts'
 import { BrokerLifecycle } from './broker-lifecycle.ts'
@@ -60,6 +61,7 @@ export class Node {
   readonly #world: World
   readonly #options: BrokerOptions
   readonly #metrics = new MetricsRegistry()
+  readonly #audit: AuditLog
   readonly #settings: Settings
   #openingStorage: Promise<BrokerStorage> | null = null
   #openingQuorum: Promise<ClusterQuorum> | null = null
@@ -78,6 +80,7 @@ export class Node {
     this.#rejoin = rejoin
     this.#world = world
     this.#options = options
+    this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
     this.#settings = new Settings(config.nodeId, config.statics)
   }
 
@@ -151,7 +154,15 @@ export class Node {
     const { leaderKnown } = this.#options
     if (leaderKnown !== undefined) quorum.onLeaderKnown(leaderKnown)
     const parts = assembleParts(
-      { config, world: this.#world, metrics: this.#metrics, settings: this.#settings, storage, quorum },
+      {
+        config,
+        world: this.#world,
+        metrics: this.#metrics,
+        audit: this.#audit,
+        settings: this.#settings,
+        storage,
+        quorum,
+      },
       () => this.#lifecycle?.epoch ?? -1n,
     )
     this.#parts = parts

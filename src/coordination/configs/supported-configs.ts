@@ -1,5 +1,9 @@
 /** The configs that Sluice applies. The tables in docs/configuration.md are generated from these descriptions. */
 import { topicDefinitions } from './definition.ts'
+import { authorizerConfigs } from './security/authorizer-configs.ts'
+import { quotaConfigs } from './security/quota-configs.ts'
+import { saslConfigs } from './security/sasl-configs.ts'
+import { tlsConfigs } from './security/tls-configs.ts'
 
 /** Broker configs, except those that provide the default of a topic config. */
 export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
@@ -69,18 +73,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'replica.silence.timeout.ms':
     'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',
   'replica.socket.timeout.ms': "Timeout of a follower's requests.",
-  'security.inter.broker.protocol': 'Must be `PLAINTEXT`.',
   'socket.request.max.bytes': 'Largest request that a broker reads.',
-  'ssl.client.auth': 'Must be `required` or unset: TLS in the quorum is always mutual.',
-  'ssl.endpoint.identification.algorithm': 'An empty value disables host name verification.',
-  'ssl.key.password': 'Password of an encrypted private key.',
-  'ssl.keystore.certificate.chain': "The node's certificates, as PEM text.",
-  'ssl.keystore.key': "The node's private key, as PEM text.",
-  'ssl.keystore.location': "PEM file with the node's private key and certificates.",
-  'ssl.keystore.type': 'Must be `PEM`.',
-  'ssl.truststore.certificates': 'Trusted CA certificates, as PEM text.',
-  'ssl.truststore.location': 'PEM file with the trusted CA certificates.',
-  'ssl.truststore.type': 'Must be `PEM`.',
   'transaction.max.timeout.ms': 'Longest transaction timeout that a producer may request.',
   'transaction.partition.verification.enable': 'Rejects transactional batches outside an open transaction.',
   'transaction.remove.expired.transaction.cleanup.interval.ms':
@@ -91,6 +84,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'transaction.state.log.replication.factor': 'Replica count with which `__transaction_state` is created.',
   'transaction.state.log.segment.bytes': 'Segment size of `__transaction_state`.',
   'transactional.id.expiration.ms': 'Time the coordinator remembers an idle transactional id.',
+  ...tlsConfigs,
+  ...saslConfigs,
+  ...authorizerConfigs,
+  ...quotaConfigs,
 }
 
 export const supportedTopicConfigs: Readonly<Record<string, string>> = {
@@ -133,10 +130,10 @@ const brokerConfigNames: ReadonlySet<string> = new Set([
   ...Object.keys(supportedTopicConfigs).flatMap(brokerSynonymsOf),
 ])
 
+/** The prefix of the configs that can be set per listener, and for SASL also per mechanism. */
+const LISTENER_PREFIX =
+  /^listener\.name\.[^.]+\.((?=ssl\.|max\.connection(s|\.creation\.rate)$)|([^.]+\.)??(?=sasl\.|connections\.max\.reauth\.ms$))/
+
 export function isSupportedBrokerConfig(name: string): boolean {
-  // Only TLS configs can be set per listener.
-  return (
-    brokerConfigNames.has(name.replace(/^listener\.name\.[^.]+\.(?=ssl\.)/, '')) ||
-    name.startsWith('config.providers.')
-  )
+  return brokerConfigNames.has(name.replace(LISTENER_PREFIX, '')) || name.startsWith('config.providers.')
 }

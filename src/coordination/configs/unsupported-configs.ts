@@ -15,7 +15,6 @@ import { isSupportedBrokerConfig, supportedTopicConfigs } from './supported-conf
 /** Configs that are refused unless they are empty or at their default, with the consequence of ignoring them. */
 export const refusedConfigs: ReadonlyMap<string, string> = new Map([
   ['alter.config.policy.class.name', 'config changes would not be checked'],
-  ['authorizer.class.name', 'every client would have full access'],
   ['client.quota.callback.class', 'clients would not be throttled'],
   ['create.topic.policy.class.name', 'new topics would not be checked'],
   ['max.connection.creation.rate', 'new connections would not be throttled'],

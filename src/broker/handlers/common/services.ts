@@ -16,12 +16,14 @@ import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
+import type { AuditLog } from '../../security/audit-log.ts'
 
 export interface BrokerServices {
   readonly logs: LogManager
   readonly world: World
   readonly config: BrokerConfig
   readonly metrics: MetricsRegistry
+  readonly audit: AuditLog
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum

@@ -1,0 +1,47 @@
+/** What the network layer needs from TLS and SASL. */
+import type { Connection } from '../../runtime/network.ts'
+
+export interface TlsSession {
+  /** Not started yet. */
+  readonly connection: Connection
+  /** From the client's certificate, or `User:ANONYMOUS` without one. */
+  readonly principal: string
+}
+
+export interface ListenerTls {
+  /**
+   * Runs the server's handshake on a socket that has not been started. If it fails or takes longer than `timeoutMs`,
+   * closes the socket and rejects with a reason for the operator. Destroying `socket` aborts the handshake.
+   */
+  accept(listenerName: string, socket: Connection, timeoutMs: number): Promise<TlsSession>
+}
+
+export type SaslStep =
+  | { readonly kind: 'challenge'; readonly token: Buffer }
+  | {
+      readonly kind: 'success'
+      readonly token: Buffer
+      readonly principal: string
+      /** Milliseconds until the credential expires, or null if it does not. */
+      readonly lifetimeMs: number | null
+    }
+  | {
+      readonly kind: 'failure'
+      /** Kafka's text for the client. */
+      readonly message: string
+      /** For the audit log. */
+      readonly reason: string
+      readonly user: string | null
+    }
+
+/** One authentication attempt. */
+export interface SaslServer {
+  /** Never rejects. The token is only valid during the synchronous part of the call. */
+  evaluate(token: Buffer): Promise<SaslStep>
+}
+
+export interface ListenerSasl {
+  mechanismsOf(listenerName: string): readonly string[]
+  /** `mechanism` is one of `mechanismsOf(listenerName)`. */
+  createServer(listenerName: string, mechanism: string): SaslServer
+}

@@ -1,0 +1,2 @@
+/** The authorizer configs that Sluice applies. */
+export const authorizerConfigs: Readonly<Record<string, string>> = {}

@@ -1,0 +1,15 @@
+/** Kafka's four security protocols. The index is the id in broker registrations. */
+export const securityProtocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
+
+export type SecurityProtocol = (typeof securityProtocols)[number]
+
+/** The principal of a client that has not authenticated. */
+export const ANONYMOUS = 'User:ANONYMOUS'
+
+export function usesTls(protocol: SecurityProtocol): boolean {
+  return protocol === 'SSL' || protocol === 'SASL_SSL'
+}
+
+export function usesSasl(protocol: SecurityProtocol): boolean {
+  return protocol === 'SASL_PLAINTEXT' || protocol === 'SASL_SSL'
+}
