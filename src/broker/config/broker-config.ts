@@ -1,4 +1,5 @@
 /** A node's static configuration. Configs that can change at run time are resolved over `statics` by `Settings`. */
+import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 
@@ -7,6 +8,8 @@ export interface BrokerConfig {
   readonly rack: string | null
   /** The client listeners. Empty on a dedicated controller. */
   readonly listeners: readonly Endpoint[]
+  /** The protocol of each of `listeners`, by name. */
+  readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>
   /** Listener for replication. A broker that lacks it is reached on its first listener. */
   readonly interBrokerListener: string
   readonly quorum: QuorumConfig

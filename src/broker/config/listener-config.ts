@@ -1,4 +1,5 @@
 /** The listeners that serve clients and other brokers, and the addresses that are advertised for them. */
+import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { Diagnostics } from './config-entry.ts'
 import { configList } from './config-list.ts'
@@ -15,20 +16,21 @@ export function listenerConfig(
   quorum: QuorumConfig,
   protocols: SecurityProtocols,
   diagnostics: Diagnostics,
-): Pick<BrokerConfig, 'listeners' | 'interBrokerListener' | 'advertised'> {
+): Pick<BrokerConfig, 'listeners' | 'securityProtocols' | 'interBrokerListener' | 'advertised'> {
   const { problems } = diagnostics
   const isBroker = quorum.roles.includes('broker')
   const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase())
   const listeners = allListeners.filter(
     (endpoint) => isBroker && !controllerNames.includes(endpoint.name) && endpoint !== quorum.listener,
   )
-  for (const { name } of listeners) protocols.requirePlaintext(name)
+  const securityProtocols = new Map(listeners.map(({ name }) => [name, protocols.resolveForClients(name)]))
   if (isBroker && listeners.length === 0 && problems.length === 0)
     problems.push('listeners: a broker needs a listener that is not a controller listener')
   const knownNames = [...allListeners.map(({ name }) => name), ...controllerNames, quorum.listenerName]
   return {
     listeners,
-    interBrokerListener: interBrokerListenerOf(statics, listeners, problems),
+    securityProtocols,
+    interBrokerListener: interBrokerListenerOf(statics, securityProtocols, problems),
     advertised: advertisedListeners(statics, knownNames, diagnostics),
   }
 }
@@ -50,13 +52,30 @@ function advertisedListeners(
   return new Map(advertised.filter(({ host }) => host !== '').map((endpoint) => [endpoint.name, endpoint]))
 }
 
-function interBrokerListenerOf(statics: Statics, listeners: readonly Endpoint[], problems: string[]): string {
-  const protocol = statics.get('security.inter.broker.protocol')?.trim() ?? 'PLAINTEXT'
-  if (protocol !== 'PLAINTEXT')
-    problems.push(`security.inter.broker.protocol: brokers support only PLAINTEXT, not ${protocol}`)
+/** As in Kafka, `security.inter.broker.protocol` selects the listener that is named after the protocol. */
+function interBrokerListenerOf(
+  statics: Statics,
+  protocols: ReadonlyMap<string, SecurityProtocol>,
+  problems: string[],
+): string {
+  const protocol = statics.get('security.inter.broker.protocol')?.trim().toUpperCase()
   const configured = statics.get('inter.broker.listener.name')?.toUpperCase()
+  const name = configured ?? protocol ?? 'PLAINTEXT'
+  const [first] = protocols
+  if (first === undefined) return name
+  const actual = protocols.get(name)
+  if (actual !== undefined) {
+    if (protocol !== undefined && protocol !== actual)
+      problems.push(
+        `security.inter.broker.protocol is ${protocol}, but the inter-broker listener ${name} uses ${actual}; set only inter.broker.listener.name`,
+      )
+    return name
+  }
   // Falling back to another listener could send replication traffic over a public network.
-  if (configured !== undefined && listeners.length > 0 && !listeners.some(({ name }) => name === configured))
-    problems.push(`inter.broker.listener.name: there is no listener ${configured}`)
-  return configured ?? 'PLAINTEXT'
+  if (configured !== undefined) problems.push(`inter.broker.listener.name: there is no listener ${name}`)
+  else if (protocol !== undefined && (protocol !== 'PLAINTEXT' || first[1] !== 'PLAINTEXT'))
+    problems.push(
+      `security.inter.broker.protocol: there is no listener named ${name}; add one, or set inter.broker.listener.name instead`,
+    )
+  return first[1] === 'PLAINTEXT' ? name : first[0]
 }

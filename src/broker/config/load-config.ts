@@ -72,7 +72,7 @@ function buildConfig(
     : [DEFAULT_LISTENER]
   const quorum = quorumConfig(statics, nodeId, allListeners, protocols, problems)
   const listeners = listenerConfig(statics, allListeners, quorum, protocols, diagnostics)
-  protocols.checkTlsConfigs(statics, quorum.listenerName)
+  protocols.checkTlsConfigs(statics, [...listeners.securityProtocols.keys(), quorum.listenerName])
   return {
     nodeId,
     rack: statics.get('broker.rack') ?? null,

@@ -108,7 +108,7 @@ function firstAddress(entries: ConfigEntries, isContainer: boolean, problems: st
   // The nodes never see these listeners, so they could not refuse a secured one.
   const protocols = new SecurityProtocols(statics, { problems, warnings: [] })
   const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase() ?? 'CONTROLLER')
-  for (const { name } of listeners) if (!controllerNames.includes(name)) protocols.requirePlaintext(name)
+  for (const { name } of listeners) if (!controllerNames.includes(name)) protocols.resolveForClients(name)
   if (entries.get('listeners')?.origin !== COMMAND_LINE)
     return isContainer ? { ...DEFAULT_LISTENER, host: '0.0.0.0' } : DEFAULT_LISTENER
   const [first = DEFAULT_LISTENER] = listeners

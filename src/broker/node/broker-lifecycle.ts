@@ -20,6 +20,7 @@ import { readTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
+import { securityProtocols } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Endpoint, isWildcardHost } from '../config/endpoints.ts'
 import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-lifecycle-commands.ts'
@@ -29,7 +30,6 @@ import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
 import { RetryBackoff } from '../controller/retry-backoff.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
-const PLAINTEXT = 0
 const REGISTRATION_RETRY_MS = 50
 /** The connect timeout when the broker determines its own address by connecting to a voter. */
 const ADDRESS_PROBE_TIMEOUT_MS = 1_000
@@ -213,7 +213,7 @@ export class BrokerLifecycle {
         name,
         host: isWildcardHost(host) ? ownHost : host,
         port,
-        securityProtocol: PLAINTEXT,
+        securityProtocol: securityProtocols.indexOf(config.securityProtocols.get(name) ?? 'PLAINTEXT'),
       })),
       features: [...supportedFeatures, SLUICE_BROKER_MARKER].map(({ name, min, max }) => ({
         name,
