@@ -1,0 +1,133 @@
+/** Builds the SASL mechanisms of a node's listeners, and its own credentials for other brokers, from the static configs. */
+import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { scramSha256, scramSha512 } from '../../../protocol/scram-mechanisms.ts'
+import type { World } from '../../../runtime/world.ts'
+import { JAAS_FILE_CONFIG, JaasFile } from '../../../security/sasl/login-modules.ts'
+import { passwordOptions } from '../../../security/sasl/password-login.ts'
+import { refusePluginClasses } from '../../../security/sasl/plugin-classes.ts'
+import { parseSaslMechanism, type SaslOptions } from '../../../security/sasl/sasl-options.ts'
+import { type SecurityProtocol, usesSasl } from '../../../security/security-protocol.ts'
+import { readSmallFile } from '../../../storage/atomic-file.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { SecurityProtocols } from '../../config/security-protocols.ts'
+import type { ListenerSasl, SaslServer } from '../listener-security.ts'
+import { PlainServer, plainUsers } from './plain-server.ts'
+import { enabledMechanisms, MechanismSettings } from './sasl-settings.ts'
+import { ScramCredentialStore } from './scram-credential-store.ts'
+import { ScramServer } from './scram-server.ts'
+
+export interface BrokerSasl extends ListenerSasl {
+  /** Null unless the inter-broker listener uses SASL. */
+  readonly interBroker: SaslOptions | null
+  close(): void
+}
+
+interface Mechanism {
+  createServer(): SaslServer
+  close?(): void
+}
+
+const INTER_BROKER_MECHANISM = 'sasl.mechanism.inter.broker.protocol'
+
+/** Rejects with a message for the operator if a config is invalid. `image` is first called at a login. */
+export async function openBrokerSasl(
+  config: BrokerConfig,
+  world: World,
+  image: () => MetadataImage,
+): Promise<BrokerSasl> {
+  const listeners = listenerSettings(config, world)
+  const interBroker = interBrokerOptions(config, listeners)
+  const mechanisms = new Map<string, Map<string, Mechanism>>()
+  const close = (): void => {
+    for (const byName of mechanisms.values()) for (const mechanism of byName.values()) mechanism.close?.()
+  }
+  try {
+    for (const [listener, enabled] of listeners) {
+      const byName = new Map<string, Mechanism>()
+      mechanisms.set(listener, byName)
+      for (const settings of enabled)
+        byName.set(settings.mechanism, await openMechanism(settings, world, image))
+    }
+  } catch (error) {
+    close()
+    throw error
+  }
+  return {
+    interBroker,
+    close,
+    mechanismsOf: (listener) => [...(mechanisms.get(listener)?.keys() ?? [])],
+    createServer(listener, name) {
+      const mechanism = mechanisms.get(listener)?.get(name)
+      if (mechanism === undefined) throw new Error(`Listener ${listener} does not enable ${name}`)
+      return mechanism.createServer()
+    },
+  }
+}
+
+/** The enabled mechanisms of each SASL listener. */
+function listenerSettings(config: BrokerConfig, world: World): Map<string, MechanismSettings[]> {
+  const { statics } = config
+  const protocols = new SecurityProtocols(statics, { problems: [], warnings: [] })
+  const names = config.listeners
+    .map(({ name }) => name)
+    .filter((name) => usesSasl(protocols.resolve(name) as SecurityProtocol))
+  const path = statics.get(JAAS_FILE_CONFIG)
+  const jaasFile =
+    path && names.length > 0 ? new JaasFile(path, (file) => readSmallFile(world.disk, file)) : null
+  return new Map(
+    names.map((listener) => [
+      listener,
+      enabledMechanisms(statics, listener).map(
+        (name) => new MechanismSettings(statics, jaasFile, listener, name),
+      ),
+    ]),
+  )
+}
+
+async function openMechanism(
+  settings: MechanismSettings,
+  world: World,
+  image: () => MetadataImage,
+): Promise<Mechanism> {
+  refusePluginClasses(settings.get)
+  switch (settings.mechanism) {
+    case 'PLAIN': {
+      const users = plainUsers(settings.requireLogin('with the users of PLAIN'))
+      return { createServer: () => new PlainServer(users) }
+    }
+    case 'SCRAM-SHA-256':
+    case 'SCRAM-SHA-512': {
+      // SCRAM needs no login module, but a mistake in one is still reported.
+      settings.login()
+      const scram = settings.mechanism === scramSha256.name ? scramSha256 : scramSha512
+      const credentials = new ScramCredentialStore(scram, image, world.random)
+      return { createServer: () => new ScramServer(scram, credentials, world.random) }
+    }
+    case 'OAUTHBEARER':
+      throw new Error('sasl.enabled.mechanisms: OAUTHBEARER is not supported')
+  }
+}
+
+function interBrokerOptions(
+  config: BrokerConfig,
+  listeners: ReadonlyMap<string, readonly MechanismSettings[]>,
+): SaslOptions | null {
+  const endpoint =
+    config.listeners.find(({ name }) => name === config.interBrokerListener) ?? config.listeners[0]
+  const enabled = listeners.get(endpoint?.name ?? '')
+  if (enabled === undefined) return null
+  const configured = config.statics.get(INTER_BROKER_MECHANISM)
+  // Kafka's default is GSSAPI, which no listener can enable.
+  const name = configured ? parseSaslMechanism(INTER_BROKER_MECHANISM, configured) : enabled[0]?.mechanism
+  const settings = enabled.find(({ mechanism }) => mechanism === name)
+  if (settings === undefined)
+    throw new Error(
+      `${INTER_BROKER_MECHANISM}: the inter-broker listener ${endpoint?.name} does not enable ${name}; add it to sasl.enabled.mechanisms`,
+    )
+  if (settings.mechanism === 'OAUTHBEARER')
+    throw new Error(`${INTER_BROKER_MECHANISM}: OAUTHBEARER is not supported`)
+  return passwordOptions(
+    settings.mechanism,
+    settings.requireLogin('with the username and password for other brokers'),
+  )
+}

@@ -1,0 +1,16 @@
+/** The name and password of a JAAS login module, as a client's credentials. */
+import type { Login } from './login-modules.ts'
+import type { PasswordOptions, SaslMechanism } from './sasl-options.ts'
+
+export function passwordOptions(
+  mechanism: Exclude<SaslMechanism, 'OAUTHBEARER'>,
+  { origin, options }: Login,
+): PasswordOptions {
+  const username = options.get('username')
+  const password = options.get('password')
+  if (!username || !password)
+    throw new Error(`${origin}: a ${mechanism} login needs the options username and password`)
+  if (options.get('tokenauth')?.toLowerCase() === 'true')
+    throw new Error(`${origin}: delegation tokens (tokenauth) are not supported`)
+  return { mechanism: mechanism.toLowerCase() as PasswordOptions['mechanism'], username, password }
+}

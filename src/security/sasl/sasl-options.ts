@@ -1,0 +1,35 @@
+/** A client's SASL credentials, in the shape that kafkajs uses. */
+
+export interface PasswordOptions {
+  readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'
+  readonly username: string
+  readonly password: string
+}
+
+export interface OAuthBearerToken {
+  readonly value: string
+  /** Sent along with the token (KIP-342). */
+  readonly extensions?: Readonly<Record<string, string>>
+}
+
+export interface OAuthBearerOptions {
+  readonly mechanism: 'oauthbearer'
+  /** Called for every login, so it should cache its token. */
+  readonly oauthBearerProvider: () => Promise<OAuthBearerToken>
+}
+
+export type SaslOptions = PasswordOptions | OAuthBearerOptions
+
+/** The supported mechanisms, as they are named in configs and on the wire. */
+export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
+
+export type SaslMechanism = (typeof saslMechanisms)[number]
+
+/** Throws a message for the user that starts with `config`. */
+export function parseSaslMechanism(config: string, text: string): SaslMechanism {
+  const name = text.trim().toUpperCase()
+  const mechanism = saslMechanisms.find((known) => known === name)
+  if (mechanism !== undefined) return mechanism
+  const subject = name === 'GSSAPI' ? 'GSSAPI (Kerberos)' : JSON.stringify(text)
+  throw new Error(`${config}: ${subject} is not supported; use one of ${saslMechanisms.join(', ')}`)
+}
