@@ -1,50 +1,39 @@
-/**
- * The authorized-operations bit sets of responses (KIP-430).
- *
- * Each set has every operation that its resource type supports, which is what a client may do without an
- * authorizer.
- */
-const operation = {
-  read: 3,
-  write: 4,
-  create: 5,
-  delete: 6,
-  alter: 7,
-  describe: 8,
-  clusterAction: 9,
-  describeConfigs: 10,
-  alterConfigs: 11,
-  idempotentWrite: 12,
-} as const
+/** The authorized-operations bit sets of responses (KIP-430). */
+import { aclOperation, type Operation } from './acls/acl.ts'
 
-function bits(...operations: readonly number[]): number {
-  return operations.reduce((set, bit) => set | (1 << bit), 0)
+/** The operations that each type of resource supports. */
+export const supportedOperations = {
+  Topic: ['READ', 'WRITE', 'CREATE', 'DELETE', 'ALTER', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'],
+  Group: ['READ', 'DELETE', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'],
+  Cluster: [
+    'CREATE',
+    'ALTER',
+    'DESCRIBE',
+    'CLUSTER_ACTION',
+    'DESCRIBE_CONFIGS',
+    'ALTER_CONFIGS',
+    'IDEMPOTENT_WRITE',
+  ],
+  TransactionalId: ['WRITE', 'DESCRIBE', 'TWO_PHASE_COMMIT'],
+} as const satisfies Readonly<Record<string, readonly Operation[]>>
+
+/** The resource types that Sluice has. ACLs for the others are stored, but never consulted. */
+export type ServedResourceType = keyof typeof supportedOperations
+
+export function authorizedOperations(
+  resourceType: ServedResourceType,
+  isAllowed: (operation: Operation) => boolean,
+): number {
+  let bits = 0
+  for (const operation of supportedOperations[resourceType])
+    if (isAllowed(operation)) bits |= 1 << aclOperation[operation]
+  return bits
 }
 
-const { read, write, create, alter, describe, clusterAction, describeConfigs, alterConfigs } = operation
-
-export const topicOperations = bits(
-  read,
-  write,
-  create,
-  operation.delete,
-  alter,
-  describe,
-  describeConfigs,
-  alterConfigs,
-)
-
-export const clusterOperations = bits(
-  create,
-  alter,
-  describe,
-  clusterAction,
-  describeConfigs,
-  alterConfigs,
-  operation.idempotentWrite,
-)
-
-export const groupOperations = bits(read, operation.delete, describe, describeConfigs, alterConfigs)
+/** What a client may do without an authorizer. */
+export const topicOperations = authorizedOperations('Topic', () => true)
+export const clusterOperations = authorizedOperations('Cluster', () => true)
+export const groupOperations = authorizedOperations('Group', () => true)
 
 /** The value to return when the client did not request authorized operations. */
 export const authorizedOperationsOmitted = -2_147_483_648

@@ -6,6 +6,7 @@
  * because only its session knows all its partitions.
  */
 
+import { withOverrides } from '../broker/handlers/common/call-overrides.ts'
 import { CurrentLeaders } from '../broker/handlers/common/current-leaders.ts'
 import type { Call, Handler } from '../broker/handlers/common/handler.ts'
 import { handlers } from '../broker/handlers/index.ts'
@@ -75,26 +76,6 @@ function delayCall(call: Call<unknown>, delayMs: number, proceed: (call: Call<un
     )
     if (!isKept) release()
   })
-}
-
-/** Returns `call` with some methods overridden. */
-function withOverrides(
-  call: Call<unknown>,
-  overrides: Partial<Pick<Call<unknown>, 'reply' | 'keepFrame'>>,
-): Call<unknown> {
-  return {
-    apiVersion: call.apiVersion,
-    clientId: call.clientId,
-    connection: call.connection,
-    broker: call.broker,
-    reply: overrides.reply ?? ((body, sent) => call.reply(body, sent)),
-    completeWithoutResponse: () => call.completeWithoutResponse(),
-    disconnect: (reason) => call.disconnect(reason),
-    keepFrame: overrides.keepFrame ?? (() => call.keepFrame()),
-    get memory() {
-      return call.memory
-    },
-  }
 }
 
 function namesOf(call: Call<unknown>): NameOf {

@@ -36,6 +36,8 @@ export interface FetchSession {
   readonly usesTopicIds: boolean
   /** -1 for a consumer. */
   readonly replicaId: number
+  /** Only this principal can use or close the session. */
+  readonly principal: string
   /** Called once when the session is closed or evicted. */
   onClosed: () => void
   epoch: number
@@ -62,7 +64,7 @@ export type FetchContext =
     }
   | { readonly kind: 'error'; readonly errorCode: number }
 
-const CONSUMER = -1
+export const CONSUMER = -1
 const FINAL_EPOCH = -1
 const INITIAL_EPOCH = 0
 const EPOCH_MAX = 2 ** 31 - 1
@@ -117,10 +119,18 @@ export class FetchSessions {
   /**
    * Finds or creates the request's session and applies the request to it. `replicaId` is -1 for a consumer.
    */
-  open(request: FetchRequest, apiVersion: number, nowMs: number, replicaId = CONSUMER): FetchContext {
+  open(
+    request: FetchRequest,
+    apiVersion: number,
+    nowMs: number,
+    replicaId = CONSUMER,
+    principal = '',
+  ): FetchContext {
     const { sessionId, sessionEpoch } = request
+    const known = this.#sessions.get(sessionId)
+    const session = known?.replicaId === replicaId && known.principal === principal ? known : undefined
     if (sessionEpoch === FINAL_EPOCH || sessionEpoch === INITIAL_EPOCH) {
-      this.end(sessionId, replicaId)
+      if (session !== undefined) this.end(sessionId, replicaId)
       // As in Kafka, a duplicate partition is read once. Otherwise a small request could keep the event loop
       // busy.
       const byKey = new Map(
@@ -128,12 +138,10 @@ export class FetchSessions {
       )
       const wanted = [...byKey.values()]
       const wantsSession = sessionEpoch === INITIAL_EPOCH && wanted.length > 0
-      const session = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId) : null
-      return { kind: 'full', session, wanted }
+      const created = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId, principal) : null
+      return { kind: 'full', session: created, wanted }
     }
-    const session = this.#sessions.get(sessionId)
-    if (session === undefined || session.replicaId !== replicaId)
-      return { kind: 'error', errorCode: errorCode.FETCH_SESSION_ID_NOT_FOUND }
+    if (session === undefined) return { kind: 'error', errorCode: errorCode.FETCH_SESSION_ID_NOT_FOUND }
     if (session.epoch !== sessionEpoch)
       return { kind: 'error', errorCode: errorCode.INVALID_FETCH_SESSION_EPOCH }
     if (session.usesTopicIds !== apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS)
@@ -141,7 +149,7 @@ export class FetchSessions {
     const { named, forgotten } = this.#update(session, request)
     // As in Kafka, a consumer that forgets its last partition gives up its cache slot.
     if (replicaId === CONSUMER && session.wanted.size === 0)
-      return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs)
+      return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs, replicaId, principal)
     session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
     session.lastUsedMs = nowMs
     return {
@@ -214,6 +222,7 @@ export class FetchSessions {
     apiVersion: number,
     nowMs: number,
     replicaId: number,
+    principal: string,
   ): FetchSession | null {
     if (this.#sessions.size >= this.#sessionsMax() && !this.#evict(nowMs, replicaId)) return null
     let id = 0
@@ -222,6 +231,7 @@ export class FetchSessions {
       id,
       usesTopicIds: apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       replicaId,
+      principal,
       onClosed: () => {},
       epoch: 1,
       lastUsedMs: nowMs,

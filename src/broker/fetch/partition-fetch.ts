@@ -54,6 +54,8 @@ export type FetchReader =
       readonly acceptsFollowers: boolean
       /** Returns -1 for this replica. */
       readonly preferredReplica: (partition: Partition, fetchOffset: number) => number
+      /** Returns an error code unless the client may read the topic. Null if it may read all topics. */
+      readonly topicError: ((wanted: FetchTarget) => number) | null
     }
   | {
       readonly kind: 'replica'
@@ -156,6 +158,13 @@ class FetchRead {
   }
 
   #readPartition(wanted: FetchTarget, next: () => void): void {
+    const { reader } = this.#params
+    // Authorize first: the other errors would reveal whether the partition exists.
+    const topicCode = reader.kind === 'consumer' && reader.topicError !== null ? reader.topicError(wanted) : 0
+    if (topicCode !== 0) {
+      this.#fail(wanted, topicCode, next)
+      return
+    }
     const found = this.#params.byTopicId
       ? this.#registry.byTopicId(wanted.topicId, wanted.index)
       : this.#registry.byName(wanted.topic, wanted.index)

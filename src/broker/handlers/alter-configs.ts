@@ -2,12 +2,14 @@
  * AlterConfigs (33), versions 0–2: replaces all configs of a resource. Responds once every live broker has
  * applied them.
  */
+
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
 import { checkCordons } from './common/cordon-check.ts'
-import { replyAsync, serve } from './common/handler.ts'
+import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 
 export const alterConfigsCommand = decisionCommand(alterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
@@ -17,7 +19,14 @@ export const alterConfigsCommand = decisionCommand(alterConfigs, {
   awaitsAllBrokers: true,
 })
 
-export const alterConfigsHandler = serve(alterConfigs, (request, call) => {
+const access: AccessTo<typeof alterConfigs> = needsEach({
+  items: 'resources',
+  results: 'responses',
+  codeOf: (resource, permissions) => configDenialCode(permissions, 'ALTER_CONFIGS', resource),
+  errorResponse: alterConfigsErrorResponse,
+})
+
+export const alterConfigsHandler = serve(alterConfigs, access, (request, call) => {
   const { broker, apiVersion } = call
   const { accepted, rejected } = checkCordons(broker, request.resources)
   const response = broker.controller.call(alterConfigsCommand, apiVersion, {

@@ -1,7 +1,9 @@
 /** AlterPartitionReassignments (45), versions 0–1: starts or cancels reassignments (KIP-455). */
+
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const alterPartitionReassignmentsCommand = decisionCommand(alterPartitionReassignments, {
@@ -16,4 +18,7 @@ export const alterPartitionReassignmentsCommand = decisionCommand(alterPartition
   awaitsAllBrokers: true,
 })
 
-export const alterPartitionReassignmentsHandler = serveByController(alterPartitionReassignmentsCommand)
+export const alterPartitionReassignmentsHandler = serveByController(
+  alterPartitionReassignmentsCommand,
+  needsCluster('ALTER', alterPartitionReassignmentsCommand.errorResponse),
+)

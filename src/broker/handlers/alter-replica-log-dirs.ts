@@ -2,15 +2,20 @@
  * AlterReplicaLogDirs (34), versions 1–2: moves replicas between log directories. Responds once the moves
  * have started.
  */
+
 import {
   type AlterReplicaLogDirsResponseInput,
   alterReplicaLogDirs,
 } from '../../protocol/messages/alter-replica-log-dirs.ts'
-import { serve } from './common/handler.ts'
+import { needsCluster } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
 type Result = NonNullable<AlterReplicaLogDirsResponseInput['results']>[number]
 
-export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, (request, call) => {
+const access: AccessTo<typeof alterReplicaLogDirs> = needsCluster('ALTER', errorResponses.AlterReplicaLogDirs)
+
+export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, access, (request, call) => {
   const byTopic = new Map<string, Map<number, { partitionIndex: number; errorCode: number }>>()
   for (const { path, topics } of request.dirs) {
     for (const { name, partitions } of topics) {

@@ -6,10 +6,12 @@
  * features whose minimum is 0, because its clients reject them. A client that expects another cluster or node
  * gets REBOOTSTRAP_REQUIRED (version 5, KIP-1242).
  */
+
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { SupportedApi } from '../requests/call.ts'
+import { publicAccess } from './common/access.ts'
 import { serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
@@ -44,7 +46,7 @@ function features(broker: BrokerServices, version: number): Partial<ApiVersionsR
   }
 }
 
-export const apiVersionsHandler = serve(apiVersions, (request, call) => {
+export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, call) => {
   const { broker, apiVersion, connection } = call
   if (apiVersion >= FIRST_VERSION_WITH_SOFTWARE_NAME) {
     if (!SOFTWARE.test(request.clientSoftwareName) || !SOFTWARE.test(request.clientSoftwareVersion)) {

@@ -1,7 +1,9 @@
 /** CreatePartitions (37), versions 0–3. Responds once every live broker serves the new partitions. */
+
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { needsEachTopic } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const createPartitionsCommand = decisionCommand(createPartitions, {
@@ -14,4 +16,7 @@ export const createPartitionsCommand = decisionCommand(createPartitions, {
   awaitsAllBrokers: true,
 })
 
-export const createPartitionsHandler = serveByController(createPartitionsCommand)
+export const createPartitionsHandler = serveByController(
+  createPartitionsCommand,
+  needsEachTopic('ALTER', 'results', createPartitionsCommand.errorResponse),
+)

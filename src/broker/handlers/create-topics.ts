@@ -2,7 +2,10 @@
  * CreateTopics (19), versions 2–7. The active controller decides. The response waits until every live broker
  * serves the new topics, so that the client's next request finds them.
  */
+
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { decideCreateTopics } from '../../coordination/metadata/decide/create-topics.ts'
+import { errorCode } from '../../protocol/errors.ts'
 import {
   type CreateTopicsRequest,
   type CreateTopicsResponseInput,
@@ -10,7 +13,9 @@ import {
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { decisionCommand } from '../controller/command.ts'
-import { replyAsync, serve } from './common/handler.ts'
+import type { Permissions } from '../security/authorizer.ts'
+import { allOf, filtersResponse, needsEach } from './common/access.ts'
+import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const creation = decisionCommand(createTopics, {
@@ -55,6 +60,37 @@ export function forwardCreateTopics(
   return controller.call(createTopicsCommand, apiVersion, { ...request, topics })
 }
 
-export const createTopicsHandler = serve(createTopics, (request, call) =>
+/** CREATE on the cluster allows every topic, even one that a DENY on topics matches. */
+export function authorizeCreation(permissions: Permissions, topic: string): boolean {
+  return (
+    permissions.allows('CREATE', 'Cluster', CLUSTER_NAME) || permissions.authorize('CREATE', 'Topic', topic)
+  )
+}
+
+const access: AccessTo<typeof createTopics> = allOf(
+  needsEach({
+    items: 'topics',
+    results: 'topics',
+    codeOf: ({ name }, permissions) =>
+      authorizeCreation(permissions, name) ? 0 : errorCode.TOPIC_AUTHORIZATION_FAILED,
+    errorResponse: (request, code) => creation.errorResponse(request, code, 'Authorization failed.'),
+  }),
+  filtersResponse((response, permissions) => ({
+    ...response,
+    topics: response.topics.map((topic) =>
+      topic.errorCode !== 0 || permissions.allows('DESCRIBE_CONFIGS', 'Topic', topic.name)
+        ? topic
+        : {
+            ...topic,
+            topicConfigErrorCode: errorCode.TOPIC_AUTHORIZATION_FAILED,
+            numPartitions: -1,
+            replicationFactor: -1,
+            configs: [],
+          },
+    ),
+  })),
+)
+
+export const createTopicsHandler = serve(createTopics, access, (request, call) =>
   replyAsync(call, forwardCreateTopics(call.broker, call.apiVersion, request)),
 )

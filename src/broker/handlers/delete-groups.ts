@@ -2,13 +2,23 @@
  * DeleteGroups (42), versions 0–3: passes each group to its coordinator and returns the results in request
  * order (KIP-229).
  */
+
 import { type DeleteGroupsResponseInput, deleteGroups } from '../../protocol/messages/delete-groups.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
-import { serve } from './common/handler.ts'
+import { denialCode, needsEach } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
 type Result = DeleteGroupsResponseInput['results'][number]
 
-export const deleteGroupsHandler = serve(deleteGroups, (request, call) => {
+const access: AccessTo<typeof deleteGroups> = needsEach({
+  items: 'groupsNames',
+  results: 'results',
+  codeOf: (groupId, permissions) => denialCode(permissions, 'DELETE', 'Group', groupId),
+  errorResponse: errorResponses.DeleteGroups,
+})
+
+export const deleteGroupsHandler = serve(deleteGroups, access, (request, call) => {
   const results = new Map<string, Result>()
   const groupIds = [...new Set(request.groupsNames)]
   const settled = (groupId: string, result: Result): void => {

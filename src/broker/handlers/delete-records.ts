@@ -5,12 +5,15 @@
  * because only the cleaner removes its records. The response carries the new low watermark and waits until
  * every live replica has deleted the records (KIP-107), or until the request times out.
  */
+
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type DeleteRecordsResponseInput, deleteRecords } from '../../protocol/messages/delete-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { type Call, serve } from './common/handler.ts'
+import { needsEachTopic } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, type Call, serve } from './common/handler.ts'
 
 interface PartitionResult {
   readonly partitionIndex: number
@@ -94,7 +97,13 @@ class DelayedDeleteRecords {
   }
 }
 
-export const deleteRecordsHandler = serve(deleteRecords, (request, call) => {
+const access: AccessTo<typeof deleteRecords> = needsEachTopic(
+  'DELETE',
+  'topics',
+  errorResponses.DeleteRecords,
+)
+
+export const deleteRecordsHandler = serve(deleteRecords, access, (request, call) => {
   const deletion = new DelayedDeleteRecords(call, request.timeoutMs)
   for (const { name, partitions } of request.topics) deletion.addTopic(name, partitions)
   deletion.poll()

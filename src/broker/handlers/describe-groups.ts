@@ -1,11 +1,20 @@
 /** DescribeGroups (15), versions 0–6: classic groups with their members, each from its own coordinator. */
+
+import { authorizedOperations } from '../../coordination/authorized-operations.ts'
 import { describeGroup, describeGroupError } from '../../coordination/groups/describe/describe-groups.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
-import { allOperations } from './common/client-view.ts'
-import { serve } from './common/handler.ts'
+import { denialCode, needsEach } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
-export const describeGroupsHandler = serve(describeGroups, (request, call) => {
-  const operations = request.includeAuthorizedOperations ? allOperations.group : null
+const access: AccessTo<typeof describeGroups> = needsEach({
+  items: 'groups',
+  results: 'groups',
+  codeOf: (groupId, permissions) => denialCode(permissions, 'DESCRIBE', 'Group', groupId),
+  errorResponse: errorResponses.DescribeGroups,
+})
+
+export const describeGroupsHandler = serve(describeGroups, access, (request, call, permissions) => {
   call.reply({
     throttleTimeMs: 0,
     // Deduplicate, or a small request could produce a response of gigabytes.
@@ -14,6 +23,9 @@ export const describeGroupsHandler = serve(describeGroups, (request, call) => {
       const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
       if (typeof coordinator === 'number' || unavailable !== 0)
         return describeGroupError(groupId, unavailable)
+      const operations = request.includeAuthorizedOperations
+        ? authorizedOperations('Group', (operation) => permissions.allows(operation, 'Group', groupId))
+        : null
       return describeGroup(coordinator.state, groupId, call.apiVersion, operations)
     }),
   })

@@ -2,6 +2,7 @@
  * DescribeLogDirs (35), versions 1–5: each log directory with its replicas, their sizes, its free space
  * (KIP-113, KIP-827) and whether it is cordoned (KIP-1066). A failed directory gets KAFKA_STORAGE_ERROR.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type DescribeLogDirsRequest,
@@ -13,7 +14,8 @@ import type {
   DirectoryDescription,
   ReplicaDescription,
 } from '../../storage/directories/log-directory-description.ts'
-import { serve } from './common/handler.ts'
+import { needsCluster } from './common/access.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
 type Result = DescribeLogDirsResponseInput['results'][number]
 type Topic = Result['topics'][number]
@@ -59,7 +61,13 @@ function resultOf(
   }
 }
 
-export const describeLogDirsHandler = serve(describeLogDirs, (request, call) => {
+const access: AccessTo<typeof describeLogDirs> = needsCluster('DESCRIBE', (_request, code) => ({
+  throttleTimeMs: 0,
+  errorCode: code,
+  results: [],
+}))
+
+export const describeLogDirsHandler = serve(describeLogDirs, access, (request, call) => {
   const wanted = wantedReplicas(request)
   const { logs, quorum, config } = call.broker
   // Report the controller's view, because that is what stops new replicas from being placed there.

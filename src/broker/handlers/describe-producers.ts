@@ -1,11 +1,14 @@
 /** DescribeProducers (61), version 0: the producers that a replica knows, and their open transactions (KIP-664). */
+
 import { topicNameProblem } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type DescribeProducersResponse,
   describeProducers,
 } from '../../protocol/messages/describe-producers.ts'
-import { serve } from './common/handler.ts'
+import { needsEachTopic } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 type PartitionResponse = DescribeProducersResponse['topics'][number]['partitions'][number]
@@ -28,7 +31,13 @@ function describePartition(broker: BrokerServices, topic: string, partitionIndex
   return { partitionIndex, errorCode: code, errorMessage: null, activeProducers }
 }
 
-export const describeProducersHandler = serve(describeProducers, (request, call) => {
+const access: AccessTo<typeof describeProducers> = needsEachTopic(
+  'READ',
+  'topics',
+  errorResponses.DescribeProducers,
+)
+
+export const describeProducersHandler = serve(describeProducers, access, (request, call) => {
   // A partition can have many producers, so repeating it must not multiply the response.
   const seen = new Set<string>()
   const topics = request.topics.map(({ name, partitionIndexes }) => ({

@@ -2,6 +2,7 @@
  * DescribeQuorum (55), versions 0–2: the metadata quorum's leader, and its view of the progress of voters and
  * observers (KIP-595, KIP-836).
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type DescribeQuorumRequest,
@@ -12,6 +13,7 @@ import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.t
 import { parseVoters, type VoterEntry } from '../config/quorum-config.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
 import type { QuorumReplica, QuorumStatus } from '../quorum/metadata-quorum.ts'
+import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 const FIRST_VERSION_WITH_NODES = 2
@@ -109,4 +111,7 @@ export const describeQuorumCommand: ControllerCommand<
   errorResponse: (_request, code, errorMessage) => ({ errorCode: code, errorMessage, topics: [] }),
 }
 
-export const describeQuorumHandler = serveByController(describeQuorumCommand)
+export const describeQuorumHandler = serveByController(
+  describeQuorumCommand,
+  needsCluster('DESCRIBE', describeQuorumCommand.errorResponse),
+)

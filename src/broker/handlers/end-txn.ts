@@ -1,12 +1,17 @@
 /** EndTxn (26), versions 0–5: commits or aborts a transaction. Version 5 bumps the producer's epoch (KIP-890). */
+
 import { EPOCH_BUMP_VERSION } from '../../coordination/transactions/state.ts'
 import { endTxn } from '../../protocol/messages/end-txn.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
-import { continueAfter, serve } from './common/handler.ts'
+import { needsTransactionalId } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5
 
-export const endTxnHandler = serve(endTxn, (request, call) => {
+const access: AccessTo<typeof endTxn> = needsTransactionalId('WRITE', errorResponses.EndTxn)
+
+export const endTxnHandler = serve(endTxn, access, (request, call) => {
   const { broker, apiVersion } = call
   const transactionVersion = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? EPOCH_BUMP_VERSION : 0
   const reply = broker.transactions.submit({ type: 'end-transaction', ...request, transactionVersion })

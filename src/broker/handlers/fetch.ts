@@ -6,13 +6,15 @@
  * may read count towards `min_bytes`. A response holds whole batches, and includes the first one whatever its
  * size (KIP-74).
  */
+
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
-import type { FetchContext, FetchSession, FetchTarget } from '../fetch/fetch-sessions.ts'
+import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession } from '../fetch/follower-session.ts'
 import {
@@ -24,8 +26,11 @@ import {
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
+import { type Permissions, unrestricted } from '../security/authorizer.ts'
+import { checkedByHandler, dependsOn, needsCluster, topicDenialCode } from './common/access.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
-import { type Call, serve } from './common/handler.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, type Call, serve } from './common/handler.ts'
 
 type OpenContext = Exclude<FetchContext, { kind: 'error' }>
 
@@ -52,6 +57,25 @@ interface WatchedPartition {
   readonly slot: number
 }
 
+/**
+ * Runs at every read, so a revoked permission also ends a session's access and that of a parked fetch. Neighbouring
+ * partitions of a topic share one decision, as long as the metadata is the same.
+ */
+function topicAuthorizer(
+  { broker: { quorum } }: Call<never>,
+  permissions: Permissions,
+): (target: FetchTarget) => number {
+  let last: { readonly target: FetchTarget; readonly image: MetadataImage; readonly code: number } | null =
+    null
+  return (target) => {
+    const { topic: name, topicId } = target
+    const { image } = quorum
+    if (last?.image !== image || last.target.topic !== name || last.target.topicId !== topicId)
+      last = { target, image, code: topicDenialCode(permissions, 'READ', { name, topicId }, image) }
+    return last.code
+  }
+}
+
 class ConsumerFetch implements PartitionWatcher<Partition> {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
@@ -70,7 +94,12 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
   #reading = false
   #done = false
 
-  constructor(call: Call<FetchResponseInput>, request: FetchRequest, context: OpenContext) {
+  constructor(
+    call: Call<FetchResponseInput>,
+    request: FetchRequest,
+    context: OpenContext,
+    permissions: Permissions,
+  ) {
     this.#call = call
     this.#context = context
     this.#wanted = context.wanted
@@ -88,6 +117,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
         kind: 'consumer',
         acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK,
         preferredReplica: preferredReplicaFor(call.broker, request.rackId),
+        topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
       },
     }
     this.#deadlineMs = call.broker.world.clock.monotonicMs() + Math.max(0, request.maxWaitMs)
@@ -282,7 +312,13 @@ function fetchAsReplica(
     return
   }
   const nowMs = broker.world.clock.monotonicMs()
-  const context = broker.fetchSessions.open(request, call.apiVersion, nowMs, replica.id)
+  const context = broker.fetchSessions.open(
+    request,
+    call.apiVersion,
+    nowMs,
+    replica.id,
+    call.connection.principal,
+  )
   if (context.kind === 'error') {
     replyError(call, context.errorCode)
     return
@@ -295,14 +331,37 @@ function fetchAsReplica(
   new FollowerFetch(call, request, replica, context.session, follower).read()
 }
 
-export const fetchHandler = serve(fetch, (request, call) => {
+/** As in Kafka, each partition fails. An incremental request may name none, so its sender must start a new session. */
+function followerDenial(
+  request: FetchRequest,
+  _code: number,
+  message: string,
+  apiVersion: number,
+): FetchResponseInput {
+  if (request.sessionEpoch > 0)
+    return { throttleTimeMs: 0, errorCode: errorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] }
+  return errorResponses.Fetch(request, errorCode.TOPIC_AUTHORIZATION_FAILED, message, apiVersion)
+}
+
+const access: AccessTo<typeof fetch> = dependsOn((request) =>
+  replicaOf(request) === null ? checkedByHandler() : needsCluster('CLUSTER_ACTION', followerDenial),
+)
+
+export const fetchHandler = serve(fetch, access, (request, call, permissions) => {
   const { broker } = call
   const replica = replicaOf(request)
   if (replica !== null) {
     fetchAsReplica(request, call, replica)
     return
   }
-  const context = broker.fetchSessions.open(request, call.apiVersion, broker.world.clock.monotonicMs())
+  const nowMs = broker.world.clock.monotonicMs()
+  const context = broker.fetchSessions.open(
+    request,
+    call.apiVersion,
+    nowMs,
+    CONSUMER,
+    call.connection.principal,
+  )
   if (context.kind === 'error') replyError(call, context.errorCode)
-  else new ConsumerFetch(call, request, context).read()
+  else new ConsumerFetch(call, request, context, permissions).read()
 })

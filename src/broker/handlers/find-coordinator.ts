@@ -5,7 +5,10 @@
  * If the connection to the coordinator has just broken, the response waits briefly for a new leader
  * (`suspected-leaders.ts`). Share coordinators do not exist yet, so that key type gets COORDINATOR_NOT_AVAILABLE.
  */
+
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import {
+  BATCHES_KEYS,
   coordinatorKind,
   findCoordinator as find,
   findCoordinatorError,
@@ -17,9 +20,12 @@ import {
 } from '../../protocol/messages/find-coordinator.ts'
 import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { TRANSACTIONS_DISABLED } from '../coordinators/transactions/transaction-coordinators.ts'
+import type { Permissions } from '../security/authorizer.ts'
+import { denialCode, dependsOn, needs, needsEach } from './common/access.ts'
 import { ensureOffsetsTopic, ensureTransactionsTopic } from './common/auto-topic-creation.ts'
-import { clientView } from './common/client-view.ts'
-import { continueAfter, serve } from './common/handler.ts'
+import { endpointView } from './common/client-view.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 
 const NO_NODE = -1
 
@@ -28,11 +34,35 @@ function* coordinatorsIn(response: FindCoordinatorResponseInput): Generator<numb
   for (const { nodeId } of response.coordinators ?? []) yield nodeId ?? NO_NODE
 }
 
-export const findCoordinatorHandler = serve(findCoordinator, (request, call) => {
+/** Only brokers look up a share coordinator. An unknown key type is left to the handler, which rejects it. */
+function keyDenialCode(permissions: Permissions, keyType: number, key: string): number {
+  if (keyType === coordinatorKind.group) return denialCode(permissions, 'DESCRIBE', 'Group', key)
+  if (keyType === coordinatorKind.transaction)
+    return denialCode(permissions, 'DESCRIBE', 'TransactionalId', key)
+  return keyType === coordinatorKind.share
+    ? denialCode(permissions, 'CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+    : 0
+}
+
+const access: AccessTo<typeof findCoordinator> = dependsOn(({ keyType }, _permissions, apiVersion) => {
+  if (apiVersion < BATCHES_KEYS)
+    return needs(
+      ({ key }, permissions) => keyDenialCode(permissions, keyType, key),
+      errorResponses.FindCoordinator,
+    )
+  return needsEach({
+    items: 'coordinatorKeys',
+    results: 'coordinators',
+    codeOf: (key, permissions) => keyDenialCode(permissions, keyType, key),
+    errorResponse: errorResponses.FindCoordinator,
+  })
+})
+
+export const findCoordinatorHandler = serve(findCoordinator, access, (request, call) => {
   const { broker, apiVersion } = call
   const respond = (): void => {
     const response = (): FindCoordinatorResponseInput =>
-      find(broker.quorum.image, request, apiVersion, clientView(call))
+      find(broker.quorum.image, request, apiVersion, endpointView(call))
     broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }
   if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)

@@ -1,9 +1,14 @@
 /** Heartbeat (12), versions 0–4: renews a member's session and reports whether the group is rebalancing. */
+
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
-import { serve } from './common/handler.ts'
+import { needsGroup } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
-export const heartbeatHandler = serve(heartbeat, (request, call) => {
+const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
+
+export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
   call.broker.groups.request(
     request.groupId,
     (token) => ({ type: 'heartbeat', token, apiVersion: call.apiVersion, request }),

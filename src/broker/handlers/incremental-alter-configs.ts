@@ -2,12 +2,14 @@
  * IncrementalAlterConfigs (44), versions 0–1: changes individual configs (KIP-339). Responds once every live
  * broker has applied them.
  */
+
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
 import { checkCordons } from './common/cordon-check.ts'
-import { replyAsync, serve } from './common/handler.ts'
+import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 
 export const incrementalAlterConfigsCommand = decisionCommand(incrementalAlterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
@@ -17,7 +19,14 @@ export const incrementalAlterConfigsCommand = decisionCommand(incrementalAlterCo
   awaitsAllBrokers: true,
 })
 
-export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, (request, call) => {
+const access: AccessTo<typeof incrementalAlterConfigs> = needsEach({
+  items: 'resources',
+  results: 'responses',
+  codeOf: (resource, permissions) => configDenialCode(permissions, 'ALTER_CONFIGS', resource),
+  errorResponse: alterConfigsErrorResponse,
+})
+
+export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, access, (request, call) => {
   const { broker, apiVersion } = call
   const { accepted, rejected } = checkCordons(broker, request.resources)
   const response = broker.controller.call(incrementalAlterConfigsCommand, apiVersion, {

@@ -4,6 +4,7 @@
  * Without a transactional id the response is always a new id with epoch 0, as in Kafka. The id in the request is
  * ignored: some clients send 0, and producers that share an id lose records as duplicates.
  */
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type InitProducerIdRequest,
@@ -11,7 +12,9 @@ import {
   initProducerId,
 } from '../../protocol/messages/init-producer-id.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
-import { type Call, replyAsync, serve } from './common/handler.ts'
+import { denialCode, needs } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const NO_ID = -1n
@@ -61,7 +64,16 @@ function validate(request: InitProducerIdRequest): number {
   return 0
 }
 
-export const initProducerIdHandler = serve(initProducerId, (request, call) => {
+const access: AccessTo<typeof initProducerId> = needs(({ transactionalId }, permissions) => {
+  if (transactionalId !== null) return denialCode(permissions, 'WRITE', 'TransactionalId', transactionalId)
+  // A producer that may write to some topic needs no IDEMPOTENT_WRITE (KIP-679).
+  const isAllowed =
+    permissions.allows('IDEMPOTENT_WRITE', 'Cluster', CLUSTER_NAME) ||
+    permissions.authorizeAny('WRITE', 'Topic')
+  return isAllowed ? 0 : errorCode.CLUSTER_AUTHORIZATION_FAILED
+}, errorResponses.InitProducerId)
+
+export const initProducerIdHandler = serve(initProducerId, access, (request, call) => {
   const code = validate(request)
   if (code !== 0) call.reply(errorResponse(code))
   else if (request.transactionalId === null) replyAsync(call, newProducer(call.broker))

@@ -2,9 +2,12 @@
  * JoinGroup (11), versions 0–9. The coordinator holds the response until the join phase of the rebalance
  * completes.
  */
+
 import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
-import { serve } from './common/handler.ts'
+import { needsGroup } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -14,7 +17,9 @@ function dashedUuid(bytes: Buffer): string {
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-')
 }
 
-export const joinGroupHandler = serve(joinGroup, (request, call) => {
+const access: AccessTo<typeof joinGroup> = needsGroup('READ', errorResponses.JoinGroup)
+
+export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
   const { broker, apiVersion } = call
   broker.groups.request(
     request.groupId,

@@ -7,6 +7,7 @@
  * special timestamp that the request version lacks gets UNSUPPORTED_VERSION for its partition. A timestamp
  * later than every record returns offset -1.
  */
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { repeatedPartitions } from '../../coordination/repeated-partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -16,7 +17,9 @@ import {
 } from '../../protocol/messages/list-offsets.ts'
 import type { TimestampedOffset } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { type Call, serve } from './common/handler.ts'
+import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, type Call, serve } from './common/handler.ts'
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
 type PartitionResponse = ListOffsetsResponseInput['topics'][number]['partitions'][number]
@@ -177,4 +180,11 @@ function forVersion(found: PartitionResponse, version: number): PartitionRespons
   return version >= FIRST_VERSION_WITH_EPOCH ? found : { ...found, leaderEpoch: -1 }
 }
 
-export const listOffsetsHandler = serve(listOffsets, respond)
+/** Kafka requires DESCRIBE of followers too. Here CLUSTER_ACTION covers all of replication. */
+const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissions) =>
+  replicaId >= 0 && permissions.allows('CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+    ? publicAccess()
+    : needsEachTopic('DESCRIBE', 'topics', errorResponses.ListOffsets),
+)
+
+export const listOffsetsHandler = serve(listOffsets, access, respond)

@@ -5,8 +5,10 @@
  * returns UNKNOWN_TOPIC_OR_PARTITION instead, which kafkajs does not retry. If the connection to a leader has
  * just broken, the response waits briefly for a new leader (`suspected-leaders.ts`).
  */
+
 import {
   describeMetadata,
+  requestsAllTopics,
   usesUnsupportedTopicId,
 } from '../../coordination/metadata/describe/describe-metadata.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
@@ -17,9 +19,12 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
+import type { Permissions } from '../security/authorizer.ts'
+import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
 import { type Call, replyAsync, serve } from './common/handler.ts'
+import { authorizeCreation } from './create-topics.ts'
 
 /** The requested topics that do not exist and may be created automatically. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
@@ -44,8 +49,13 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
   return [...specs.values()]
 }
 
-function describe(request: MetadataRequest, call: Call<MetadataResponseInput>): MetadataResponseInput {
-  return describeMetadata(call.broker.quorum.image, request, call.apiVersion, clientView(call))
+function describe(
+  request: MetadataRequest,
+  call: Call<MetadataResponseInput>,
+  permissions: Permissions,
+): MetadataResponseInput {
+  const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
+  return describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {
@@ -56,9 +66,15 @@ async function createAndDescribe(
   request: MetadataRequest,
   missing: readonly TopicSpec[],
   call: Call<MetadataResponseInput>,
+  permissions: Permissions,
 ): Promise<MetadataResponseInput> {
-  const failures = await createMissingTopics(call.broker, missing)
-  const body = describe(request, call)
+  const failures = new Map<string, number>()
+  for (const { name } of missing)
+    if (!authorizeCreation(permissions, name)) failures.set(name, errorCode.TOPIC_AUTHORIZATION_FAILED)
+  const creatable = missing.filter(({ name }) => !failures.has(name))
+  if (creatable.length > 0)
+    for (const [name, code] of await createMissingTopics(call.broker, creatable)) failures.set(name, code)
+  const body = describe(request, call, permissions)
   if (failures.size === 0) return body
   // Too few brokers becomes a retriable error, because more may register before the next request.
   const topics = body.topics.map((topic) =>
@@ -77,11 +93,13 @@ async function createAndDescribe(
   return { ...body, topics }
 }
 
-export const metadataHandler = serve(metadata, (request, call) => {
-  const missing = missingTopics(request, call)
+export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
+  const missing = missingTopics(request, call).filter(({ name }) =>
+    permissions.allows('DESCRIBE', 'Topic', name),
+  )
   if (missing.length > 0) {
-    replyAsync(call, createAndDescribe(request, missing, call))
+    replyAsync(call, createAndDescribe(request, missing, call, permissions))
     return
   }
-  call.broker.suspectedLeaders.reply(call, () => describe(request, call), leadersIn)
+  call.broker.suspectedLeaders.reply(call, () => describe(request, call, permissions), leadersIn)
 })

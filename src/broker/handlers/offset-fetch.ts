@@ -5,6 +5,7 @@
  * The response waits until the coordinator's earlier writes have committed, so a client never reads an offset
  * that a crash could lose.
  */
+
 import {
   fetchOffsets,
   fetchOffsetsError,
@@ -14,10 +15,14 @@ import {
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { topicLookup } from '../coordinators/groups/group-coordinators.ts'
+import type { Permissions } from '../security/authorizer.ts'
+import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
 
 type GroupBody = ReturnType<typeof fetchOffsets>
+type TopicBody = NonNullable<GroupBody['topics']>[number]
 
 function fetchGroup(
   requested: RequestedGroup,
@@ -42,13 +47,46 @@ function fetchGroup(
   )
 }
 
-export const offsetFetchHandler = serve(offsetFetch, (request, call) => {
+/** A request for all offsets omits the topics that the client may not describe. A named topic gets an error. */
+function fetchAuthorized(
+  requested: RequestedGroup,
+  requireStable: boolean,
+  call: Call<OffsetFetchResponseInput>,
+  permissions: Permissions,
+  done: (body: GroupBody) => void,
+): void {
+  const groupCode = denialCode(permissions, 'DESCRIBE', 'Group', requested.groupId)
+  if (groupCode !== 0) {
+    done(fetchOffsetsError(requested, groupCode, call.apiVersion))
+    return
+  }
+  fetchGroup(requested, requireStable, call, (body) => {
+    const topics = body.topics ?? []
+    if (body.errorCode !== 0) done(body)
+    else if (requested.topics === null)
+      done({
+        ...body,
+        topics: topics.filter(({ name = '' }) => permissions.allows('DESCRIBE', 'Topic', name)),
+      })
+    else done({ ...body, topics: topics.map((topic) => authorizedTopic(topic, call, permissions)) })
+  })
+}
+
+function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions: Permissions): TopicBody {
+  const { name = '', topicId = ZERO_UUID, partitions = [] } = topic
+  const code = topicDenialCode(permissions, 'DESCRIBE', { name, topicId }, broker.quorum.image)
+  if (code === 0) return topic
+  const noOffset = { committedOffset: -1n, committedLeaderEpoch: -1, metadata: '', errorCode: code }
+  return { ...topic, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...noOffset })) }
+}
+
+export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (request, call, permissions) => {
   const requested = requestedGroups(request, call.apiVersion)
   const bodies: GroupBody[] = []
   let pending = requested.length
   if (pending === 0) call.reply(offsetFetchResponse([], call.apiVersion))
   requested.forEach((group, index) => {
-    fetchGroup(group, request.requireStable, call, (body) => {
+    fetchAuthorized(group, request.requireStable, call, permissions, (body) => {
       bodies[index] = body
       if (--pending === 0) call.reply(offsetFetchResponse(bodies, call.apiVersion))
     })

@@ -3,12 +3,15 @@
  * divergence (KIP-101, KIP-320). The current epoch ends at the high watermark for a consumer, and at the log
  * end offset for a replica.
  */
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import {
   type OffsetForLeaderEpochResponseInput,
   offsetForLeaderEpoch,
 } from '../../protocol/messages/offset-for-leader-epoch.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { serve } from './common/handler.ts'
+import { denialCode, dependsOn, needsEach, publicAccess } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
 type PartitionResponse = OffsetForLeaderEpochResponseInput['topics'][number]['partitions'][number]
 
@@ -32,7 +35,18 @@ function endOf(
   return { errorCode: 0, partition: index, leaderEpoch: end.leaderEpoch, endOffset: BigInt(end.endOffset) }
 }
 
-export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, (request, call) => {
+const access: AccessTo<typeof offsetForLeaderEpoch> = dependsOn((_request, permissions) =>
+  permissions.allows('CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+    ? publicAccess()
+    : needsEach({
+        items: 'topics',
+        results: 'topics',
+        codeOf: ({ topic }) => denialCode(permissions, 'DESCRIBE', 'Topic', topic),
+        errorResponse: errorResponses.OffsetForLeaderEpoch,
+      }),
+)
+
+export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, access, (request, call) => {
   const { partitions } = call.broker
   call.reply({
     throttleTimeMs: 0,

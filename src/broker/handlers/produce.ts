@@ -7,10 +7,11 @@
  * request's batches for one partition are appended together. This handler rejects invalid acks, transactional
  * records without a transactional id, and writes to internal topics.
  */
+
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
-import { BATCH_HEADER_BYTES, isTransactional } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes, isTransactional } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { AppendOutcome, InspectedBatches } from '../../storage/log/append-outcome.ts'
 import {
@@ -27,8 +28,10 @@ import type {
 } from '../coordinators/transactions/partition-verifier.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
+import { unrestricted } from '../security/authorizer.ts'
+import { topicDenialCode } from './common/access.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
-import { type Call, continueAfter, serve } from './common/handler.ts'
+import { type AccessTo, type Call, continueAfter, serve } from './common/handler.ts'
 
 type TopicData = ProduceRequest['topicData'][number]
 type PartitionResponse = NonNullable<ProduceResponseInput['responses'][number]['partitionResponses']>[number]
@@ -82,12 +85,13 @@ class ProduceInFlight {
     this.#releaseFrame = call.keepFrame()
   }
 
-  append(topic: TopicData, index: number, records: Buffer | null): void {
+  /** `topicCode` is the result of authorizing the topic. */
+  append(topic: TopicData, index: number, records: Buffer | null, topicCode: number): void {
     const part: PartitionResult = {
       topic,
       index,
       isWaiting: false,
-      errorCode: 0,
+      errorCode: topicCode,
       message: null,
       baseOffset: -1,
       logAppendTimeMs: -1,
@@ -95,6 +99,7 @@ class ProduceInFlight {
       recordErrors: [],
     }
     this.#parts.push(part)
+    if (topicCode !== 0) return
     const { broker, apiVersion } = this.#call
     const partition =
       apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
@@ -347,22 +352,58 @@ function lacksTransactionalId(request: ProduceRequest): boolean {
   )
 }
 
+/** Checks every batch, so that a transactional one cannot follow a plain one unauthorized. */
+function hasTransactionalBatch({ topicData }: ProduceRequest): boolean {
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) {
+      if (records === null) continue
+      // The lengths are not validated yet.
+      for (
+        let at = 0;
+        at + BATCH_HEADER_BYTES <= records.length;
+        at += Math.max(BATCH_HEADER_BYTES, batchSizeBytes(records, at))
+      )
+        if (isTransactional(records, at)) return true
+    }
+  }
+  return false
+}
+
+function rejectTransaction(request: ProduceRequest, call: Call<ProduceResponseInput>): void {
+  if (request.acks === ACKS_NONE)
+    call.disconnect('transactional records without an authorized transactional id')
+  else failAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+}
+
+/** The handler authorizes WRITE on each topic, because with acks=0 a denial has no response to go into. */
+const access: AccessTo<typeof produce> = (request, call, permissions, proceed) => {
+  const { transactionalId: id } = request
+  const isDenied =
+    hasTransactionalBatch(request) && (id === null || !permissions.authorize('WRITE', 'TransactionalId', id))
+  if (isDenied) rejectTransaction(request, call)
+  else proceed(request, call, permissions)
+}
+
 export const produceHandler = serve(
   produce,
-  (request, call) => {
+  access,
+  (request, call, permissions) => {
     if (request.acks < ACKS_ALL || request.acks > 1) {
       failAll(request, call, errorCode.INVALID_REQUIRED_ACKS)
       return
     }
     if (lacksTransactionalId(request)) {
-      if (request.acks === ACKS_NONE) call.disconnect('transactional records without a transactional id')
-      else failAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      rejectTransaction(request, call)
       return
     }
     const inFlight = new ProduceInFlight(call, request)
     try {
       for (const topic of request.topicData) {
-        for (const data of topic.partitionData) inFlight.append(topic, data.index, data.records)
+        const code =
+          permissions === unrestricted
+            ? 0
+            : topicDenialCode(permissions, 'WRITE', topic, call.broker.quorum.image)
+        for (const data of topic.partitionData) inFlight.append(topic, data.index, data.records, code)
       }
     } finally {
       inFlight.releaseRequest()

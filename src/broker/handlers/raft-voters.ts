@@ -5,6 +5,7 @@
  * An unreachable voter would count against every majority, so the leader first connects to a new voter. A
  * lagging node has until the request's timeout to catch up.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import { type AddRaftVoterRequest, addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
 import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
@@ -13,6 +14,7 @@ import type { Fields } from '../../protocol/schema/field.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerContext } from '../controller/command.ts'
 import { VoterChangeRejected } from '../quorum/errors.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
+import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 interface ChangeResult {
@@ -173,5 +175,11 @@ export const updateRaftVoterCommand: CommandOf<typeof updateRaftVoter> = {
   errorResponse: (_request, code) => ({ throttleTimeMs: 0, errorCode: code }),
 }
 
-export const addRaftVoterHandler = serveByController(addRaftVoterCommand)
-export const removeRaftVoterHandler = serveByController(removeRaftVoterCommand)
+export const addRaftVoterHandler = serveByController(
+  addRaftVoterCommand,
+  needsCluster('ALTER', addRaftVoterCommand.errorResponse),
+)
+export const removeRaftVoterHandler = serveByController(
+  removeRaftVoterCommand,
+  needsCluster('ALTER', removeRaftVoterCommand.errorResponse),
+)

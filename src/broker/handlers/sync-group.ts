@@ -2,11 +2,16 @@
  * SyncGroup (14), versions 0–5. The coordinator holds the response until the group leader has sent the
  * assignment.
  */
+
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
-import { serve } from './common/handler.ts'
+import { needsGroup } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, serve } from './common/handler.ts'
 
-export const syncGroupHandler = serve(syncGroup, (request, call) => {
+const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
+
+export const syncGroupHandler = serve(syncGroup, access, (request, call) => {
   call.broker.groups.request(
     request.groupId,
     (token) => ({ type: 'sync-group', token, apiVersion: call.apiVersion, request }),

@@ -4,6 +4,7 @@
  * Like a Produce request, the first write of a transaction is verified with the transaction coordinator. From version 5
  * that also adds the partition of `__consumer_offsets` to the transaction (KIP-890).
  */
+
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -13,7 +14,9 @@ import {
 } from '../../protocol/messages/txn-offset-commit.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
-import { type Call, replyAsync, serve } from './common/handler.ts'
+import { allOf, needsEachTopic, needsGroup, needsTransactionalId } from './common/access.ts'
+import { errorResponses } from './common/error-responses.ts'
+import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
 
 type Response = TxnOffsetCommitResponseInput
 
@@ -76,8 +79,15 @@ async function commit(
   )
 }
 
+const access: AccessTo<typeof txnOffsetCommit> = allOf(
+  needsTransactionalId('WRITE', errorResponses.TxnOffsetCommit),
+  needsGroup('READ', errorResponses.TxnOffsetCommit),
+  needsEachTopic('READ', 'topics', errorResponses.TxnOffsetCommit),
+)
+
 export const txnOffsetCommitHandler = serve(
   txnOffsetCommit,
+  access,
   (request, call) => replyAsync(call, commit(request, call)),
   { versions },
 )

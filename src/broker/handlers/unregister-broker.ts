@@ -1,7 +1,9 @@
 /** UnregisterBroker (64), version 0: removes the registration of a decommissioned broker. */
+
 import { decideUnregisterBroker } from '../../coordination/metadata/decide/unregister-broker.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const unregisterBrokerCommand = decisionCommand(unregisterBroker, {
@@ -10,4 +12,7 @@ export const unregisterBrokerCommand = decisionCommand(unregisterBroker, {
   awaitsAllBrokers: true,
 })
 
-export const unregisterBrokerHandler = serveByController(unregisterBrokerCommand)
+export const unregisterBrokerHandler = serveByController(
+  unregisterBrokerCommand,
+  needsCluster('ALTER', unregisterBrokerCommand.errorResponse),
+)

@@ -1,7 +1,9 @@
 /** UpdateFeatures (57), versions 0–2: the active controller finalizes feature levels (KIP-584). */
+
 import { decideUpdateFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { updateFeatures } from '../../protocol/messages/update-features.ts'
 import { decisionCommand } from '../controller/command.ts'
+import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const updateFeaturesCommand = decisionCommand(updateFeatures, {
@@ -12,4 +14,7 @@ export const updateFeaturesCommand = decisionCommand(updateFeatures, {
   awaitsAllBrokers: true,
 })
 
-export const updateFeaturesHandler = serveByController(updateFeaturesCommand)
+export const updateFeaturesHandler = serveByController(
+  updateFeaturesCommand,
+  needsCluster('ALTER', updateFeaturesCommand.errorResponse),
+)

@@ -1,4 +1,5 @@
 /** Constructs a node's services and wires them together. */
+
 import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
@@ -27,6 +28,7 @@ import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import type { AuditLog } from '../security/audit-log.ts'
+import type { Authorizer } from '../security/authorizer.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
 
@@ -38,6 +40,7 @@ export interface NodeContext {
   readonly world: World
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
+  readonly authorizer: Authorizer
   readonly settings: Settings
   readonly storage: BrokerStorage
   readonly quorum: ClusterQuorum
@@ -83,6 +86,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     config,
     metrics,
     audit: context.audit,
+    authorizer: context.authorizer,
     settings,
     handlers,
     quorum,

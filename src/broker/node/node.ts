@@ -4,6 +4,7 @@
  * Clients are admitted only when everything they may request is ready. A shutdown transfers leadership, completes pending
  * requests and writes the clean shutdown marker. All I/O goes through `world`.
  */
+
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -26,6 +27,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
 import { Dispatcher } from '../requests/dispatcher.ts'
 import { AuditLog } from '../security/audit-log.ts'
+import { Authorizer } from '../security/authorizer.ts'
 import { assembleParts, type BrokerParts } from './assembly.ts'
 import { resolveBootstrapServers } from './bootstrap-servers.ts'
 import { BrokerLifecycle } from './broker-lifecycle.ts'
@@ -62,6 +64,7 @@ export class Node {
   readonly #options: BrokerOptions
   readonly #metrics = new MetricsRegistry()
   readonly #audit: AuditLog
+  readonly #authorizer: Authorizer
   readonly #settings: Settings
   #openingStorage: Promise<BrokerStorage> | null = null
   #openingQuorum: Promise<ClusterQuorum> | null = null
@@ -81,6 +84,8 @@ export class Node {
     this.#world = world
     this.#options = options
     this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
+    this.#authorizer = new Authorizer(config.statics, () => this.#quorum?.image ?? null, this.#audit)
+    for (const warning of this.#authorizer.warnings) world.log.warn(warning)
     this.#settings = new Settings(config.nodeId, config.statics)
   }
 
@@ -159,6 +164,7 @@ export class Node {
         world: this.#world,
         metrics: this.#metrics,
         audit: this.#audit,
+        authorizer: this.#authorizer,
         settings: this.#settings,
         storage,
         quorum,

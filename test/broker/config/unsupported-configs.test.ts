@@ -3,7 +3,6 @@ import { accepted, refusal } from './support.ts'
 
 describe('unsupported static configs', () => {
   it.each([
-    ['authorizer.class.name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'],
     ['create.topic.policy.class.name', 'com.example.Policy'],
     ['alter.config.policy.class.name', 'com.example.Policy'],
     ['remote.log.storage.system.enable', 'true'],
@@ -15,7 +14,6 @@ describe('unsupported static configs', () => {
   })
 
   it.each([
-    ['authorizer.class.name', ''],
     ['remote.log.storage.system.enable', 'false'],
     ['sasl.enabled.mechanisms', 'PLAIN'],
     ['log.preallocate', 'true'],

@@ -1,7 +1,9 @@
 /** The brokers, addresses and controller that clients see. */
+
 import { expect, it } from 'vitest'
 import { clientView } from '../../../src/broker/handlers/common/client-view.ts'
 import type { Call } from '../../../src/broker/handlers/common/handler.ts'
+import { unrestricted } from '../../../src/broker/security/authorizer.ts'
 import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide/broker-heartbeat.ts'
 import { describeMetadata } from '../../../src/coordination/metadata/describe/describe-metadata.ts'
 import { applied, cluster, heartbeat, node } from '../../coordination/metadata/support.ts'
@@ -26,7 +28,7 @@ it.each([
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  const { brokers, controllerId } = describeMetadata(image, request, 6, clientView(call))
+  const { brokers, controllerId } = describeMetadata(image, request, 6, clientView(call, unrestricted))
   expect(brokers?.map(({ nodeId }) => nodeId)).toContain(controllerId)
 })
 
@@ -44,5 +46,5 @@ it.each([
       quorum: { image: cluster(null), clusterId: 'cluster', status: { leaderId: 1 } },
     },
   } as unknown as Call<never>
-  expect(clientView(call).dialled).toEqual({ host, port: 9092 })
+  expect(clientView(call, unrestricted).dialled).toEqual({ host, port: 9092 })
 })

@@ -11,7 +11,10 @@ it.each(['REQUEST_TIMED_OUT', 'STALE_BROKER_EPOCH', 'BROKER_ID_NOT_REGISTERED'] 
   async (name) => {
     const producerIds = { next: async () => ({ errorCode: errorCode[name] }) }
     const answer = await new Promise((reply) => {
-      initProducerIdHandler.handle(REQUEST, { broker: { producerIds }, reply } as unknown as Call<unknown>)
+      initProducerIdHandler.handle(REQUEST, {
+        broker: { producerIds, authorizer: { isEnabled: false } },
+        reply,
+      } as unknown as Call<unknown>)
     })
     expect(answer).toMatchObject({ errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS })
   },

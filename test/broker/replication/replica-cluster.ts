@@ -124,6 +124,7 @@ export class ReplicaNode {
       metrics: this.metrics,
       settings: this.settings,
       handlers,
+      authorizer: { isEnabled: false },
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
       suspectedLeaders,

@@ -3,12 +3,12 @@
  *
  * A listener without an advertised address returns the address that the client connected to, which is known to work.
  */
+import { CLUSTER_NAME } from '../../../coordination/acls/acl.ts'
+import { authorizedOperations } from '../../../coordination/authorized-operations.ts'
 import type { MetadataView } from '../../../coordination/metadata/describe/describe-metadata.ts'
 import { type EndpointView, isReachable } from '../../../coordination/metadata/describe/endpoint.ts'
+import type { Permissions } from '../../security/authorizer.ts'
 import type { Call } from './handler.ts'
-
-/** Bit sets of all operations on each resource type, by Kafka's ACL operation codes (KIP-430). */
-export const allOperations = { topic: 3_576, cluster: 8_096, group: 3_400 } as const
 
 const NO_CONTROLLER = -1
 
@@ -29,21 +29,34 @@ function connectedAddress({ broker, connection: { socket } }: Call<never>): Endp
   return { host: isFromDockerHost ? 'localhost' : socket.localAddress, port: socket.localPort }
 }
 
-export function clientView(call: Call<never>): MetadataView {
+export function endpointView(call: Call<never>): EndpointView {
   const { broker, connection } = call
   const { listenerName } = connection
   const advertised = broker.config.advertised.has(listenerName)
-  const view = {
+  return {
     nodeId: broker.config.nodeId,
     listenerName,
     dialled: advertised ? null : connectedAddress(call),
   }
+}
+
+/** `isListing` keeps the topics that the client may not describe out of the audit log: it did not name them. */
+export function clientView(call: Call<never>, permissions: Permissions, isListing = false): MetadataView {
+  const view = endpointView(call)
+  const mayDescribeCluster = permissions.allows('DESCRIBE', 'Cluster', CLUSTER_NAME)
   return {
     ...view,
-    clusterId: broker.quorum.clusterId,
+    clusterId: call.broker.quorum.clusterId,
     controllerId: controllerFor(call, view),
-    mayDescribe: () => true,
-    topicOperations: () => allOperations.topic,
-    clusterOperations: allOperations.cluster,
+    mayDescribe: (topic) =>
+      isListing
+        ? permissions.allows('DESCRIBE', 'Topic', topic)
+        : permissions.authorize('DESCRIBE', 'Topic', topic),
+    topicOperations: (topic) =>
+      authorizedOperations('Topic', (operation) => permissions.allows(operation, 'Topic', topic)),
+    clusterOperations: authorizedOperations(
+      'Cluster',
+      (operation) => mayDescribeCluster && permissions.allows(operation, 'Cluster', CLUSTER_NAME),
+    ),
   }
 }

@@ -7,7 +7,7 @@
  */
 import { clientEndpoint } from '../../../coordination/metadata/describe/endpoint.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
-import { clientView } from './client-view.ts'
+import { endpointView } from './client-view.ts'
 import type { Call } from './handler.ts'
 
 interface NodeEndpoint {
@@ -35,7 +35,7 @@ export class CurrentLeaders {
     const partition = known?.partitions.get(index)
     if (partition === undefined) return undefined
     const broker = image.brokers.get(partition.leader)
-    const address = broker && clientEndpoint(broker, clientView(this.#call))
+    const address = broker && clientEndpoint(broker, endpointView(this.#call))
     if (broker !== undefined && address !== undefined)
       this.#endpoints.set(broker.id, { nodeId: broker.id, ...address, rack: broker.rack })
     return { leaderId: partition.leader, leaderEpoch: partition.leaderEpoch }

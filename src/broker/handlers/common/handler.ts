@@ -1,22 +1,29 @@
 /** Helpers that bind a function or a controller command to the API that it serves. */
+
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../../protocol/schema/message.ts'
 import type { ControllerCommand } from '../../controller/command.ts'
 import type { Call as RequestCall, Handler as RequestHandler } from '../../requests/call.ts'
+import { type Permissions, unrestricted } from '../../security/authorizer.ts'
+import type { Access } from './access.ts'
 import type { BrokerServices } from './services.ts'
 
 export type Call<Response> = RequestCall<Response, BrokerServices>
 export type Handler = RequestHandler<BrokerServices>
+
+/** The type of an API's access declaration. */
+export type AccessTo<A> = A extends Api<infer Q, infer R> ? Access<StructValue<Q>, StructInput<R>> : never
 
 export interface ServeOptions {
   readonly versions?: VersionRange
   readonly advertised?: VersionRange
 }
 
-/** Serves every released version of the API unless `options` narrows the range. */
+/** Serves every released version of the API unless `options` narrows the range. `access.ts` has the declarations. */
 export function serve<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
-  handle: (request: StructValue<Q>, call: Call<StructInput<R>>) => void,
+  access: NoInfer<Access<StructValue<Q>, StructInput<R>>>,
+  handle: (request: StructValue<Q>, call: Call<StructInput<R>>, permissions: Permissions) => void,
   options: ServeOptions = {},
 ): Handler {
   const released = {
@@ -24,21 +31,30 @@ export function serve<Q extends Fields, R extends Fields>(
     max: api.latestVersionUnstable ? api.versions.max - 1 : api.versions.max,
   }
   const versions = options.versions ?? released
+  const authorizeAndHandle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
+    const { broker, connection } = call
+    const permissions = broker.authorizer.isEnabled
+      ? broker.authorizer.permissionsOf(connection.principal, connection.socket.remoteAddress, api.name)
+      : unrestricted
+    if (permissions === unrestricted) handle(request, call, permissions)
+    else access(request, call, permissions, handle)
+  }
   return {
     api: api as unknown as Api,
     versions,
     advertised: options.advertised ?? versions,
     // The dispatcher decodes with this API's schema, so the request has this type.
-    handle: handle as unknown as Handler['handle'],
+    handle: authorizeAndHandle as unknown as Handler['handle'],
   }
 }
 
-/** Forwards the API's requests to the active controller. */
+/** Authorizes the API's requests and forwards them to the active controller. */
 export function serveByController<Q extends Fields, R extends Fields>(
   command: ControllerCommand<Q, R>,
+  access: NoInfer<Access<StructValue<Q>, StructInput<R>>>,
   mapResponse: (response: StructInput<R>, apiVersion: number) => StructInput<R> = (response) => response,
 ): Handler {
-  return serve(command.api, (request, call) => {
+  return serve(command.api, access, (request, call) => {
     const { broker, apiVersion } = call
     const pending = broker.controller.call(command, apiVersion, request)
     replyAsync(

@@ -1,4 +1,5 @@
 /** The parts of the broker that handlers use, assembled once at startup. */
+
 import type { MetricsRegistry } from '../../../runtime/metrics.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
@@ -17,6 +18,7 @@ import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
+import type { Authorizer } from '../../security/authorizer.ts'
 
 export interface BrokerServices {
   readonly logs: LogManager
@@ -24,6 +26,7 @@ export interface BrokerServices {
   readonly config: BrokerConfig
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
+  readonly authorizer: Authorizer
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum

@@ -18,7 +18,7 @@ import { type MetadataImage, topicByName } from '../../metadata/image/image.ts'
 export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const
 
 /** First version with several keys per request (KIP-699). */
-const BATCHES_KEYS = 4
+export const BATCHES_KEYS = 4
 
 /** Returns undefined for an unknown key type. */
 export function coordinatorTopic(kind: number): string | undefined {

@@ -67,6 +67,11 @@ function brokerBodies(image: MetadataImage, view: EndpointView): MetadataRespons
   return bodies
 }
 
+/** Version 0 has no null array, so an empty list requests all topics. */
+export function requestsAllTopics({ topics }: MetadataRequest, apiVersion: number): boolean {
+  return topics === null || (apiVersion === 0 && topics.length === 0)
+}
+
 /** Whether the request looks up a topic by id in a version that does not support that. */
 export function usesUnsupportedTopicId(request: MetadataRequest, apiVersion: number): boolean {
   return (
@@ -81,9 +86,8 @@ function topicBodies(
   apiVersion: number,
   view: MetadataView,
 ): TopicBody[] {
-  const { topics } = request
-  // Version 0 has no null array, so an empty list requests all topics.
-  if (topics === null || (apiVersion === 0 && topics.length === 0)) return allTopics(image, view)
+  if (requestsAllTopics(request, apiVersion)) return allTopics(image, view)
+  const topics = request.topics ?? []
   if (usesUnsupportedTopicId(request, apiVersion))
     return topics.map(({ name }) => absentTopic(name ?? '', ZERO_UUID, errorCode.INVALID_REQUEST))
   const byId = new Set<string>()
@@ -109,15 +113,15 @@ function allTopics(image: MetadataImage, view: MetadataView): TopicBody[] {
 
 function topicById(image: MetadataImage, id: string, view: MetadataView): TopicBody {
   const topic = image.topics.get(id)
-  // Do not reveal to an unauthorized client that the topic id exists.
-  if (topic === undefined || !view.mayDescribe(topic.name)) {
-    return absentTopic(null, id, errorCode.UNKNOWN_TOPIC_ID)
-  }
+  if (topic === undefined) return absentTopic(null, id, errorCode.UNKNOWN_TOPIC_ID)
+  // As in Kafka, only the name is secret: an id cannot be guessed.
+  if (!view.mayDescribe(topic.name)) return absentTopic(null, id, errorCode.TOPIC_AUTHORIZATION_FAILED)
   return topicBody(image, topic, view)
 }
 
 function topicOfName(image: MetadataImage, name: string, view: MetadataView): TopicBody {
-  if (!view.mayDescribe(name)) return absentTopic(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED)
+  if (!view.mayDescribe(name))
+    return { ...absentTopic(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false }
   const topic = topicByName(image, name)
   if (topic !== undefined) return topicBody(image, topic, view)
   const code =

@@ -66,9 +66,13 @@ function pageOf(
     if (remaining === 0) {
       return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: first } }
     }
-    const topic = view.mayDescribe(name) ? topicByName(image, name) : undefined
+    if (!view.mayDescribe(name)) {
+      topics.push(unauthorizedTopic(name))
+      continue
+    }
+    const topic = topicByName(image, name)
     if (topic === undefined) {
-      topics.push(absentTopic(name, absenceCode(name, view), view.topicOperations(name)))
+      topics.push(absentTopic(name, absenceCode(name), view.topicOperations(name)))
       continue
     }
     const partitions: TopicBody['partitions'][number][] = []
@@ -101,8 +105,14 @@ function pageOf(
   return { throttleTimeMs: 0, topics, nextCursor: null }
 }
 
-function absenceCode(name: string, view: MetadataView): number {
-  if (!view.mayDescribe(name)) return errorCode.TOPIC_AUTHORIZATION_FAILED
+function unauthorizedTopic(name: string): TopicBody {
+  return {
+    ...absentTopic(name, errorCode.TOPIC_AUTHORIZATION_FAILED, authorizedOperationsOmitted),
+    isInternal: false,
+  }
+}
+
+function absenceCode(name: string): number {
   return topicNameProblem(name) === undefined
     ? errorCode.UNKNOWN_TOPIC_OR_PARTITION
     : errorCode.INVALID_TOPIC_EXCEPTION

@@ -79,7 +79,7 @@ describe('Metadata', () => {
     expect(metadata(image, null).topics.map(({ name }) => name)).toEqual(['open'])
     const byId = [{ name: null, topicId: topicByName(image, 'secret')?.id ?? '' }]
     expect(metadata(image, named('secret')).topics[0]?.errorCode).toBe(29)
-    expect(metadata(image, byId).topics[0]).toMatchObject({ errorCode: 100, name: null })
+    expect(metadata(image, byId).topics[0]).toMatchObject({ errorCode: 29, name: null })
   })
 
   it('returns no topics for an empty list, except in version 0', () => {
