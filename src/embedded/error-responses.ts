@@ -1,7 +1,9 @@
 /** The error response that a fault injects, for each API that the broker serves. A test fails if a handler has no entry. */
+
 import type { ErrorResponse } from '../broker/handlers/common/access.ts'
 import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { controllerCommands } from '../broker/handlers/controller-commands.ts'
+import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
@@ -9,11 +11,14 @@ import { alterConfigs } from '../protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../protocol/messages/alter-partition-reassignments.ts'
 import { alterReplicaLogDirs } from '../protocol/messages/alter-replica-log-dirs.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
+import { createAcls } from '../protocol/messages/create-acls.ts'
 import { createPartitions } from '../protocol/messages/create-partitions.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
+import { deleteAcls } from '../protocol/messages/delete-acls.ts'
 import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../protocol/messages/delete-records.ts'
 import { deleteTopics } from '../protocol/messages/delete-topics.ts'
+import { describeAcls } from '../protocol/messages/describe-acls.ts'
 import { describeCluster } from '../protocol/messages/describe-cluster.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { describeGroups } from '../protocol/messages/describe-groups.ts'
@@ -137,6 +142,9 @@ export const errorResponders = {
   DescribeProducers: responder(describeProducers, errorResponses.DescribeProducers),
   DescribeTransactions: responder(describeTransactions, errorResponses.DescribeTransactions),
   ListTransactions: responder(listTransactions, errorResponses.ListTransactions),
+  DescribeAcls: responder(describeAcls, describeAclsError),
+  CreateAcls: commandResponder(createAcls),
+  DeleteAcls: commandResponder(deleteAcls),
 } satisfies Readonly<Record<string, ErrorResponder>>
 
 /** The APIs that faults can be injected into: all that the broker serves. */
