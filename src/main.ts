@@ -8,9 +8,15 @@ import { createNodeClock } from './runtime/node/clock.ts'
 import { nodeNetwork } from './runtime/node/network.ts'
 import { nodeRandom } from './runtime/node/random.ts'
 import { createNodeTerminal } from './runtime/node/terminal.ts'
+import { nodeTls } from './runtime/node/tls.ts'
 
 const terminal = createNodeTerminal()
-const world = { clock: createNodeClock({ keepsAlive: true }), network: nodeNetwork, random: nodeRandom }
+const world = {
+  clock: createNodeClock({ keepsAlive: true }),
+  network: nodeNetwork,
+  tls: nodeTls,
+  random: nodeRandom,
+}
 
 const start: StartBroker = async (options) => {
   if (options.nodes > 1) {

@@ -239,6 +239,12 @@ export const limits = {
   /** Initial and maximum back-off of a follower that cannot reach its leader. */
   leaderRetryMsMin: 50,
   leaderRetryMsMax: 1_000,
+  /** Plaintext that is encrypted at once. */
+  tlsWriteBytesMax: 512 * KiB,
+  /** Timeout of the handshake in memory that tests a new certificate. */
+  tlsVerifyMs: 10_000,
+  /** Interval at which key and trust stores are read. A change is loaded once two reads agree. */
+  tlsPollMs: 1_000,
   /** A follower's connect timeout. */
   leaderConnectMs: 1_500,
   /** A follower's timeout for data from its leader. It doubles after each failure. */

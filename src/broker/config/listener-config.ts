@@ -1,11 +1,12 @@
 /** The listeners that serve clients and other brokers, and the addresses that are advertised for them. */
-import type { SecurityProtocol } from '../../security/security-protocol.ts'
+import { type SecurityProtocol, usesTls } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { Diagnostics } from './config-entry.ts'
 import { configList } from './config-list.ts'
 import { type Endpoint, endpointsOf, isWildcardHost } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 import type { SecurityProtocols } from './security-protocols.ts'
+import { tlsSettings } from './tls-settings.ts'
 
 type Statics = ReadonlyMap<string, string>
 
@@ -24,6 +25,10 @@ export function listenerConfig(
     (endpoint) => isBroker && !controllerNames.includes(endpoint.name) && endpoint !== quorum.listener,
   )
   const securityProtocols = new Map(listeners.map(({ name }) => [name, protocols.resolveForClients(name)]))
+  for (const [name, protocol] of securityProtocols) {
+    const settings = usesTls(protocol) ? tlsSettings(statics, name, protocol) : null
+    if (settings?.ok === false) problems.push(settings.message)
+  }
   if (isBroker && listeners.length === 0 && problems.length === 0)
     problems.push('listeners: a broker needs a listener that is not a controller listener')
   const knownNames = [...allListeners.map(({ name }) => name), ...controllerNames, quorum.listenerName]

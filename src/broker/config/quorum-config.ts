@@ -8,7 +8,7 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import { configList } from './config-list.ts'
 import { type Address, type Endpoint, endpointsOf, type Parsed } from './endpoints.ts'
 import type { SecurityProtocols } from './security-protocols.ts'
-import { type TlsSettings, tlsSettings } from './tls-settings.ts'
+import { type ListenerTlsSettings, listenerPrefix, tlsSettings } from './tls-settings.ts'
 
 export type NodeRole = 'broker' | 'controller'
 
@@ -28,7 +28,7 @@ export interface QuorumConfig {
   readonly listener: Endpoint | null
   readonly listenerName: string
   /** Mutual TLS between nodes; null for PLAINTEXT. */
-  readonly tls: TlsSettings | null
+  readonly tls: ListenerTlsSettings | null
   /** Derived from the voter list; null without one. */
   readonly clusterId: string | null
 }
@@ -102,24 +102,23 @@ function quorumTls(
   listenerName: string,
   protocol: string,
   problems: string[],
-): TlsSettings | null {
+): ListenerTlsSettings | null {
   if (protocol === 'PLAINTEXT') return null
   if (protocol !== 'SSL') {
     problems.push(
-      `listener.security.protocol.map: ${listenerName} uses ${protocol}, but the quorum supports only PLAINTEXT and SSL`,
+      `listener.security.protocol.map: ${listenerName} uses ${protocol}, but the quorum supports only PLAINTEXT and SSL; map it to SSL, where nodes authenticate with their certificates`,
     )
     return null
   }
-  const settings = tlsSettings(statics, listenerName)
+  const settings = tlsSettings(statics, listenerName, 'quorum')
   if (!settings.ok) {
     problems.push(settings.message)
     return null
   }
-  if (settings.value.authorities === null)
-    problems.push('ssl.truststore.location: mutual TLS in the quorum requires a trust store')
-  const clientAuth = statics.get('ssl.client.auth')
-  if (clientAuth !== undefined && settings.value.clientAuth !== 'required')
-    problems.push(`ssl.client.auth: TLS in the quorum is mutual, so it must be required, not ${clientAuth}`)
+  const name = `${listenerPrefix(listenerName)}ssl.client.auth`
+  const clientAuth = statics.get(name)?.trim() ?? 'required'
+  if (clientAuth !== 'required')
+    problems.push(`${name}: TLS in the quorum is mutual, so it must be required, not ${clientAuth}`)
   return settings.value
 }
 

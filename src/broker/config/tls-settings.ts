@@ -1,81 +1,56 @@
-/**
- * A listener's `ssl.*` configs, by the rules of Kafka's PEM stores (KIP-651). `listener.name.NAME.ssl.*` takes precedence.
- * The files are read by `tls-material.ts`.
- */
-import { brokerDefinition } from '../../coordination/configs/definition.ts'
+/** A listener's `ssl.*` configs. `listener.name.NAME.ssl.*` takes precedence over the config without a prefix. */
+import type { ClientAuth } from '../../runtime/tls.ts'
+import type { SecurityProtocol } from '../../security/security-protocol.ts'
+import { parseTlsSettings, type TlsSettings } from '../../security/tls/tls-settings.ts'
 import type { Parsed } from './endpoints.ts'
 
-export type PemSource = { readonly file: string } | { readonly text: string }
-
-export interface TlsSettings {
-  /** The key and the chain may be in the same file. */
-  readonly key: PemSource
-  readonly certificateChain: PemSource
-  /** For an encrypted key. */
-  readonly keyPassword: string | null
-  /** The trust store, if configured. */
-  readonly authorities: PemSource | null
-  readonly clientAuth: 'required' | 'requested' | 'none'
-  /** Whether the server's certificate must match its host name (`ssl.endpoint.identification.algorithm`). */
-  readonly verifiesHostName: boolean
+export interface ListenerTlsSettings extends TlsSettings {
+  readonly clientAuth: ClientAuth
+  readonly principalMappingRules: string
+  readonly allowsDnChanges: boolean
+  readonly allowsSanChanges: boolean
 }
 
-type Lookup = (name: string) => string | null
+type Configs = Pick<ReadonlyMap<string, string>, 'get'>
 
-export function tlsSettings(statics: ReadonlyMap<string, string>, listenerName: string): Parsed<TlsSettings> {
-  const prefix = `listener.name.${listenerName.toLowerCase()}.`
-  const written = (name: string): string | undefined => statics.get(prefix + name) ?? statics.get(name)
-  const of: Lookup = (name) => written(name) ?? brokerDefinition(name)?.default ?? null
-  const problem = storeProblem(of, 'key') ?? storeProblem(of, 'trust') ?? keyProblem(of)
-  if (problem !== null) return { ok: false, message: problem }
-  const location = of('ssl.keystore.location')
-  const clientAuth = of('ssl.client.auth')
-  return {
-    ok: true,
-    value: {
-      key: sourceOf(location, of('ssl.keystore.key')),
-      certificateChain: sourceOf(location, of('ssl.keystore.certificate.chain')),
-      keyPassword: of('ssl.key.password'),
-      authorities: authoritiesOf(of),
-      clientAuth: clientAuth === 'required' || clientAuth === 'requested' ? clientAuth : 'none',
-      verifiesHostName: of('ssl.endpoint.identification.algorithm') !== '',
-    },
+export function listenerPrefix(listenerName: string): string {
+  return `listener.name.${listenerName.toLowerCase()}.`
+}
+
+/** `use` is the protocol of a client listener. TLS in the quorum is always mutual. */
+export function tlsSettings(
+  configs: Configs,
+  listenerName: string,
+  use: SecurityProtocol | 'quorum',
+): Parsed<ListenerTlsSettings> {
+  const own = (name: string): string | undefined => configs.get(listenerPrefix(listenerName) + name)
+  const lookUp = (name: string): string | undefined => own(name) ?? configs.get(name)
+  const isTrue = (name: string): boolean => lookUp(name)?.trim().toLowerCase() === 'true'
+  try {
+    const settings = parseTlsSettings(lookUp)
+    // A SASL_SSL listener asks for certificates only if its own config says so (KIP-684).
+    const written = (use === 'SASL_SSL' ? own : lookUp)('ssl.client.auth')
+    const clientAuth = use === 'quorum' ? 'required' : clientAuthOf(written)
+    if (settings.keyStore === null)
+      throw new Error('ssl.keystore.location: SSL needs a key and a certificate')
+    // Java would trust every public authority, so that anyone could buy a client certificate.
+    if (clientAuth !== 'none' && settings.trustStore === null)
+      throw new Error('ssl.truststore.location: mutual TLS requires a trust store')
+    const value = {
+      ...settings,
+      clientAuth,
+      principalMappingRules: lookUp('ssl.principal.mapping.rules') ?? 'DEFAULT',
+      allowsDnChanges: isTrue('ssl.allow.dn.changes'),
+      allowsSanChanges: isTrue('ssl.allow.san.changes'),
+    }
+    return { ok: true, value }
+  } catch (error) {
+    return { ok: false, message: `${(error as Error).message} (listener ${listenerName})` }
   }
 }
 
-function sourceOf(location: string | null, text: string | null): PemSource {
-  return location === null ? { text: text ?? '' } : { file: location }
-}
-
-function authoritiesOf(of: Lookup): PemSource | null {
-  const location = of('ssl.truststore.location')
-  const text = of('ssl.truststore.certificates')
-  return location === null && text === null ? null : sourceOf(location, text)
-}
-
-/** A store must be PEM, either in a file or inline, and has no password. */
-function storeProblem(of: Lookup, store: 'key' | 'trust'): string | null {
-  const name = `ssl.${store}store`
-  const inline = store === 'key' ? [`${name}.key`, `${name}.certificate.chain`] : [`${name}.certificates`]
-  const location = of(`${name}.location`)
-  const isInline = inline.some((config) => of(config) !== null)
-  if (location === null && !isInline) return null
-  const type = of(`${name}.type`)
-  if (type !== 'PEM')
-    return `${name}.type: ${type} stores are not supported; convert the store to PEM and set ${name}.type=PEM`
-  if (location !== null && isInline)
-    return `${name}.location: cannot be combined with ${inline.join(' and ')}; remove one of them`
-  if (of(`${name}.password`) !== null)
-    return `${name}.password: a PEM store has no password; use ssl.key.password for an encrypted key`
-  return null
-}
-
-function keyProblem(of: Lookup): string | null {
-  if (of('ssl.keystore.location') !== null) return null
-  const [key, chain] = [of('ssl.keystore.key'), of('ssl.keystore.certificate.chain')]
-  if (key === null && chain === null)
-    return 'ssl.keystore.location: SSL needs a key and a certificate, as PEM (ssl.keystore.type=PEM)'
-  if (key === null) return 'ssl.keystore.key: required when ssl.keystore.certificate.chain is set'
-  if (chain === null) return 'ssl.keystore.certificate.chain: required when ssl.keystore.key is set'
-  return null
+function clientAuthOf(text: string | undefined): ClientAuth {
+  const value = text?.trim().toLowerCase() ?? 'none'
+  if (value === 'required' || value === 'requested' || value === 'none') return value
+  throw new Error(`ssl.client.auth: "${text}" is not one of required, requested, none`)
 }

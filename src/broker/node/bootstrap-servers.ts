@@ -26,7 +26,7 @@ export async function resolveBootstrapServers(
   const { bootstrapServers, listener, tls } = config.quorum
   if (bootstrapServers.length === 0) return config
   const { peerCodec: codec } = await import('../quorum/transport/peer-codec.ts')
-  const transport = { codec, tls: tls === null ? null : readPeerTls(world.disk, tls) }
+  const transport = { codec, tls: tls === null ? null : await readPeerTls(world.disk, tls) }
   // The random directory id lets this node recognize itself behind any address.
   const self = { clusterId: '', sender: { id: config.nodeId, directoryId: randomUuid(world.random) } }
   const server =

@@ -29,7 +29,7 @@ export async function openNodeQuorum(
     voters,
     listener: listener === null ? null : { host: listener.host, port: listener.port },
     listenerName,
-    tls: tls === null ? null : readPeerTls(world.disk, tls),
+    tls: tls === null ? null : await readPeerTls(world.disk, tls),
     timeouts: {
       electionTimeoutMs: settings.number('controller.quorum.election.timeout.ms'),
       fetchTimeoutMs: settings.number('controller.quorum.fetch.timeout.ms'),

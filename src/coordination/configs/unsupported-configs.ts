@@ -10,6 +10,7 @@ import {
   topicDefinitions,
   withoutListenerPrefix,
 } from './definition.ts'
+import { isReconfigurableTlsConfig } from './security/tls-configs.ts'
 import { isSupportedBrokerConfig, supportedTopicConfigs } from './supported-configs.ts'
 
 /** Configs that are refused unless they are empty or at their default, with the consequence of ignoring them. */
@@ -86,6 +87,7 @@ export function unsupportedStaticProblems(statics: ReadonlyMap<string, string>):
 }
 
 function dynamicRejectionReason(name: string, value: string): string | null {
+  if (isReconfigurableTlsConfig(name)) return null
   if (!NOT_RECONFIGURABLE.test(name)) return rejectionReason(name, value)
   return isSupportedBrokerConfig(name)
     ? `${name} is not applied dynamically: set it in the static configuration and restart the node`

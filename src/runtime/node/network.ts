@@ -46,6 +46,11 @@ class NodeConnection implements Connection {
     socket.setKeepAlive(true, 60_000)
   }
 
+  /** For TLS, which reads and writes on the socket's handle instead of starting this connection. */
+  get socket(): Socket {
+    return this.#socket
+  }
+
   start(receiver: Receiver): void {
     if (this.#receiver !== null) throw new Error('the connection is already started')
     this.#receiver = receiver
@@ -120,8 +125,23 @@ class NodeConnection implements Connection {
   }
 }
 
+/** Null if the connection is not a real socket, or wraps one. */
+export function socketOf(connection: Connection): Socket | null {
+  return connection instanceof NodeConnection ? connection.socket : null
+}
+
+/** The bytes that the kernel has accepted so far, and whether more are waiting. Null if that is unknown. */
+export function kernelProgressOf(
+  connection: Connection,
+): { readonly acceptedBytes: number; readonly isBlocked: boolean } | null {
+  const handle = (socketOf(connection) as { readonly _handle?: unknown } | null)?._handle
+  if (!isWritingHandle(handle)) return null
+  const { bytesWritten, writeQueueSize } = handle
+  return { acceptedBytes: bytesWritten - writeQueueSize, isBlocked: writeQueueSize > 0 }
+}
+
 /** Unwraps an IPv4-mapped IPv6 address. */
-function plainAddress(address: string): string {
+export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice(7) : address
 }
 

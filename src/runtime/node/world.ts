@@ -8,6 +8,7 @@ import { descriptorsMax } from './descriptors.ts'
 import { createNodeDisk } from './disk.ts'
 import { nodeNetwork } from './network.ts'
 import { nodeRandom } from './random.ts'
+import { nodeTls } from './tls.ts'
 
 /** The caller supplies `peers`, so that a single node never loads gRPC. */
 export function createNodeWorld(log: Log, peers: PeerNetwork): World {
@@ -18,6 +19,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     disk: createNodeDisk(log),
     codecPool: nodeCodecPool,
     network: nodeNetwork,
+    tls: nodeTls,
     peers,
     random: nodeRandom,
     log,

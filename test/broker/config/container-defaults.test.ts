@@ -30,9 +30,12 @@ it.each<[string, Setup]>([
   })
 })
 
-it.each(['KAFKA_LISTENERS', 'KAFKA_ADVERTISED_LISTENERS'])('refuses an SSL listener in %s', (variable) => {
-  expect(refusal(inImage({ environment: { [variable]: 'SSL://kafka:9093' } }))).toContain('only PLAINTEXT')
-})
+it.each(['KAFKA_LISTENERS', 'KAFKA_ADVERTISED_LISTENERS'])(
+  'refuses an SSL listener without a key in %s',
+  (variable) => {
+    expect(refusal(inImage({ environment: { [variable]: 'SSL://kafka:9093' } }))).toContain('SSL needs a key')
+  },
+)
 
 it.each([
   ['PLAINTEXT://kafka:29092,HOST://localhost:9092', [29092, 9092]],

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { loadConfig } from '../../../src/broker/config/load-config.ts'
-import { readPeerTls } from '../../../src/broker/config/tls-material.ts'
-import { type TlsSettings, tlsSettings } from '../../../src/broker/config/tls-settings.ts'
-import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
+import { tlsSettings } from '../../../src/broker/config/tls-settings.ts'
+import type { SecurityProtocol } from '../../../src/security/security-protocol.ts'
+import { accepted, refusal } from './support.ts'
+
+type Configs = Record<string, string>
 
 const FILES = {
   'ssl.keystore.type': 'PEM',
@@ -11,221 +12,130 @@ const FILES = {
   'ssl.truststore.location': '/etc/authority.pem',
 }
 
-function parsed(settings: Readonly<Record<string, string>>) {
-  return tlsSettings(new Map(Object.entries(settings)), 'CONTROLLER')
+function parsed(configs: Configs, protocol: SecurityProtocol = 'SSL') {
+  const outcome = tlsSettings(new Map(Object.entries(configs)), 'EXTERNAL', protocol)
+  if (!outcome.ok) throw new Error(outcome.message)
+  return outcome.value
 }
 
-function messageOf(settings: Readonly<Record<string, string>>): string {
-  const outcome = parsed(settings)
-  return outcome.ok ? 'no problem' : outcome.message
-}
-
-describe('tls settings', () => {
-  it('accept PEM files', () => {
-    expect(parsed(FILES)).toEqual({
-      ok: true,
-      value: {
-        key: { file: '/etc/node.pem' },
-        certificateChain: { file: '/etc/node.pem' },
-        keyPassword: null,
-        authorities: { file: '/etc/authority.pem' },
-        clientAuth: 'none',
-        verifiesHostName: true,
-      },
-    })
-  })
-
+describe("a listener's TLS configs", () => {
   it("accept inline PEM, and prefer the listener's configs", () => {
-    const outcome = parsed({
+    const settings = parsed({
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.key': 'KEY',
       'ssl.keystore.certificate.chain': 'CHAIN',
-      'listener.name.controller.ssl.keystore.certificate.chain': 'OWN CHAIN',
+      'listener.name.external.ssl.keystore.certificate.chain': 'OWN CHAIN',
+      'listener.name.other.ssl.key.password': 'other',
       'ssl.key.password': 'secret',
-      'ssl.truststore.type': 'PEM',
-      'ssl.truststore.certificates': 'AUTHORITY',
-      'ssl.client.auth': 'required',
+      'ssl.truststore.location': '/trust.jks',
+      'ssl.truststore.password': 'changeit',
       'ssl.endpoint.identification.algorithm': '',
     })
-    expect(outcome).toEqual({
-      ok: true,
-      value: {
-        key: { text: 'KEY' },
-        certificateChain: { text: 'OWN CHAIN' },
-        keyPassword: 'secret',
-        authorities: { text: 'AUTHORITY' },
-        clientAuth: 'required',
-        verifiesHostName: false,
-      },
+    expect(settings).toMatchObject({
+      keyStore: { text: 'KEY\nOWN CHAIN' },
+      keyPassword: 'secret',
+      trustStore: { file: '/trust.jks', password: 'changeit' },
+      clientAuth: 'none',
+      verifiesHostName: false,
     })
   })
 
-  it.each<[string, Readonly<Record<string, string>>, string]>([
+  it('apply ssl.client.auth to SASL_SSL only with the prefix', () => {
+    const shared = { ...FILES, 'ssl.client.auth': 'required' }
+    expect(parsed(shared).clientAuth).toBe('required')
+    expect(parsed(shared, 'SASL_SSL').clientAuth).toBe('none')
+    const own = { ...FILES, 'listener.name.external.ssl.client.auth': 'requested' }
+    expect(parsed(own, 'SASL_SSL').clientAuth).toBe('requested')
+  })
+
+  it.each<[string, string, Configs]>([
+    ['TLSv1.2,TLSv1.1,TLSv1', '', { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' }],
     [
-      'a store of the default type',
-      { 'ssl.keystore.location': '/a.jks' },
-      'JKS stores are not supported; convert the store to PEM and set ssl.keystore.type=PEM',
+      '',
+      'TLS_AES_256_GCM_SHA384',
+      { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_256_GCM_SHA384' },
     ],
     [
-      'PKCS12',
-      { ...FILES, 'ssl.keystore.type': 'PKCS12' },
-      'ssl.keystore.type: PKCS12 stores are not supported; convert',
+      '',
+      'TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_DHE_DSS_WITH_AES_128_CBC_SHA',
+      {
+        minVersion: 'TLSv1.2',
+        maxVersion: 'TLSv1.2',
+        ciphers: 'ECDHE-RSA-AES128-SHA256:ECDHE-ECDSA-CHACHA20-POLY1305:AES256-GCM-SHA384',
+      },
     ],
+  ])('translate the protocols "%s" and suites "%s"', (protocols, suites, expected) => {
+    const configs = { ...FILES, 'ssl.enabled.protocols': protocols, 'ssl.cipher.suites': suites }
+    expect(parsed(configs).protocols).toEqual(expected)
+  })
+
+  it.each<[string, Configs]>([
+    ['PKCS11 stores are not supported', { ...FILES, 'ssl.keystore.type': 'PKCS11' }],
+    ['cannot be combined with ssl.keystore.key', { ...FILES, 'ssl.keystore.key': 'KEY' }],
+    ['a PEM store has no password', { ...FILES, 'ssl.keystore.password': 'x' }],
+    ['SSL needs a key and a certificate', {}],
+    ['ssl.keystore.key: required', { 'ssl.keystore.certificate.chain': 'C' }],
+    ['ssl.keystore.certificate.chain: required', { 'ssl.keystore.key': 'K' }],
+    ['requires a trust store', { 'ssl.keystore.location': '/k', 'ssl.client.auth': 'requested' }],
+    ['"yes" is not one of', { ...FILES, 'ssl.client.auth': 'yes' }],
+    ['TLSv1.1 is not supported', { ...FILES, 'ssl.enabled.protocols': 'TLSv1.1' }],
+    ["ALL is unknown; use Java's names", { ...FILES, 'ssl.cipher.suites': 'ALL' }],
     [
-      'authorities in JKS',
-      { ...FILES, 'ssl.truststore.type': 'JKS' },
-      'ssl.truststore.type: JKS stores are not supported',
+      'none of the suites is available with TLSv1.2',
+      { ...FILES, 'ssl.enabled.protocols': 'TLSv1.2', 'ssl.cipher.suites': 'TLS_AES_128_GCM_SHA256' },
     ],
+  ])('are refused: %s', (problem, configs) => {
+    expect(() => parsed(configs)).toThrow(problem)
+  })
+})
+
+describe('the inter-broker listener', () => {
+  const listeners = 'PLAINTEXT://:9092,SSL://:9093'
+
+  it.each<[string, Configs]>([
+    ['PLAINTEXT', { listeners }],
+    ['SSL', { listeners, 'security.inter.broker.protocol': 'SSL' }],
+    ['SSL', { listeners: 'SSL://:9093' }],
+  ])('is %s with %o', (name, configs) => {
+    const { config } = accepted({ overrides: { ...FILES, ...configs } })
+    expect(config.interBrokerListener).toBe(name)
+    expect(config.securityProtocols.get('SSL')).toBe('SSL')
+  })
+
+  it.each<[string, Configs]>([
+    ['there is no listener named SASL_SSL', { 'security.inter.broker.protocol': 'SASL_SSL' }],
     [
-      'a store in two places',
-      { ...FILES, 'ssl.keystore.key': 'KEY' },
-      'ssl.keystore.location: cannot be combined with ssl.keystore.key and',
+      'the inter-broker listener PLAINTEXT uses PLAINTEXT',
+      { 'security.inter.broker.protocol': 'SSL', 'inter.broker.listener.name': 'PLAINTEXT' },
     ],
-    [
-      'a password of a PEM store',
-      { ...FILES, 'ssl.keystore.password': 'x' },
-      'ssl.keystore.password: a PEM store has no password',
-    ],
-    ['no key at all', { 'ssl.keystore.type': 'PEM' }, 'SSL needs a key and a certificate'],
-    [
-      'a chain without a key',
-      { 'ssl.keystore.type': 'PEM', 'ssl.keystore.certificate.chain': 'C' },
-      'ssl.keystore.key: required',
-    ],
-    [
-      'a key without a chain',
-      { 'ssl.keystore.type': 'PEM', 'ssl.keystore.key': 'K' },
-      'ssl.keystore.certificate.chain: required',
-    ],
-  ])('refuse %s', (_what, settings, problem) => {
-    expect(messageOf(settings)).toContain(problem)
+  ])('is refused: %s', (problem, configs) => {
+    expect(refusal({ overrides: { ...FILES, listeners, ...configs } })).toContain(problem)
   })
 })
 
 describe('the quorum over SSL', () => {
-  const quorum = {
-    'controller.quorum.voters': '1@a:9192,2@b:9192',
-    'listener.security.protocol.map': 'CONTROLLER:SSL,PLAINTEXT:PLAINTEXT',
-  }
+  const voters = { 'controller.quorum.voters': '1@a:9192,2@b:9192' }
+  const quorum = { ...voters, 'listener.security.protocol.map': 'CONTROLLER:SSL,PLAINTEXT:PLAINTEXT' }
 
-  function load(settings: Readonly<Record<string, string>>) {
-    const overrides = Object.entries(settings)
-    return loadConfig({ file: null, environment: {}, overrides })
-  }
-
-  it("follows the listener's protocol", () => {
-    const secure = load({ ...quorum, ...FILES, 'ssl.client.auth': 'required' })
-    if (!secure.ok) return expect.unreachable(secure.problems.join())
-    expect(secure.config.quorum.tls).toMatchObject({ key: { file: '/etc/node.pem' }, clientAuth: 'required' })
-    expect(secure.warnings).toEqual([])
-    const plain = load({ 'controller.quorum.voters': '1@a:9192,2@b:9192' })
-    expect(plain.ok && plain.config.quorum.tls).toBeNull()
+  it("follows the listener's protocol, and is mutual whatever clients must do", () => {
+    const { config, warnings } = accepted({ overrides: { ...quorum, ...FILES, 'ssl.client.auth': 'none' } })
+    expect(config.quorum.tls).toMatchObject({ keyStore: { file: '/etc/node.pem' }, clientAuth: 'required' })
+    expect(warnings).toEqual([])
+    expect(accepted({ overrides: voters }).config.quorum.tls).toBeNull()
   })
 
-  it.each<[string, Readonly<Record<string, string>>, string]>([
-    ['SSL without a key', quorum, 'ssl.keystore.location: SSL needs a key'],
+  it.each<[string, Configs]>([
+    ['ssl.keystore.location: SSL needs a key', quorum],
+    ['requires a trust store', { ...quorum, 'ssl.keystore.location': '/n' }],
     [
-      'nobody to trust',
-      { ...quorum, 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': '/n' },
-      'requires a trust store',
+      'TLS in the quorum is mutual, so it must be required, not none',
+      { ...quorum, ...FILES, 'listener.name.controller.ssl.client.auth': 'none' },
     ],
     [
-      'nodes that show nothing',
-      { ...quorum, ...FILES, 'ssl.client.auth': 'none' },
-      'ssl.client.auth: TLS in the quorum is mutual, so it must be required, not none',
-    ],
-    [
-      'SASL',
+      'CONTROLLER uses SASL_SSL, but the quorum supports only PLAINTEXT and SSL; map it to SSL',
       { ...quorum, 'listener.security.protocol.map': 'CONTROLLER:SASL_SSL' },
-      'CONTROLLER uses SASL_SSL, but the quorum supports only PLAINTEXT and SSL',
     ],
-  ])('refuses %s', (_what, settings, problem) => {
-    const loaded = load(settings)
-    expect(loaded.ok ? 'no problem' : loaded.problems.join('\n')).toContain(problem)
-  })
-})
-
-describe('tls material', () => {
-  const pem = (label: string, body: string): string =>
-    `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----\n`
-  const settings: TlsSettings = {
-    key: { file: '/etc/node.pem' },
-    certificateChain: { file: '/etc/node.pem' },
-    keyPassword: 'secret',
-    authorities: { file: '/etc/authority.pem' },
-    clientAuth: 'required',
-    verifiesHostName: true,
-  }
-
-  function diskWith(files: Readonly<Record<string, string>>): MemoryDisk {
-    const disk = new MemoryDisk({
-      later: (callback) => setImmediate(callback),
-      tracksDurability: false,
-      wallMs: () => 0,
-    })
-    disk.makeDirectory('/etc')
-    for (const [path, text] of Object.entries(files)) {
-      const file = disk.open(path, 'create')
-      file.writeSync([Buffer.from(text)], 0)
-      file.close()
-    }
-    return disk
-  }
-
-  it('is read from one store, regardless of comments and order', () => {
-    const disk = diskWith({
-      '/etc/node.pem': `leaf\n${pem('CERTIFICATE', 'AAAA')}issuer\n${pem('CERTIFICATE', 'BBBB')}${pem('PRIVATE KEY', 'CCCC')}`,
-      '/etc/authority.pem': pem('CERTIFICATE', 'DDDD'),
-    })
-    const tls = readPeerTls(disk, settings)
-    expect(tls.certificate.toString()).toBe(pem('CERTIFICATE', 'AAAA') + pem('CERTIFICATE', 'BBBB'))
-    expect(tls.privateKey.toString()).toBe(pem('PRIVATE KEY', 'CCCC'))
-    expect(tls.authorities.toString()).toBe(pem('CERTIFICATE', 'DDDD'))
-    expect(tls.passphrase).toBe('secret')
-  })
-
-  it('keeps the headers of an encrypted key', () => {
-    const key = pem('RSA PRIVATE KEY', 'Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,0A1B\n\nCCCC')
-    const disk = diskWith({
-      '/etc/node.pem': key + pem('CERTIFICATE', 'AAAA'),
-      '/etc/authority.pem': pem('CERTIFICATE', 'DDDD'),
-    })
-    expect(readPeerTls(disk, settings).privateKey.toString()).toBe(key)
-  })
-
-  it('accepts PEM on one line', () => {
-    const body = 'A'.repeat(100)
-    const text = `-----BEGIN CERTIFICATE----- ${body} -----END CERTIFICATE-----`
-    const tls = readPeerTls(
-      diskWith({ '/etc/node.pem': pem('PRIVATE KEY', 'CCCC') + pem('CERTIFICATE', 'A') }),
-      {
-        ...settings,
-        authorities: { text },
-      },
-    )
-    expect(tls.authorities.toString()).toBe(pem('CERTIFICATE', `${'A'.repeat(64)}\n${'A'.repeat(36)}`))
-  })
-
-  it.each<[string, Readonly<Record<string, string>>, string]>([
-    ['a file that is not there', {}, 'ssl.keystore.location: there is no file /etc/node.pem'],
-    [
-      'a store without a key',
-      { '/etc/node.pem': pem('CERTIFICATE', 'A') },
-      'ssl.keystore: there is no PEM private key in /etc/node.pem',
-    ],
-    [
-      'a store without certificates',
-      { '/etc/node.pem': pem('PRIVATE KEY', 'A') },
-      'ssl.keystore: there is no PEM certificate in /etc/node.pem',
-    ],
-    [
-      'a store with two keys',
-      { '/etc/node.pem': pem('PRIVATE KEY', 'A') + pem('EC PRIVATE KEY', 'B') },
-      'holds 2 private keys instead of one',
-    ],
-  ])('refuses %s', (_what, files, problem) => {
-    expect(() =>
-      readPeerTls(diskWith({ '/etc/authority.pem': pem('CERTIFICATE', 'A'), ...files }), settings),
-    ).toThrow(problem)
+  ])('is refused: %s', (problem, overrides) => {
+    expect(refusal({ overrides })).toContain(problem)
   })
 })

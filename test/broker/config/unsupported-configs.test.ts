@@ -15,7 +15,6 @@ describe('unsupported static configs', () => {
 
   it.each([
     ['remote.log.storage.system.enable', 'false'],
-    ['sasl.enabled.mechanisms', 'PLAIN'],
     ['log.preallocate', 'true'],
     ['compression.lz4.level', '12'],
     ['replica.selector.class', 'com.example.Selector'],
@@ -46,7 +45,7 @@ describe('security protocols', () => {
   })
 
   it.each([
-    ['EXTERNAL : SSL', '', 'EXTERNAL uses SSL'],
+    ['EXTERNAL : SSL', '', 'SSL needs a key and a certificate (listener EXTERNAL)'],
     ['EXTRENAL:SSL', '', 'no security protocol is defined for listener EXTERNAL'],
     ['EXTERNAL:PLAINTEXT,CONTROLER:SSL', '', 'no security protocol is defined for listener CONTROLLER'],
     ['"CONTROLLER:SSL,EXTERNAL:PLAINTEXT"', '', 'is not LISTENER:PROTOCOL'],
@@ -60,11 +59,7 @@ describe('security protocols', () => {
       `${stores}\nlistener.name.external.ssl.keystore.location=/e`,
       'no SSL listener uses it',
     ],
-    [
-      'EXTERNAL:PLAINTEXT,CONTROLLER:SSL',
-      `${stores}\nssl.enabled.protocols=TLSv1.3`,
-      'ssl.enabled.protocols is not supported',
-    ],
+    ['EXTERNAL:PLAINTEXT,CONTROLLER:SSL', `${stores}\nssl.provider=BCFIPS`, 'ssl.provider is not supported'],
   ])('refuses a downgrade with the map %s (%#)', (map, more, cause) => {
     expect(refusal(node(map, more))).toContain(cause)
   })

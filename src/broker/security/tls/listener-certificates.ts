@@ -1,0 +1,193 @@
+/**
+ * The key and the certificates of one listener, replaced when its store files or dynamic configs change.
+ *
+ * New connections use the new material, and open ones are not touched. Material that fails a check is refused
+ * and logged once, and the current one stays.
+ */
+import type { Clock } from '../../../runtime/clock.ts'
+import type { Disk } from '../../../runtime/disk.ts'
+import type { Log } from '../../../runtime/log.ts'
+import type { Counter, MetricsRegistry } from '../../../runtime/metrics.ts'
+import type { Tls } from '../../../runtime/tls.ts'
+import { distinguishedName } from '../../../security/tls/distinguished-name.ts'
+import { type PrincipalMapper, parsePrincipalRules } from '../../../security/tls/principal-mapping.ts'
+import type { ListenerTlsSettings } from '../../config/tls-settings.ts'
+import { ExpiryMonitor } from './expiry-monitor.ts'
+import { StoreSnapshot } from './store-snapshot.ts'
+import {
+  checkHandshake,
+  checkPeersAgree,
+  checkSameNames,
+  checkTrustedBy,
+  loadMaterial,
+  NotYetValidError,
+  type TlsMaterial,
+  validityError,
+} from './tls-material.ts'
+
+export interface TlsEnvironment {
+  readonly clock: Clock
+  readonly disk: Disk
+  readonly log: Log
+  readonly tls: Tls
+  readonly metrics: MetricsRegistry
+}
+
+/** The nodes that connect to a listener, besides clients. */
+export type ListenerPeers = 'none' | 'brokers' | 'quorum'
+
+interface InitialState {
+  readonly snapshot: StoreSnapshot
+  readonly material: TlsMaterial
+  readonly mapName: PrincipalMapper
+  /** Whether this node's stores show what its peers accept. */
+  readonly checksPeers: boolean
+}
+
+export class ListenerCertificates {
+  readonly name: string
+  readonly #environment: TlsEnvironment
+  readonly #mapName: PrincipalMapper
+  readonly #checksPeers: boolean
+  readonly #expiry: ExpiryMonitor
+  readonly #refusals: Counter
+  #material: TlsMaterial
+  /** The result of the last poll. */
+  #seen: StoreSnapshot
+  /** The last snapshot that was loaded or refused, and when to try it again. */
+  #tried: StoreSnapshot
+  #retryAtMs = Number.POSITIVE_INFINITY
+  /** Serializes the replacements. */
+  #replacing: Promise<void> = Promise.resolve()
+
+  /** Rejects with a message for the operator. */
+  static async open(
+    name: string,
+    settings: ListenerTlsSettings,
+    peers: ListenerPeers,
+    environment: TlsEnvironment,
+  ): Promise<ListenerCertificates> {
+    const { clock, disk, tls } = environment
+    try {
+      const snapshot = new StoreSnapshot(disk, settings)
+      const material = await loadMaterial(settings, snapshot.readFile)
+      const mapName = await parsePrincipalRules(settings.principalMappingRules)
+      let checksPeers = peers !== 'none'
+      // A node starts with an expired certificate, because a dynamic config or a new file may replace it.
+      if (validityError(material, clock.wallMs()) === null) {
+        await checkHandshake(tls, material)
+        if (checksPeers)
+          await checkTrustedBy(tls, material, material).catch((error: Error) => {
+            if (peers === 'brokers')
+              throw new Error(`brokers with these stores cannot connect to each other: ${error.message}`)
+            // Each controller may trust only the certificates of the others.
+            checksPeers = false
+          })
+      }
+      return new ListenerCertificates(name, environment, { snapshot, material, mapName, checksPeers })
+    } catch (error) {
+      throw new Error(`Cannot set up TLS for listener ${name}: ${(error as Error).message}`)
+    }
+  }
+
+  private constructor(name: string, environment: TlsEnvironment, initial: InitialState) {
+    const { clock, log, metrics } = environment
+    this.name = name
+    this.#environment = environment
+    this.#mapName = initial.mapName
+    this.#checksPeers = initial.checksPeers
+    this.#material = initial.material
+    this.#seen = initial.snapshot
+    this.#tried = initial.snapshot
+    this.#refusals = metrics.counter(
+      'kafka_server_tls_refused_reloads_total',
+      'Changes of a key store or trust store that were refused.',
+      { listener: name },
+    )
+    this.#expiry = new ExpiryMonitor(name, log, metrics, () => this.#material)
+    this.#expiry.check(clock.wallMs())
+  }
+
+  get material(): TlsMaterial {
+    return this.#material
+  }
+
+  /** Resolves when no replacement is in flight. */
+  get settled(): Promise<void> {
+    return this.#replacing
+  }
+
+  /** Throws if no mapping rule matches. */
+  principalOf(certificate: Buffer): string {
+    const subject = distinguishedName(certificate)
+    const user = this.#mapName(subject)
+    if (user === null) throw new Error(`no rule of ssl.principal.mapping.rules matches ${subject}`)
+    return `User:${user}`
+  }
+
+  /** A file that is being written can be valid yet incomplete, so a change counts only when two polls agree. */
+  poll(): void {
+    const { clock, disk } = this.#environment
+    const previous = this.#seen
+    this.#seen = new StoreSnapshot(disk, previous.settings)
+    const isDue = !this.#seen.equals(this.#tried) || clock.wallMs() >= this.#retryAtMs
+    if (isDue && this.#seen.equals(previous)) this.#replace(this.#seen, true)
+    this.#expiry.check(clock.wallMs())
+  }
+
+  /** `isRotation` is false for the dynamic configs that a node finds at startup: they were checked when set. */
+  configure(settings: ListenerTlsSettings, isRotation: boolean): void {
+    if (JSON.stringify(settings) === JSON.stringify(this.#seen.settings)) return
+    this.#seen = new StoreSnapshot(this.#environment.disk, settings)
+    this.#replace(this.#seen, isRotation)
+  }
+
+  /** Rejects if the settings would be refused. */
+  async validate(settings: ListenerTlsSettings): Promise<void> {
+    await this.#replacing
+    await this.#load(new StoreSnapshot(this.#environment.disk, settings), true)
+  }
+
+  refuse(reason: string): void {
+    this.#refusals.add()
+    this.#environment.log.error('Refused the new TLS stores; the current ones stay in use', {
+      listener: this.name,
+      reason,
+    })
+  }
+
+  #replace(snapshot: StoreSnapshot, isRotation: boolean): void {
+    this.#tried = snapshot
+    this.#retryAtMs = Number.POSITIVE_INFINITY
+    this.#replacing = this.#replacing.then(async () => {
+      try {
+        this.#material = await this.#load(snapshot, isRotation)
+        const [{ subject, serialNumber, notAfterMs }] = this.#material.identity.chain
+        const expires = new Date(notAfterMs).toISOString()
+        this.#environment.log.info('Reloaded the TLS stores', {
+          listener: this.name,
+          subject,
+          serialNumber,
+          expires,
+        })
+      } catch (error) {
+        if (error instanceof NotYetValidError) this.#retryAtMs = error.validFromMs
+        this.refuse((error as Error).message)
+      }
+    })
+  }
+
+  async #load(snapshot: StoreSnapshot, isRotation: boolean): Promise<TlsMaterial> {
+    const { clock, tls } = this.#environment
+    const current = this.#material
+    const next = await loadMaterial(snapshot.settings, snapshot.readFile)
+    if (next.identity.cert !== current.identity.cert) {
+      const error = validityError(next, clock.wallMs())
+      if (error !== null) throw error
+      await checkHandshake(tls, next)
+    }
+    if (isRotation) checkSameNames(current, next)
+    if (isRotation && this.#checksPeers) await checkPeersAgree(tls, current, next, clock.wallMs())
+    return next
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Decodes PEM, JKS and PKCS12 stores. The content decides the format, because Java also opens a PKCS12 file as
+ * type JKS and the reverse. The libraries for the binary formats are loaded on first use.
+ */
+import type { pkcs12 } from 'node-forge'
+import { pemBlocks, toPem } from './pem.ts'
+
+/** Everything is PEM. */
+export interface StoreContent {
+  /** Each returns a private key. Only a key from a PEM store may still be encrypted. */
+  readonly keys: readonly ((password: string) => string)[]
+  /** The certificates that may belong to a key's chain. */
+  readonly chain: readonly string[]
+  /** The certificates that count if the store is used as a trust store. */
+  readonly trusted: readonly string[]
+}
+
+const JKS_MAGIC = 'feedfeed'
+const DER_SEQUENCE = 0x30
+
+export async function decodeStore(bytes: Buffer, password: string | null): Promise<StoreContent> {
+  if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return await decodeJks(bytes, password)
+  if (bytes.includes('-----BEGIN ')) return decodePem(bytes.toString('utf8'))
+  if (bytes[0] === DER_SEQUENCE) return await decodePkcs12(bytes, password)
+  throw new Error(bytes.length === 0 ? 'it is empty' : 'it is not a PEM, PKCS12 or JKS store')
+}
+
+function decodePem(text: string): StoreContent {
+  const certificates = pemBlocks(text, /^CERTIFICATE$/)
+  const keys = pemBlocks(text, /PRIVATE KEY$/).map((key) => () => key)
+  return { keys, chain: certificates, trusted: certificates }
+}
+
+/** Without a password the store's checksum is not verified, as in Java. */
+async function decodeJks(bytes: Buffer, password: string | null): Promise<StoreContent> {
+  const { default: jks } = await import('jks-js')
+  const entries = orFail('JKS', () => jks.parseJks(bytes, password ?? ''))
+  const keyEntries = entries.filter((entry) => 'chain' in entry)
+  const pemOf = ({ value }: { readonly value: Buffer }): string => toPem('CERTIFICATE', value)
+  return {
+    keys: keyEntries.map((entry) => (keyPassword) => jks.decrypt(entry.protectedPrivateKey, keyPassword)),
+    chain: keyEntries.flatMap(({ chain }) => chain.map(pemOf)),
+    trusted: entries
+      .flatMap((entry) => ('chain' in entry ? entry.chain.slice(0, 1) : [entry.cert]))
+      .map(pemOf),
+  }
+}
+
+/** jks-js drops chains and needs aliases, which openssl does not write, so this uses the library below it. */
+async function decodePkcs12(bytes: Buffer, password: string | null): Promise<StoreContent> {
+  const { default: forge } = await import('node-forge')
+  const { asn1, pki } = forge
+  const bags = orFail('PKCS12', () =>
+    forge.pkcs12.pkcs12FromAsn1(asn1.fromDer(bytes.toString('binary')), password ?? ''),
+  ).safeContents.flatMap(({ safeBags }) => safeBags)
+  const pemOf = (label: string, value: pkcs12.Bag['asn1']): string =>
+    toPem(label, Buffer.from(asn1.toDer(value).getBytes(), 'binary'))
+  // The library decodes RSA keys and certificates, and leaves all others as ASN.1.
+  const certificates = bags
+    .filter(({ type }) => type === pki.oids.certBag)
+    .map((bag) => pemOf('CERTIFICATE', bag.cert ? pki.certificateToAsn1(bag.cert) : bag.asn1))
+  const keys = bags
+    .filter(({ type }) => type === pki.oids.keyBag || type === pki.oids.pkcs8ShroudedKeyBag)
+    .map((bag) => () => (bag.key ? pki.privateKeyToPem(bag.key) : pemOf('PRIVATE KEY', bag.asn1)))
+  return { keys, chain: certificates, trusted: certificates }
+}
+
+function orFail<T>(format: string, decode: () => T): T {
+  try {
+    return decode()
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    throw new Error(
+      /password/i.test(reason)
+        ? 'the password is wrong or missing, or the store is corrupt'
+        : `it is not a valid ${format} store (${reason})`,
+    )
+  }
+}
