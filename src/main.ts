@@ -5,6 +5,8 @@
  */
 import { runProgram, type StartBroker } from './cli/program.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
+import { readHostFile } from './runtime/node/host-files.ts'
+import { nodeHttpClient } from './runtime/node/http/client.ts'
 import { nodeNetwork } from './runtime/node/network.ts'
 import { nodeRandom } from './runtime/node/random.ts'
 import { createNodeTerminal } from './runtime/node/terminal.ts'
@@ -16,6 +18,8 @@ const world = {
   network: nodeNetwork,
   tls: nodeTls,
   random: nodeRandom,
+  http: nodeHttpClient,
+  readFile: readHostFile,
 }
 
 const start: StartBroker = async (options) => {

@@ -7,27 +7,32 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError } from '../client/client-error.ts'
 import { type ClientWorld, Cluster } from '../client/cluster.ts'
 import type { Terminal } from '../runtime/terminal.ts'
-import type { OutputFormat } from './output.ts'
+import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
+import { escapeControls, type OutputFormat } from './output.ts'
+import { BOOTSTRAP_DEFAULT, type ConnectionFlags, connectionOptions } from './profile.ts'
+
+/** A simulated world has neither HTTP nor files. */
+export type CliWorld = ClientWorld & Partial<EndpointAccess>
 
 export interface CliContext {
   readonly terminal: Terminal
-  readonly world: ClientWorld
+  readonly world: CliWorld
 }
 
-export interface ClusterFlags {
-  readonly bootstrap: string
+export interface ClusterFlags extends ConnectionFlags {
   readonly output: OutputFormat
 }
 
-const BOOTSTRAP_DEFAULT = 'localhost:9092'
 /** Long enough for a broker restart, and short enough to report a wrong address promptly. */
 const RETRY_MS = 5_000
 
-/** Adds `--bootstrap` and `-o` to a command. */
+/** Adds the connection flags and `-o` to a command. */
 export function withClusterFlags(command: Command, context: CliContext): Command {
   const preset = context.terminal.environment.SLUICE_BOOTSTRAP ?? BOOTSTRAP_DEFAULT
   return command
-    .option('--bootstrap <host:port>', 'bootstrap brokers, separated by commas', preset)
+    .option('--bootstrap <host:port>', `bootstrap brokers, separated by commas (default: ${preset})`)
+    .option('--command-config <file>', "Kafka's client properties, for TLS and SASL")
+    .option('--profile <name>', 'client properties from ~/.config/sluice/profiles/NAME.properties')
     .addOption(outputOption())
 }
 
@@ -81,13 +86,15 @@ export function collectText(text: string, before: readonly string[] | undefined)
 /** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
   context: CliContext,
-  flags: { readonly bootstrap: string },
+  flags: ConnectionFlags,
   work: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
   let cluster: Cluster | null = null
   try {
-    cluster = new Cluster(context.world, {
-      bootstrap: flags.bootstrap.split(','),
+    const { world, terminal } = context
+    const options = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
+    cluster = new Cluster(world, {
+      ...options,
       clientId: 'sluice-cli',
       retryMs: RETRY_MS,
     })
@@ -103,7 +110,7 @@ export async function withCluster(
 export function fail(terminal: Terminal, error: unknown): void {
   if (error instanceof ClientError)
     terminal.writeError(
-      `sluice: ${error.message}${error.message.includes(error.code) ? '' : ` (${error.code})`}\n`,
+      `sluice: ${error.message.split('\n').map(escapeControls).join('\n')}${error.message.includes(error.code) ? '' : ` (${error.code})`}\n`,
     )
   else if (error instanceof Error) terminal.writeError(`sluice: ${error.message}\n`)
   else terminal.writeError(`sluice: ${String(error)}\n`)

@@ -10,9 +10,9 @@ import type { Terminal } from '../runtime/terminal.ts'
 import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from './context.ts'
 import { linesOf } from './lines.ts'
 import { countOf } from './output.ts'
+import type { ConnectionFlags } from './profile.ts'
 
-interface ProduceFlags {
-  readonly bootstrap: string
+interface ProduceFlags extends ConnectionFlags {
   readonly file?: string
   readonly key?: string
   readonly keySeparator?: string

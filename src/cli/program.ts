@@ -5,12 +5,11 @@
  * exit code.
  */
 import { Command } from 'commander'
-import type { ClientWorld } from '../client/cluster.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { addClusterCommands } from './cluster.ts'
 import { addConfigCommands } from './config.ts'
 import { addConsumeCommand } from './consume.ts'
-import { type CliContext, fail } from './context.ts'
+import { type CliContext, type CliWorld, fail } from './context.ts'
 import { addGroupCommands } from './group.ts'
 import { addLogCommands } from './log-dump.ts'
 import { addNodeCommands } from './node.ts'
@@ -20,13 +19,14 @@ import { addRecoverCommand, type Recover } from './recover.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addTopicCommands } from './topic.ts'
 import { addTransactionCommands } from './transaction.ts'
+import { addUserCommands } from './user.ts'
 import { addWireCommands } from './wire.ts'
 
 export type StartBroker = (options: StartOptions) => Promise<void>
 
 export async function runProgram(
   terminal: Terminal,
-  world: ClientWorld,
+  world: CliWorld,
   startBroker: StartBroker,
   recover: Recover,
 ): Promise<void> {
@@ -45,6 +45,7 @@ export async function runProgram(
   addGroupCommands(program, context)
   addTransactionCommands(program, context)
   addConfigCommands(program, context)
+  addUserCommands(program, context)
   addClusterCommands(program, context)
   addPartitionCommands(program, context)
   addNodeCommands(program, context)

@@ -13,6 +13,7 @@ export type ClientErrorCode =
   | 'TIMED_OUT'
   | 'UNSUPPORTED'
   | 'BAD_ANSWER'
+  | 'TLS_FAILED'
   | 'CLOSED'
 
 export class ClientError extends Error {
@@ -45,6 +46,11 @@ export class AbortableTransactionError extends ClientError {
 /** True if the broker may have executed the request, or may still execute it. */
 export function isOutcomeUnknown(error: unknown): boolean {
   return error instanceof ClientError && (error.code === 'CONNECTION_LOST' || error.code === 'TIMED_OUT')
+}
+
+/** True if a broker refused the client's credentials. Every other broker would do the same. */
+export function isLoginRefused(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'SASL_AUTHENTICATION_FAILED'
 }
 
 /** Explanations for the errors whose name alone is unclear. */

@@ -15,13 +15,17 @@ import type { Clock } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
-import { brokerError, ClientError } from './client-error.ts'
-import { BrokerConnection } from './connection.ts'
+import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
+import type { SaslOptions } from '../security/sasl/sasl-options.ts'
+import { brokerError, ClientError, isLoginRefused } from './client-error.ts'
+import { BrokerConnection, type ConnectionOptions } from './connection.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
   readonly network: Network
   readonly random: Random
+  /** Required for the `ssl` option. */
+  readonly tls?: Tls
 }
 
 export interface ClusterOptions {
@@ -32,6 +36,9 @@ export interface ClusterOptions {
   readonly requestTimeoutMs?: number
   /** How long to retry retriable errors. */
   readonly retryMs?: number
+  /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
+  readonly ssl?: boolean | TlsClientOptions | undefined
+  readonly sasl?: SaslOptions | undefined
 }
 
 export interface Node {
@@ -70,10 +77,16 @@ function parseAddress(text: string): { host: string; port: number } {
   return { host: match[1] ?? match[2] ?? '', port: Number(match[3] ?? 9092) }
 }
 
+function tlsOf({ tls }: ClientWorld, { ssl }: ClusterOptions): ConnectionOptions['tls'] {
+  if (!ssl) return undefined
+  if (tls === undefined) throw new ClientError('UNSUPPORTED', 'TLS is not available in a simulation', false)
+  return { provider: tls, options: ssl === true ? {} : ssl }
+}
+
 export class Cluster {
   readonly world: ClientWorld
   readonly #bootstrap: readonly { host: string; port: number }[]
-  readonly #connectionOptions: { clientId: string; connectTimeoutMs: number; requestTimeoutMs: number }
+  readonly #connectionOptions: ConnectionOptions
   readonly #retryMs: number
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #coordinators = new Map<string, number>()
@@ -99,6 +112,8 @@ export class Cluster {
       clientId: options.clientId ?? 'sluice',
       connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
+      tls: tlsOf(world, options),
+      sasl: options.sasl && { options: options.sasl, random: world.random },
     }
     this.#retryMs = options.retryMs ?? 15_000
   }
@@ -362,15 +377,19 @@ export class Cluster {
     const candidates = [...all.slice(first), ...all.slice(0, first)]
     const dialled: Promise<BrokerConnection>[] = []
     let failure: unknown = new ClientError('CONNECTION_FAILED', 'no broker to connect to', false)
+    let hasFinalFailure = false
     for (const [index, { host, port }] of candidates.entries()) {
       const newest = this.#connect(host, port)
       dialled.push(newest)
       const failed = newest.catch((error: unknown) => {
-        failure = error
+        // A broker that is down must not hide a misconfiguration, which would then be retried.
+        if (!hasFinalFailure) failure = error
+        hasFinalFailure ||= error instanceof ClientError && !error.retriable
         return null
       })
       const connected = await this.#raceWithTimeout([failed, Promise.any(dialled).catch(() => null)])
       if (connected !== null) return connected
+      if (isLoginRefused(failure)) throw failure
       this.#rotation = Math.max(this.#rotation, rotation + index + 1)
     }
     return Promise.any(dialled).catch(() => Promise.reject(failure))

@@ -12,12 +12,16 @@ import type { Api, VersionRange } from '../protocol/schema/message.ts'
 import type { Clock, Timer } from '../runtime/clock.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Network, Connection as Socket } from '../runtime/network.ts'
+import type { Random } from '../runtime/random.ts'
+import type { SaslOptions } from '../security/sasl/sasl-options.ts'
 import { ClientError } from './client-error.ts'
+import { type DialOptions, dial } from './dial.ts'
+import { Session } from './session.ts'
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends DialOptions {
   readonly clientId: string
-  readonly connectTimeoutMs: number
   readonly requestTimeoutMs: number
+  readonly sasl?: { readonly options: SaslOptions; readonly random: Random } | undefined
 }
 
 interface PendingRequest {
@@ -30,6 +34,9 @@ interface PendingRequest {
 const HANDSHAKE_VERSION = 3
 /** How long the broker has to close its side after `close`. */
 const CLOSE_TIMEOUT_MS = 1_000
+/** The first two bytes of a TLS alert, which a TLS listener sends in response to a plaintext request. */
+const TLS_ALERT = 0x1503
+const TLS_HINT = 'set security.protocol to SSL or SASL_SSL'
 const SOFTWARE_NAME = 'sluice'
 const SOFTWARE_VERSION = '0.1.0'
 
@@ -51,6 +58,8 @@ export class BrokerConnection {
   #filled = 0
   #lost: ClientError | null = null
   #closeTimer: Timer | null = null
+  #session: Session | null = null
+  #responseCount = 0
   readonly #onLost: () => void
 
   private constructor(
@@ -73,12 +82,18 @@ export class BrokerConnection {
       drained() {},
       closed: () => {
         this.#closeTimer?.cancel()
-        this.#fail(new ClientError('CONNECTION_LOST', `${host}:${port} closed the connection`, true))
+        this.#fail(
+          new ClientError(
+            'CONNECTION_LOST',
+            `${host}:${port} closed the connection${this.#closeHint()}`,
+            true,
+          ),
+        )
       },
     })
   }
 
-  /** Connects and negotiates API versions. Rejects with a `ClientError` that names the address. */
+  /** Connects, negotiates API versions and logs in. Rejects with a `ClientError` that names the address. */
   static async open(
     network: Network,
     clock: Clock,
@@ -88,21 +103,12 @@ export class BrokerConnection {
     onLost: () => void = () => {},
     onConnected: (connection: BrokerConnection) => void = () => {},
   ): Promise<BrokerConnection> {
-    let socket: Socket
-    try {
-      socket = await network.connect(host, port, options.connectTimeoutMs)
-    } catch (error) {
-      const why = error instanceof Error && 'code' in error ? String(error.code) : String(error)
-      throw new ClientError(
-        'CONNECTION_FAILED',
-        `cannot connect to ${host}:${port} (${why}); is the broker running there?`,
-        true,
-      )
-    }
+    const socket = await dial(network, host, port, options)
     const connection = new BrokerConnection(socket, host, port, clock, options, onLost)
     onConnected(connection)
     try {
       await connection.#negotiateVersions()
+      if (options.sasl !== undefined) await connection.#logIn(options.sasl.options, options.sasl.random)
     } catch (error) {
       // The caller never receives this connection, and an open socket would keep the process alive.
       if (connection.isOpen) connection.close()
@@ -135,10 +141,9 @@ export class BrokerConnection {
     body: StructInput<Q>,
     options: { readonly versionMax?: number; readonly timeoutMs?: number } = {},
   ): Promise<StructValue<R>> {
-    const version = this.versionOf(api as unknown as Api, options.versionMax)
-    if (version === null)
-      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
-    return this.#exchange(api, version, body, options.timeoutMs ?? this.#options.requestTimeoutMs)
+    const version = this.#requireVersion(api as unknown as Api, options.versionMax)
+    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs
+    return this.#inSession(() => this.#exchange(api, version, body, timeoutMs))
   }
 
   /** Sends a request that gets no response (Produce with acks=0). Resolves when it is written. */
@@ -147,9 +152,15 @@ export class BrokerConnection {
     body: StructInput<Q>,
     options: { readonly versionMax?: number } = {},
   ): Promise<void> {
-    const version = this.versionOf(api as unknown as Api, options.versionMax)
-    if (version === null)
-      throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
+    const version = this.#requireVersion(api as unknown as Api, options.versionMax)
+    return this.#inSession(() => this.#post(api, version, body))
+  }
+
+  async #post<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    version: number,
+    body: StructInput<Q>,
+  ): Promise<void> {
     if (this.#lost !== null) throw this.#lost
     const frame = encodeRequest(api, version, this.#takeCorrelationId(), this.#options.clientId, body)
     const timer = this.#startTimeout(this.#options.requestTimeoutMs, `accept ${api.name}`)
@@ -165,6 +176,47 @@ export class BrokerConnection {
     this.#socket.end()
     // A frozen broker never closes its side, and an open socket keeps the process alive.
     this.#closeTimer = this.#clock.schedule(CLOSE_TIMEOUT_MS, () => this.#socket.destroy())
+  }
+
+  #requireVersion(api: Api, versionMax?: number): number {
+    const version = this.versionOf(api, versionMax)
+    if (version !== null) return version
+    throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
+  }
+
+  #inSession<T>(send: () => Promise<T>): Promise<T> {
+    return this.#session === null ? send() : this.#session.run(send)
+  }
+
+  #logIn(sasl: SaslOptions, random: Random): Promise<void> {
+    this.#session = new Session({
+      address: `${this.host}:${this.port}`,
+      sasl,
+      world: { clock: this.#clock, random },
+      request: (api, body) =>
+        this.#exchange(
+          api,
+          this.#requireVersion(api as unknown as Api),
+          body,
+          this.#options.requestTimeoutMs,
+        ),
+      onFailed: (error) => {
+        this.#fail(error)
+        this.#socket.destroy()
+      },
+    })
+    return this.#session.logIn()
+  }
+
+  /** A listener that expects another security protocol just closes. How far the connection got suggests which. */
+  #closeHint(): string {
+    const { tls, sasl } = this.#options
+    if (this.#responseCount === 0)
+      return tls === undefined
+        ? `; if the listener uses TLS, ${TLS_HINT}`
+        : '; if the listener requires a client certificate, check ssl.keystore.location'
+    if (this.#responseCount > 1 || sasl !== undefined || this.#pending.size === 0) return ''
+    return `; if the listener uses SASL, set security.protocol to ${tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} and supply credentials`
   }
 
   async #negotiateVersions(): Promise<void> {
@@ -244,13 +296,11 @@ export class BrokerConnection {
     while (this.#filled - this.#start >= 4) {
       const size = this.#buffer.readInt32BE(this.#start)
       if (size < 4 || size > limits.frameSizeBytesMax) {
-        this.#fail(
-          new ClientError(
-            'BAD_ANSWER',
-            `${this.host}:${this.port} sent a frame of ${size} bytes; is it a Kafka port?`,
-            false,
-          ),
-        )
+        const problem =
+          size >>> 16 === TLS_ALERT
+            ? `uses TLS; ${TLS_HINT}`
+            : `sent a frame of ${size} bytes; is it a Kafka port?`
+        this.#fail(new ClientError('BAD_ANSWER', `${this.host}:${this.port} ${problem}`, false))
         this.#socket.destroy()
         return
       }
@@ -268,6 +318,7 @@ export class BrokerConnection {
     const pending = this.#pending.get(correlationId)
     if (pending === undefined) return
     this.#pending.delete(correlationId)
+    this.#responseCount++
     pending.timer.cancel()
     pending.onResponse(frame)
   }

@@ -15,6 +15,8 @@ export interface Terminal {
   write(text: string | Buffer): Promise<void>
   writeError(text: string): void
   readInput(): AsyncIterable<Buffer>
+  /** Prompts for a line without echoing it. Unset if standard input is not a terminal. */
+  readonly readSecret?: (prompt: string) => Promise<string>
   readFile(path: string): AsyncIterable<Buffer>
   onSignal(signal: Signal, callback: () => void): void
   /** Keeps the process running when only timers are left. */

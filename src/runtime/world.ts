@@ -5,6 +5,7 @@
 import type { Clock } from './clock.ts'
 import type { CodecPool } from './codec-pool.ts'
 import type { Disk } from './disk.ts'
+import type { HttpClient } from './http-client.ts'
 import type { Log } from './log.ts'
 import type { Network } from './network.ts'
 import type { PeerNetwork } from './peers.ts'
@@ -25,6 +26,8 @@ export interface World {
   readonly network: Network
   /** Unset in the simulator. */
   readonly tls?: Tls
+  /** Unset in the simulator. */
+  readonly http?: HttpClient
   readonly peers: PeerNetwork
   readonly random: Random
   readonly log: Log

@@ -2,6 +2,7 @@
  * Configs from environment variables, named as in Kafka's container images: `KAFKA_LOG_RETENTION_MS` is
  * `log.retention.ms`. Two underscores stand for an underscore, three for a dash.
  */
+import { JAAS_FILE_CONFIG, jaasFileIn } from '../../security/sasl/login-modules.ts'
 import type { ConfigEntry, Environment } from './config-entry.ts'
 import { configList } from './config-list.ts'
 
@@ -18,7 +19,7 @@ const NOT_CONFIGS: readonly RegExp[] = [
   // Kubernetes injects these for every service whose name starts with "kafka" or "sluice".
   /_(SERVICE_HOST|SERVICE_PORT\w*|PORT_\d+_TCP\w*)$/,
   // Aliases, and variables that other modules read.
-  /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|CONTAINER_DEFAULTS|SUPERVISED)$/,
+  /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|COMMAND_CONFIG|PROFILE|CONTAINER_DEFAULTS|SUPERVISED)$/,
 ]
 
 /** Returns the entries from lowest to highest precedence. */
@@ -27,7 +28,9 @@ export function environmentEntries(environment: Environment): ConfigEntry[] {
     const value = environment[origin]?.trim()
     return value ? [{ name, value: convert(value), origin }] : []
   }
+  const jaasFile = jaasFileIn(environment.KAFKA_OPTS)
   return [
+    ...(jaasFile === undefined ? [] : [{ name: JAAS_FILE_CONFIG, value: jaasFile, origin: 'KAFKA_OPTS' }]),
     ...CLUSTER_ID_VARIABLES.flatMap((variable) => alias(variable, 'cluster.id')),
     ...alias('KAFKA_INITIAL_CONTROLLERS', 'controller.quorum.voters', withoutDirectoryIds),
     ...prefixedEntries(environment, 'KAFKA_'),

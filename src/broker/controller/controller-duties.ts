@@ -16,6 +16,7 @@ import { decideFenceBroker } from '../../coordination/metadata/decide/fence-brok
 import { decideGrowInternalTopics } from '../../coordination/metadata/decide/grow-internal-topics.ts'
 import type { PartitionChange } from '../../coordination/metadata/image/delta.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import type { UserScramCredentialRecord } from '../../protocol/stored/metadata/config-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { probeAddress } from '../../runtime/probe.ts'
 import type { World } from '../../runtime/world.ts'
@@ -46,6 +47,8 @@ export interface ControllerDutiesConfig {
   /** `leader.imbalance.check.interval.seconds`, in milliseconds */
   readonly rebalanceIntervalMs: () => number
   readonly interBrokerListener: string
+  /** `sasl.scram.initial.users` */
+  readonly initialUsers?: readonly UserScramCredentialRecord[]
 }
 
 type DutyWorld = Pick<World, 'clock' | 'network' | 'log'>
@@ -122,7 +125,7 @@ export class ControllerDuties {
 
   /** Starts a session for every unfenced broker and probes each of them. */
   #onElected(): void {
-    void finalizeFeatures(this.#quorum, this.#node, this.#world.log)
+    void finalizeFeatures(this.#quorum, this.#node, this.#world.log, this.#settings.initialUsers)
     this.#sessions = new BrokerSessions(this.#settings.sessionTimeoutMs())
     const active = [...this.#quorum.image.brokers.values()].filter(({ fenced }) => !fenced)
     const nowMs = this.#world.clock.monotonicMs()

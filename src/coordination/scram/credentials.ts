@@ -7,9 +7,12 @@ import type { MetadataImage } from '../metadata/image/image.ts'
 /**
  * Brokers invent salts for unknown users. An invented salt that differed between brokers, or changed at a restart,
  * would show that the user does not exist. So the cluster stores one secret for them, as the salt of a credential
- * with the empty name, which no request can name.
+ * with the empty name, which no request can name. It outlives the last user, and so also records that the
+ * cluster has had users.
  */
 const DECOY_USER = { name: '', mechanism: scramSha512.id }
+
+export const DECOY_SECRET_BYTES = 32
 
 export function credentialOf(
   image: MetadataImage,

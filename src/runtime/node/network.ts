@@ -257,7 +257,7 @@ async function serveHttp(
   port: number,
   handle: (path: string) => HttpResponse,
 ): Promise<Listener> {
-  const http = await import('./http.ts')
+  const http = await import('./http/server.ts')
   return http.serveHttp(host, port, handle)
 }
 

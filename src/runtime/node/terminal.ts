@@ -11,6 +11,21 @@ function write(text: string | Buffer): Promise<void> {
   })
 }
 
+async function readSecret(prompt: string): Promise<string> {
+  const { createInterface } = await import('node:readline')
+  // Without an output stream, readline edits the line in raw mode and echoes nothing.
+  const lines = createInterface({ input: process.stdin, terminal: true })
+  process.stderr.write(prompt)
+  try {
+    return await new Promise((resolve, reject) => {
+      lines.once('line', resolve).once('close', () => reject(new Error('cancelled')))
+    })
+  } finally {
+    lines.close()
+    process.stderr.write('\n')
+  }
+}
+
 export function createNodeTerminal(): Terminal {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     // As in `sluice consume | head`, which is not an error.
@@ -30,6 +45,7 @@ export function createNodeTerminal(): Terminal {
       process.stderr.write(text)
     },
     readInput: () => process.stdin as AsyncIterable<Buffer>,
+    ...(process.stdin.isTTY && { readSecret }),
     readFile: (path) => createReadStream(path) as AsyncIterable<Buffer>,
     onSignal: (signal, callback) => {
       process.on(signal, callback)

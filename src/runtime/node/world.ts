@@ -6,6 +6,7 @@ import { createNodeClock } from './clock.ts'
 import { nodeCodecPool } from './codec-pool.ts'
 import { descriptorsMax } from './descriptors.ts'
 import { createNodeDisk } from './disk.ts'
+import { nodeHttpClient } from './http/client.ts'
 import { nodeNetwork } from './network.ts'
 import { nodeRandom } from './random.ts'
 import { nodeTls } from './tls.ts'
@@ -21,6 +22,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     network: nodeNetwork,
     tls: nodeTls,
     peers,
+    http: nodeHttpClient,
     random: nodeRandom,
     log,
     descriptorsMax: descriptorsMax(),

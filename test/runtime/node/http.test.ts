@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
-import { serveHttp } from '../../../src/runtime/node/http.ts'
+import { serveHttp } from '../../../src/runtime/node/http/server.ts'
 
 it('responds to an invalid URL and keeps serving', async () => {
   const listener = await serveHttp('127.0.0.1', 0, (path) => ({

@@ -1,6 +1,36 @@
-/** AlterUserScramCredentials and DescribeUserScramCredentials. */
-import type { ControllerCommand } from '../../controller/command.ts'
-import type { Handler } from '../common/handler.ts'
+/** AlterUserScramCredentials (51) and DescribeUserScramCredentials (50), version 0 (KIP-554). */
+import {
+  alterScramError,
+  decideAlterScramCredentials,
+} from '../../../coordination/scram/alter-credentials.ts'
+import {
+  describeScramCredentials,
+  describeScramError,
+} from '../../../coordination/scram/describe-credentials.ts'
+import { alterUserScramCredentials } from '../../../protocol/messages/alter-user-scram-credentials.ts'
+import { describeUserScramCredentials } from '../../../protocol/messages/describe-user-scram-credentials.ts'
+import { deriveKeys } from '../../../security/sasl/scram-keys.ts'
+import { type ControllerCommand, decisionCommand, untyped } from '../../controller/command.ts'
+import { needsCluster } from '../common/access.ts'
+import { type Handler, serve, serveByController } from '../common/handler.ts'
 
-export const scramCommands: readonly ControllerCommand[] = []
-export const scramHandlers: readonly Handler[] = []
+const alterCommand = decisionCommand(alterUserScramCredentials, {
+  decide: (image, request, { random }) =>
+    decideAlterScramCredentials(image, request, { deriveKeys, randomSecret: (size) => random.bytes(size) }),
+  errorResponse: (request, errorCode, errorMessage) => alterScramError(request, { errorCode, errorMessage }),
+  awaitsAllBrokers: true,
+})
+
+const describeHandler = serve(
+  describeUserScramCredentials,
+  needsCluster('DESCRIBE', (request, errorCode, errorMessage) =>
+    describeScramError(request, { errorCode, errorMessage }),
+  ),
+  (request, call) => call.reply(describeScramCredentials(call.broker.quorum.image, request)),
+)
+
+export const scramCommands: readonly ControllerCommand[] = [untyped(alterCommand)]
+export const scramHandlers: readonly Handler[] = [
+  serveByController(alterCommand, needsCluster('ALTER', alterCommand.errorResponse)),
+  describeHandler,
+]

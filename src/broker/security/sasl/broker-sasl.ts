@@ -1,26 +1,35 @@
 /** Builds the SASL mechanisms of a node's listeners, and its own credentials for other brokers, from the static configs. */
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { scramSha256, scramSha512 } from '../../../protocol/scram-mechanisms.ts'
+import type { UserScramCredentialRecord } from '../../../protocol/stored/metadata/config-records.ts'
 import type { World } from '../../../runtime/world.ts'
 import { JAAS_FILE_CONFIG, JaasFile } from '../../../security/sasl/login-modules.ts'
+import type { EndpointAccess } from '../../../security/sasl/oauth-endpoint.ts'
+import { oauthBearerOptions } from '../../../security/sasl/oauth-login.ts'
 import { passwordOptions } from '../../../security/sasl/password-login.ts'
 import { refusePluginClasses } from '../../../security/sasl/plugin-classes.ts'
 import { parseSaslMechanism, type SaslOptions } from '../../../security/sasl/sasl-options.ts'
-import { type SecurityProtocol, usesSasl } from '../../../security/security-protocol.ts'
+import { usesSasl } from '../../../security/security-protocol.ts'
 import { readSmallFile } from '../../../storage/atomic-file.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { SecurityProtocols } from '../../config/security-protocols.ts'
 import type { ListenerSasl, SaslServer } from '../listener-security.ts'
+import { initialUserRecords } from './initial-users.ts'
+import { OAuthBearerServer } from './oauthbearer-server.ts'
 import { PlainServer, plainUsers } from './plain-server.ts'
 import { enabledMechanisms, MechanismSettings } from './sasl-settings.ts'
 import { ScramCredentialStore } from './scram-credential-store.ts'
 import { ScramServer } from './scram-server.ts'
+import { openTokenValidator } from './token-validator.ts'
 
 export interface BrokerSasl extends ListenerSasl {
   /** Null unless the inter-broker listener uses SASL. */
   readonly interBroker: SaslOptions | null
+  /** What the controller writes if the cluster has never had a SCRAM user. */
+  readonly initialUsers: readonly UserScramCredentialRecord[]
   close(): void
 }
+
+type SaslWorld = World & EndpointAccess
 
 interface Mechanism {
   createServer(): SaslServer
@@ -32,11 +41,13 @@ const INTER_BROKER_MECHANISM = 'sasl.mechanism.inter.broker.protocol'
 /** Rejects with a message for the operator if a config is invalid. `image` is first called at a login. */
 export async function openBrokerSasl(
   config: BrokerConfig,
-  world: World,
+  nodeWorld: World,
   image: () => MetadataImage,
 ): Promise<BrokerSasl> {
+  const world: SaslWorld = { ...nodeWorld, readFile: (path) => readSmallFile(nodeWorld.disk, path) }
   const listeners = listenerSettings(config, world)
-  const interBroker = interBrokerOptions(config, listeners)
+  const interBroker = interBrokerOptions(config, listeners, world)
+  const initialUsers = await initialUserRecords(config.statics, world.random)
   const mechanisms = new Map<string, Map<string, Mechanism>>()
   const close = (): void => {
     for (const byName of mechanisms.values()) for (const mechanism of byName.values()) mechanism.close?.()
@@ -54,6 +65,7 @@ export async function openBrokerSasl(
   }
   return {
     interBroker,
+    initialUsers,
     close,
     mechanismsOf: (listener) => [...(mechanisms.get(listener)?.keys() ?? [])],
     createServer(listener, name) {
@@ -65,15 +77,13 @@ export async function openBrokerSasl(
 }
 
 /** The enabled mechanisms of each SASL listener. */
-function listenerSettings(config: BrokerConfig, world: World): Map<string, MechanismSettings[]> {
+function listenerSettings(config: BrokerConfig, world: SaslWorld): Map<string, MechanismSettings[]> {
   const { statics } = config
-  const protocols = new SecurityProtocols(statics, { problems: [], warnings: [] })
-  const names = config.listeners
-    .map(({ name }) => name)
-    .filter((name) => usesSasl(protocols.resolve(name) as SecurityProtocol))
+  const names = [...config.securityProtocols]
+    .filter(([, protocol]) => usesSasl(protocol))
+    .map(([name]) => name)
   const path = statics.get(JAAS_FILE_CONFIG)
-  const jaasFile =
-    path && names.length > 0 ? new JaasFile(path, (file) => readSmallFile(world.disk, file)) : null
+  const jaasFile = path && names.length > 0 ? new JaasFile(path, world.readFile) : null
   return new Map(
     names.map((listener) => [
       listener,
@@ -86,7 +96,7 @@ function listenerSettings(config: BrokerConfig, world: World): Map<string, Mecha
 
 async function openMechanism(
   settings: MechanismSettings,
-  world: World,
+  world: SaslWorld,
   image: () => MetadataImage,
 ): Promise<Mechanism> {
   refusePluginClasses(settings.get)
@@ -103,14 +113,17 @@ async function openMechanism(
       const credentials = new ScramCredentialStore(scram, image, world.random)
       return { createServer: () => new ScramServer(scram, credentials, world.random) }
     }
-    case 'OAUTHBEARER':
-      throw new Error('sasl.enabled.mechanisms: OAUTHBEARER is not supported')
+    case 'OAUTHBEARER': {
+      const validator = await openTokenValidator(settings, world)
+      return { createServer: () => new OAuthBearerServer(validator), close: () => validator.close() }
+    }
   }
 }
 
 function interBrokerOptions(
   config: BrokerConfig,
   listeners: ReadonlyMap<string, readonly MechanismSettings[]>,
+  world: SaslWorld,
 ): SaslOptions | null {
   const endpoint =
     config.listeners.find(({ name }) => name === config.interBrokerListener) ?? config.listeners[0]
@@ -124,8 +137,7 @@ function interBrokerOptions(
     throw new Error(
       `${INTER_BROKER_MECHANISM}: the inter-broker listener ${endpoint?.name} does not enable ${name}; add it to sasl.enabled.mechanisms`,
     )
-  if (settings.mechanism === 'OAUTHBEARER')
-    throw new Error(`${INTER_BROKER_MECHANISM}: OAUTHBEARER is not supported`)
+  if (settings.mechanism === 'OAUTHBEARER') return oauthBearerOptions(settings.get, settings.login(), world)
   return passwordOptions(
     settings.mechanism,
     settings.requireLogin('with the username and password for other brokers'),

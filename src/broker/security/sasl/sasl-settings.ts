@@ -1,4 +1,5 @@
 /** The SASL configs of a listener. `listener.name.LISTENER.MECHANISM.*` overrides `listener.name.LISTENER.*`, which overrides the rest. */
+import { brokerDefinition } from '../../../coordination/configs/definition.ts'
 import {
   JAAS_FILE_CONFIG,
   type JaasFile,
@@ -55,6 +56,16 @@ export class MechanismSettings {
 
   readonly get = (config: string): Setting | undefined =>
     firstSetting(this.#statics, [this.prefix, listenerPrefix(this.listener), ''], config)
+
+  /** Falls back to Kafka's default. */
+  integer(config: string, min: number): number {
+    const { name, value } = this.get(config) ?? {
+      name: config,
+      value: brokerDefinition(config)?.default ?? '',
+    }
+    if (/^\d{1,9}$/.test(value) && Number(value) >= min) return Number(value)
+    throw new Error(`${name}: ${JSON.stringify(value)} is not an integer from ${min} to 999999999`)
+  }
 
   /** Kafka ignores a `sasl.jaas.config` without the mechanism's prefix, so that one never overrides the file. */
   login(): Login | null {

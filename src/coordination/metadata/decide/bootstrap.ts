@@ -4,10 +4,11 @@
  * A feature is finalized only if Sluice implements it, because clients choose their protocol by the finalized
  * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
+import type { UserScramCredentialRecord } from '../../../protocol/stored/metadata/config-records.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { FeatureLevel } from '../feature-support.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
-import { emptyImage } from '../image/image.ts'
+import { emptyImage, type MetadataImage } from '../image/image.ts'
 import { elrConfigRecords } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
 
@@ -26,6 +27,7 @@ export const newestFeatures: readonly FeatureLevel[] = supportedFeatures
 export function bootstrapRecords(
   node: NodeFacts,
   features: readonly FeatureLevel[] = newestFeatures,
+  initialUsers: readonly UserScramCredentialRecord[] = [],
 ): MetadataRecord[] {
   const first = features.filter(({ name }) => name === 'metadata.version')
   const others = features.filter(({ name }) => name !== 'metadata.version')
@@ -37,6 +39,16 @@ export function bootstrapRecords(
     { type: 'BeginTransactionRecord', value: { name: 'Bootstrap records' } },
     ...levels,
     ...(keepsEligible ? elrConfigRecords(emptyImage, node) : []),
+    ...firstUserRecords(emptyImage, initialUsers),
     { type: 'EndTransactionRecord', value: {} },
   ]
+}
+
+/** Empty once the cluster has had any user, even if all were deleted since: the decoy secret stays in `scramUsers`. */
+export function firstUserRecords(
+  image: MetadataImage,
+  initialUsers: readonly UserScramCredentialRecord[],
+): MetadataRecord[] {
+  if (image.scramUsers.size > 0) return []
+  return initialUsers.map((value) => ({ type: 'UserScramCredentialRecord', value }))
 }

@@ -1,8 +1,8 @@
 /** `Network.serveHttp` on the Node.js HTTP server. It serves GET and HEAD, and reads no request bodies. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { HttpResponse, Listener } from '../network.ts'
-import { listeningInterface } from './listening-interface.ts'
+import type { HttpResponse, Listener } from '../../network.ts'
+import { listeningInterface } from '../listening-interface.ts'
 
 export async function serveHttp(
   host: string,

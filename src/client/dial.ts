@@ -1,0 +1,61 @@
+/** Opens the socket of a broker connection, with TLS if configured. */
+import type { Connection, Network } from '../runtime/network.ts'
+import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
+import { ClientError } from './client-error.ts'
+
+export interface DialOptions {
+  readonly connectTimeoutMs: number
+  readonly tls?: { readonly provider: Tls; readonly options: TlsClientOptions } | undefined
+}
+
+/** Rejects with a `ClientError` that names the address. */
+export async function dial(
+  network: Network,
+  host: string,
+  port: number,
+  options: DialOptions,
+): Promise<Connection> {
+  const { connectTimeoutMs, tls } = options
+  let socket: Connection
+  try {
+    socket = await network.connect(host, port, connectTimeoutMs)
+  } catch (error) {
+    const why = codeOf(error) ?? String(error)
+    throw new ClientError(
+      'CONNECTION_FAILED',
+      `cannot connect to ${host}:${port} (${why}); is the broker running there?`,
+      true,
+    )
+  }
+  if (tls === undefined) return socket
+  try {
+    return await tls.provider.connect(socket, host, tls.options, connectTimeoutMs)
+  } catch (error) {
+    throw handshakeError(`${host}:${port}`, error)
+  }
+}
+
+function codeOf(error: unknown): string | undefined {
+  return error instanceof Error && 'code' in error ? String(error.code) : undefined
+}
+
+function handshakeError(address: string, error: unknown): ClientError {
+  const failed = `the TLS handshake with ${address} failed (${error instanceof Error ? error.message : String(error)})`
+  const code = codeOf(error) ?? ''
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return new ClientError('TLS_FAILED', `${failed}; connect to a name in the broker's certificate`, false)
+  if (/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code))
+    return new ClientError(
+      'TLS_FAILED',
+      `${failed}; renew the broker's certificate, or correct this machine's clock`,
+      false,
+    )
+  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_SIGNATURE/.test(code))
+    return new ClientError('TLS_FAILED', `${failed}; add the broker's CA to ssl.truststore.location`, false)
+  // A restarting broker looks the same as a listener without TLS.
+  return new ClientError(
+    'CONNECTION_FAILED',
+    `${failed}; if the listener does not use TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT`,
+    true,
+  )
+}

@@ -1,0 +1,75 @@
+/**
+ * The SASL session of one connection.
+ *
+ * A broker closes a connection at the first request after its session has ended (KIP-368). So the first request in
+ * the last part of a session logs in again, and requests wait for that in their order. An idle connection needs no timer.
+ */
+import type { Clock } from '../runtime/clock.ts'
+import type { Random } from '../runtime/random.ts'
+import { authenticate, type SaslRequest } from '../security/sasl/authenticate.ts'
+import { SaslError } from '../security/sasl/sasl-error.ts'
+import type { SaslOptions } from '../security/sasl/sasl-options.ts'
+import { ClientError } from './client-error.ts'
+
+export interface SessionOptions {
+  readonly address: string
+  readonly sasl: SaslOptions
+  readonly world: { readonly clock: Clock; readonly random: Random }
+  /** Bypasses the session. */
+  readonly request: SaslRequest
+  /** Must close the connection, so that the waiting requests fail. */
+  readonly onFailed: (error: ClientError) => void
+}
+
+/** The share of a session after which it is renewed. The jitter spreads the logins of many connections. */
+const RENEW_PERCENT_MIN = 80
+const RENEW_PERCENT_JITTER = 10
+
+export class Session {
+  readonly #options: SessionOptions
+  #renewAtMs = Number.POSITIVE_INFINITY
+  /** Not null during a re-authentication. */
+  #waiting: (() => void)[] | null = null
+
+  constructor(options: SessionOptions) {
+    this.#options = options
+  }
+
+  /** Rejects with a `ClientError`, which is not retriable if the credentials were refused. */
+  async logIn(): Promise<void> {
+    const { address, sasl, world, request } = this.#options
+    const startMs = world.clock.monotonicMs()
+    try {
+      const { sessionLifetimeMs } = await authenticate(request, sasl, world)
+      const share = (RENEW_PERCENT_MIN + world.random.below(RENEW_PERCENT_JITTER)) / 100
+      this.#renewAtMs = sessionLifetimeMs > 0 ? startMs + share * sessionLifetimeMs : Number.POSITIVE_INFINITY
+    } catch (error) {
+      if (error instanceof ClientError) throw error
+      const message = `cannot log in to ${address}: ${error instanceof Error ? error.message : String(error)}`
+      // Any other error is the token provider's, whose endpoint may be back soon.
+      throw error instanceof SaslError
+        ? new ClientError(error.code, message, false)
+        : new ClientError('CONNECTION_FAILED', message, true)
+    }
+  }
+
+  /** Calls `send` at once, or after a re-authentication. */
+  run<T>(send: () => Promise<T>): Promise<T> {
+    if (this.#waiting === null) {
+      if (this.#options.world.clock.monotonicMs() < this.#renewAtMs) return send()
+      this.#waiting = []
+      void this.#renew(this.#waiting)
+    }
+    const waiting = this.#waiting
+    return new Promise((resolve) => waiting.push(() => resolve(send())))
+  }
+
+  async #renew(waiting: readonly (() => void)[]): Promise<void> {
+    await this.logIn().catch((error: ClientError) => {
+      this.#renewAtMs = Number.POSITIVE_INFINITY
+      this.#options.onFailed(error)
+    })
+    this.#waiting = null
+    for (const send of waiting) send()
+  }
+}
