@@ -23,4 +23,11 @@ export const coordinationLimits = {
   pendingMembersPerGroupMax: 1_000,
   /** How long a new member may wait for its JoinGroup response. It cannot send heartbeats yet. */
   newMemberJoinTimeoutMs: 300_000,
+  /** Clients whose usage is tracked for one kind of quota. Beyond it, the oldest start afresh. */
+  quotaBucketsMax: 100_000,
+  /** Entities that have quotas. */
+  quotaEntitiesMax: 100_000,
+  /** Entities per AlterClientQuotas request. */
+  quotaEntitiesPerRequestMax: 2_500,
+  quotaEntityNameCharactersMax: 1_024,
 } as const

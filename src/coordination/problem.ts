@@ -15,6 +15,12 @@ export function isProblem(value: unknown): value is Problem {
   return typeof value === 'object' && value !== null && 'errorCode' in value && 'errorMessage' in value
 }
 
+/** The client has used up its `controller_mutation_rate` (KIP-599). */
+export const mutationQuotaExceeded: Problem = {
+  errorCode: errorCode.THROTTLING_QUOTA_EXCEEDED,
+  errorMessage: 'The throttling quota has been exceeded.',
+}
+
 export function invalidRequest(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }

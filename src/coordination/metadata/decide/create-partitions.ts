@@ -11,7 +11,7 @@ import type {
   CreatePartitionsResponseInput,
 } from '../../../protocol/messages/create-partitions.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { isProblem, type Problem } from '../../problem.ts'
+import { isProblem, mutationQuotaExceeded, type Problem } from '../../problem.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
 import { partitionRecord } from '../image/snapshot.ts'
@@ -24,9 +24,11 @@ import { isInternalTopic } from '../topic-name.ts'
 type RequestedTopic = CreatePartitionsRequest['topics'][number]
 type TopicResponse = CreatePartitionsResponseInput['results'][number]
 
+/** Once the request has created more than `mutationsAvailable` partitions, its remaining topics are throttled. */
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitionsRequest,
+  mutationsAvailable = Number.POSITIVE_INFINITY,
 ): MetadataDecision<CreatePartitionsResponseInput> {
   const records: MetadataRecord[] = []
   const results: TopicResponse[] = []
@@ -39,6 +41,10 @@ export function decideCreatePartitions(
     const outcome = times > 1 ? duplicateName : newPartitions(image, topic, records.length)
     if (isProblem(outcome)) {
       results.push({ name: topic.name, ...outcome })
+      continue
+    }
+    if (records.length > mutationsAvailable) {
+      results.push({ name: topic.name, ...mutationQuotaExceeded })
       continue
     }
     if (!request.validateOnly) records.push(...outcome)

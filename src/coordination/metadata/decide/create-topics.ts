@@ -18,7 +18,7 @@ import { topicConfigProblem } from '../../configs/topic-rules.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import { valueSizeProblem } from '../../configs/value-size.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { isProblem, type Problem } from '../../problem.ts'
+import { isProblem, mutationQuotaExceeded, type Problem } from '../../problem.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image/image.ts'
@@ -34,6 +34,8 @@ export interface CreateTopicsContext extends NodeFacts {
   readonly topicIds: readonly string[]
   /** Brokers that a new cluster of three or more still waits for. They have never registered. */
   readonly absentBrokers?: readonly number[]
+  /** Once the request has created more partitions than this, its remaining topics are throttled. */
+  readonly mutationsAvailable?: number
 }
 
 type RequestedTopic = CreateTopicsRequest['topics'][number]
@@ -123,6 +125,8 @@ function plannedPartitions(
     if (partition === undefined) return noActiveReplicaProblem(index)
     partitions.push(partition)
   }
+  if (progress.partitions > (context.mutationsAvailable ?? Number.POSITIVE_INFINITY))
+    return mutationQuotaExceeded
   progress.partitions += partitions.length
   if (hasCollisionChars(topic.name)) progress.normalizedNames.set(normalizeTopicName(topic.name), topic.name)
   progress.brokers = withPlanned(progress.brokers, partitions)

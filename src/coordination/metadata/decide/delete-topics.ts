@@ -10,7 +10,7 @@ import type {
 } from '../../../protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { booleanValue } from '../../configs/typed-value.ts'
-import { invalidRequest, type Problem } from '../../problem.ts'
+import { invalidRequest, mutationQuotaExceeded, type Problem } from '../../problem.ts'
 import { brokerConfig, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
@@ -24,10 +24,12 @@ interface RequestedTopic {
   readonly topicId: string
 }
 
+/** Once the request has deleted more than `mutationsAvailable` partitions, its remaining topics are throttled. */
 export function decideDeleteTopics(
   image: MetadataImage,
   request: DeleteTopicsRequest,
   context: NodeFacts,
+  mutationsAvailable = Number.POSITIVE_INFINITY,
 ): MetadataDecision<DeleteTopicsResponseInput> {
   const requested: RequestedTopic[] = [
     ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID })),
@@ -39,6 +41,7 @@ export function decideDeleteTopics(
   const records: MetadataRecord[] = []
   const responses: TopicResponse[] = []
   const deleted = new Set<string>()
+  let mutations = 0
   for (const topic of requested) {
     const times = counts.get(keyOf(topic))
     if (times === undefined) continue
@@ -53,6 +56,11 @@ export function decideDeleteTopics(
       responses.push({ name: topic.name, topicId: topic.topicId, ...invalidRequest(text) })
       continue
     }
+    if (mutations > mutationsAvailable) {
+      responses.push({ name: found.name, topicId: found.id, ...mutationQuotaExceeded })
+      continue
+    }
+    mutations += found.partitions.size
     deleted.add(found.id)
     records.push({ type: 'RemoveTopicRecord', value: { topicId: found.id } })
     responses.push({ name: found.name, topicId: found.id, errorCode: 0, errorMessage: null })
