@@ -15,6 +15,7 @@ import { addLogCommands } from './log-dump.ts'
 import { addNodeCommands } from './node.ts'
 import { addPartitionCommands } from './partition.ts'
 import { addProduceCommand } from './produce.ts'
+import { addQuotaCommands } from './quota.ts'
 import { addRecoverCommand, type Recover } from './recover.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addTopicCommands } from './topic.ts'
@@ -46,6 +47,7 @@ export async function runProgram(
   addTransactionCommands(program, context)
   addConfigCommands(program, context)
   addUserCommands(program, context)
+  addQuotaCommands(program, context)
   addClusterCommands(program, context)
   addPartitionCommands(program, context)
   addNodeCommands(program, context)

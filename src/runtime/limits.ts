@@ -37,6 +37,16 @@ export const limits = {
   connectionSweepMs: 5_000,
   /** A new connection is closed if it sends no complete request within this time. */
   firstRequestMs: 30_000,
+  /** A connection to a secured listener is closed if it has not authenticated within this time. */
+  authenticationMs: 30_000,
+  /** Connections per listener that are still authenticating. */
+  unauthenticatedConnectionsMax: 1_024,
+  /** At that limit, a new connection replaces the oldest if that is at least this old. */
+  authenticationGraceMs: 3_000,
+  /** Shortest time between two re-authentications of a connection, as in Kafka. */
+  reauthenticationIntervalMsMin: 1_000,
+  /** A broker renews its sessions with other brokers at least this often, if they expire at all. */
+  reauthenticationIntervalMsMax: 24 * 3_600_000,
   /** Memory for requests and responses across all connections. Above this the broker stops reading. */
   requestMemoryBytesMax: 64 * MiB,
   /** One connection may reserve this fraction of the free request memory, so that a few cannot exhaust it. */

@@ -13,7 +13,9 @@ import type { Api } from '../../protocol/schema/message.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Random } from '../../runtime/random.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import type { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
+import type { Requester } from './envelope.ts'
 
 export interface ControllerContext {
   readonly quorum: ClusterQuorum
@@ -21,6 +23,9 @@ export interface ControllerContext {
   readonly node: NodeFacts & QuorumFacts
   /** The broker that received the request from the client. */
   readonly receivedBy: number
+  /** Null for a command of a node itself, and if the broker is too old to name its client. */
+  readonly requester: Requester | null
+  readonly mutationQuotas: MutationQuotas
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined

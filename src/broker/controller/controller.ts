@@ -12,6 +12,7 @@
 import type { VoterFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { envelope } from '../../protocol/messages/envelope.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import { type Api, hasVersion } from '../../protocol/schema/message.ts'
 import { EncodeError } from '../../protocol/wire-error.ts'
@@ -20,9 +21,12 @@ import { MetadataUnavailable, NotController } from '../quorum/errors.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { type ApiRange, highestCommonVersion } from '../quorum/transport/peer-versions.ts'
 import type { ControllerCommand, ControllerContext } from './command.ts'
+import { type Requester, unwrap, wrap } from './envelope.ts'
 
 /** The API key and version that precede the body. */
 const HEADER_BYTES = 4
+
+type NodeControllerContext = Omit<ControllerContext, 'receivedBy' | 'requester'>
 
 class UnsupportedByController extends Error {}
 
@@ -42,16 +46,29 @@ function negotiateVersion<Q extends Fields, R extends Fields>(
   return version
 }
 
+function withHeader(apiKey: number, version: number, body: Buffer): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES)
+  header.writeInt16BE(apiKey)
+  header.writeInt16BE(version, 2)
+  return Buffer.concat([header, body])
+}
+
+function apiKeyOf(payload: Buffer): number {
+  return payload.length < HEADER_BYTES ? -1 : payload.readInt16BE(0)
+}
+
+/** What a node lists in the quorum's handshake. */
+export function controllerApis(commands: readonly ControllerCommand[]): ApiRange[] {
+  return [...commands.map(({ api }) => api), envelope].map(({ key, versions }) => ({ key, ...versions }))
+}
+
 function encodeCommand<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
   request: StructValue<Q>,
 ): Buffer {
-  const header = Buffer.alloc(HEADER_BYTES)
-  header.writeInt16BE(api.key)
-  header.writeInt16BE(version, 2)
   try {
-    return Buffer.concat([header, encodeToBuffer(api.request, version, request as StructInput<Q>)])
+    return withHeader(api.key, version, encodeToBuffer(api.request, version, request as StructInput<Q>))
   } catch (error) {
     if (!(error instanceof EncodeError) || version === api.versions.max) throw error
     // Dropping a field that is set would change the meaning of the request.
@@ -69,15 +86,11 @@ function otherVoters({ status, peerVersions }: ClusterQuorum, nodeId: number): V
 
 export class Controller {
   readonly #quorum: ClusterQuorum
-  readonly #context: Omit<ControllerContext, 'receivedBy'>
+  readonly #context: NodeControllerContext
   readonly #commands = new Map<number, ControllerCommand>()
   readonly #log: Log
 
-  constructor(
-    context: Omit<ControllerContext, 'receivedBy'>,
-    commands: readonly ControllerCommand[],
-    log: Log,
-  ) {
+  constructor(context: NodeControllerContext, commands: readonly ControllerCommand[], log: Log) {
     this.#quorum = context.quorum
     const { quorum, node } = context
     this.#context = { ...context, node: { ...node, otherVoters: () => otherVoters(quorum, node.nodeId) } }
@@ -91,19 +104,20 @@ export class Controller {
     command: ControllerCommand<Q, R>,
     apiVersion: number,
     request: StructValue<Q>,
+    requester: Requester | null = null,
   ): Promise<StructInput<R>> {
     try {
       if (this.#quorum.isActive) {
         const { nodeId } = this.#context.node
         const local = await command
-          .execute(request, this.#contextFor(nodeId), apiVersion)
+          .execute(request, this.#contextFor(nodeId, requester), apiVersion)
           .catch((error: unknown) => {
             if (this.#isLeadershipLost(error)) return null
             throw error
           })
         if (local !== null) return local
       }
-      return await this.#forward(command, apiVersion, request)
+      return await this.#forward(command, apiVersion, request, requester)
     } catch (error) {
       return this.#errorResponse(command, request, error)
     }
@@ -114,20 +128,23 @@ export class Controller {
     return error instanceof NotController || this.#quorum.failure !== null
   }
 
-  #contextFor(receivedBy: number): ControllerContext {
-    return { ...this.#context, receivedBy: receivedBy }
+  #contextFor(receivedBy: number, requester: Requester | null): ControllerContext {
+    return { ...this.#context, receivedBy, requester }
   }
 
   async #forward<Q extends Fields, R extends Fields>(
     command: ControllerCommand<Q, R>,
     apiVersion: number,
     request: StructValue<Q>,
+    requester: Requester | null,
   ): Promise<StructInput<R>> {
     const { api } = command
     let sentVersion = apiVersion
     const bytes = await this.#quorum.callController((apis) => {
       sentVersion = negotiateVersion(api, apiVersion, apis)
-      return encodeCommand(api, sentVersion, request)
+      const encoded = encodeCommand(api, sentVersion, request)
+      const isWrapped = requester !== null && apis.some(({ key }) => key === envelope.key)
+      return isWrapped ? withHeader(envelope.key, 0, wrap(encoded, requester)) : encoded
     }, command.timeoutMs(request))
     const response = compile(api.response, sentVersion).decode(bytes)
     if (!response.ok)
@@ -135,8 +152,12 @@ export class Controller {
     return response.value as StructInput<R>
   }
 
-  async #serve(payload: Buffer, fromNodeId: number): Promise<Buffer> {
-    const apiKey = payload.length < HEADER_BYTES ? -1 : payload.readInt16BE(0)
+  async #serve(received: Buffer, fromNodeId: number): Promise<Buffer> {
+    const { command: payload, requester } =
+      apiKeyOf(received) === envelope.key
+        ? unwrap(received.subarray(HEADER_BYTES))
+        : { command: received, requester: null }
+    const apiKey = apiKeyOf(payload)
     const command = this.#commands.get(apiKey)
     const apiVersion = command === undefined ? -1 : payload.readInt16BE(2)
     if (command === undefined || !hasVersion(command.api.request, apiVersion))
@@ -146,7 +167,7 @@ export class Controller {
       throw new Error(`cannot decode a forwarded ${command.api.name} request: ${request.error.message}`)
     let response: StructInput<Fields>
     try {
-      response = await command.execute(request.value, this.#contextFor(fromNodeId), apiVersion)
+      response = await command.execute(request.value, this.#contextFor(fromNodeId, requester), apiVersion)
     } catch (error) {
       // The sender retries on the next controller.
       if (this.#isLeadershipLost(error))

@@ -6,8 +6,16 @@ import { decisionCommand } from '../controller/command.ts'
 import { needsEachTopic } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
+const FIRST_VERSION_WITH_QUOTA_ERROR = 3
+
 export const createPartitionsCommand = decisionCommand(createPartitions, {
-  decide: decideCreatePartitions,
+  decide: (image, request, { mutationQuotas, requester }, _nextOffset, apiVersion) =>
+    mutationQuotas.charge(
+      image,
+      requester,
+      apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
+      (mutationsAvailable) => decideCreatePartitions(image, request, mutationsAvailable),
+    ),
   errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     results: request.topics.map(({ name }) => ({ name, errorCode, errorMessage })),

@@ -13,18 +13,34 @@ import {
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { decisionCommand } from '../controller/command.ts'
+import type { Requester } from '../controller/envelope.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { allOf, filtersResponse, needsEach } from './common/access.ts'
-import { type AccessTo, replyAsync, serve } from './common/handler.ts'
+import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
+const FIRST_VERSION_WITH_QUOTA_ERROR = 6
+
 const creation = decisionCommand(createTopics, {
-  decide: (image, request, { node, random, absentBrokers }) =>
-    decideCreateTopics(image, request, {
-      ...node,
-      topicIds: request.topics.map(() => randomUuid(random)),
-      absentBrokers: absentBrokers?.ids ?? [],
-    }),
+  decide: (
+    image,
+    request,
+    { node, random, absentBrokers, mutationQuotas, requester },
+    _nextOffset,
+    apiVersion,
+  ) =>
+    mutationQuotas.charge(
+      image,
+      requester,
+      apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
+      (mutationsAvailable) =>
+        decideCreateTopics(image, request, {
+          ...node,
+          topicIds: request.topics.map(() => randomUuid(random)),
+          absentBrokers: absentBrokers?.ids ?? [],
+          mutationsAvailable,
+        }),
+    ),
   errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     topics: request.topics.map(({ name }) => ({ name, errorCode, errorMessage })),
@@ -46,6 +62,7 @@ export function forwardCreateTopics(
   { controller, config }: BrokerServices,
   apiVersion: number,
   request: CreateTopicsRequest,
+  requester: Requester | null = null,
 ): Promise<CreateTopicsResponseInput> {
   const orStatic = (value: number, name: string): number =>
     value === -1 ? Number(config.statics.get(name) ?? -1) : value
@@ -57,7 +74,7 @@ export function forwardCreateTopics(
       replicationFactor: orStatic(topic.replicationFactor, 'default.replication.factor'),
     }
   })
-  return controller.call(createTopicsCommand, apiVersion, { ...request, topics })
+  return controller.call(createTopicsCommand, apiVersion, { ...request, topics }, requester)
 }
 
 /** CREATE on the cluster allows every topic, even one that a DENY on topics matches. */
@@ -92,5 +109,5 @@ const access: AccessTo<typeof createTopics> = allOf(
 )
 
 export const createTopicsHandler = serve(createTopics, access, (request, call) =>
-  replyAsync(call, forwardCreateTopics(call.broker, call.apiVersion, request)),
+  replyAsync(call, forwardCreateTopics(call.broker, call.apiVersion, request, requesterOf(call))),
 )

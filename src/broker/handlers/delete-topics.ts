@@ -15,8 +15,16 @@ import type { Permissions } from '../security/authorizer.ts'
 import { allOf, denialCode, dependsOn, filtersResponse, needsEach, publicAccess } from './common/access.ts'
 import { type AccessTo, serveByController } from './common/handler.ts'
 
+const FIRST_VERSION_WITH_QUOTA_ERROR = 5
+
 export const deleteTopicsCommand = decisionCommand(deleteTopics, {
-  decide: (image, request, { node }) => decideDeleteTopics(image, request, node),
+  decide: (image, request, { node, mutationQuotas, requester }, _nextOffset, apiVersion) =>
+    mutationQuotas.charge(
+      image,
+      requester,
+      apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
+      (mutationsAvailable) => decideDeleteTopics(image, request, node, mutationsAvailable),
+    ),
   errorResponse: ({ topics, topicNames }, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     responses: [

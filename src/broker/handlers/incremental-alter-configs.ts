@@ -8,8 +8,8 @@ import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alt
 import { decisionCommand } from '../controller/command.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
-import { checkCordons } from './common/cordon-check.ts'
-import { type AccessTo, replyAsync, serve } from './common/handler.ts'
+import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'
+import { checkLocally } from './common/local-config-check.ts'
 
 export const incrementalAlterConfigsCommand = decisionCommand(incrementalAlterConfigs, {
   // A per-broker config must be sent to that broker, so validate against the node that received the request.
@@ -28,13 +28,13 @@ const access: AccessTo<typeof incrementalAlterConfigs> = needsEach({
 
 export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, access, (request, call) => {
   const { broker, apiVersion } = call
-  const { accepted, rejected } = checkCordons(broker, request.resources)
-  const response = broker.controller.call(incrementalAlterConfigsCommand, apiVersion, {
-    ...request,
-    resources: accepted,
-  })
-  replyAsync(
-    call,
-    response.then((reply) => ({ ...reply, responses: [...reply.responses, ...rejected] })),
+  const response = checkLocally(broker, request.resources, (resources) =>
+    broker.controller.call(
+      incrementalAlterConfigsCommand,
+      apiVersion,
+      { ...request, resources },
+      requesterOf(call),
+    ),
   )
+  replyAsync(call, response)
 })

@@ -23,7 +23,7 @@ import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { type Call, replyAsync, serve } from './common/handler.ts'
+import { type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { authorizeCreation } from './create-topics.ts'
 
 /** The requested topics that do not exist and may be created automatically. */
@@ -73,7 +73,8 @@ async function createAndDescribe(
     if (!authorizeCreation(permissions, name)) failures.set(name, errorCode.TOPIC_AUTHORIZATION_FAILED)
   const creatable = missing.filter(({ name }) => !failures.has(name))
   if (creatable.length > 0)
-    for (const [name, code] of await createMissingTopics(call.broker, creatable)) failures.set(name, code)
+    for (const [name, code] of await createMissingTopics(call.broker, creatable, requesterOf(call)))
+      failures.set(name, code)
   const body = describe(request, call, permissions)
   if (failures.size === 0) return body
   // Too few brokers becomes a retriable error, because more may register before the next request.

@@ -7,12 +7,14 @@
  * request, so other connections are unaffected.
  */
 
-import type { Clock } from '../../runtime/clock.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Counter } from '../../runtime/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
 import { SlotSet } from '../../runtime/slot-set.ts'
+import { ANONYMOUS } from '../../security/security-protocol.ts'
+import type { SaslSession } from '../security/sasl-session.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
 import type { LargeRequest, LargeRequestAdmission } from './large-request-admission.ts'
@@ -41,6 +43,12 @@ export interface ConnectionHost {
   connectionClosed(connection: ClientConnection): void
 }
 
+export interface ClientIdentity {
+  /** From the client's certificate, or anonymous. On a SASL listener, the login replaces it. */
+  readonly principal: string
+  readonly sasl: SaslSession | null
+}
+
 function responseBytes(exchange: Exchange): number {
   let sizeBytes = 0
   for (const buffer of exchange.response ?? []) sizeBytes += buffer.length
@@ -51,14 +59,15 @@ export class ClientConnection implements ExchangeOwner {
   readonly id: number
   readonly listenerName: string
   readonly socket: Connection
-  /** The broker does not authenticate clients. */
-  readonly principal: string = 'User:ANONYMOUS'
+  /** Null unless the listener uses SASL. */
+  readonly sasl: SaslSession | null
   /** Reported by the client in ApiVersions (KIP-511). */
   softwareName = 'unknown'
   softwareVersion = 'unknown'
   /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
   requestsStarted = 0
+  readonly #transportPrincipal: string
   readonly #host: ConnectionHost
   readonly #receiver: FrameReceiver
   /** Requests in flight, in order. */
@@ -69,6 +78,9 @@ export class ClientConnection implements ExchangeOwner {
   #arrival: (LargeRequest & { sinceMs: number | null }) | null = null
   readonly #onClosed = new SlotSet<() => void>()
   readonly #onRequestWaiting = new SlotSet<() => void>()
+  /** Set while the connection is muted. */
+  #unmute: Timer | null = null
+  #mutedUntilMs = 0
   #starting = false
   /** Bytes of completed responses that are not flushed yet. */
   #unflushedBytes = 0
@@ -84,17 +96,27 @@ export class ClientConnection implements ExchangeOwner {
   #writtenBytes = 0
   #sentBytesAtProgress = 0
 
-  constructor(id: number, listenerName: string, socket: Connection, host: ConnectionHost) {
+  constructor(
+    id: number,
+    listenerName: string,
+    socket: Connection,
+    host: ConnectionHost,
+    { principal, sasl }: ClientIdentity = { principal: ANONYMOUS, sasl: null },
+  ) {
     this.id = id
     this.listenerName = listenerName
     this.socket = socket
+    this.sasl = sasl
+    this.#transportPrincipal = principal
     this.#host = host
     this.lastActiveMs = host.clock.monotonicMs()
     this.#lastProgressMs = this.lastActiveMs
     this.#receiver = new FrameReceiver(
       host.slabs,
       { frame: (bytes, slab) => this.#onFrame(bytes, slab), malformed: (reason) => this.close(reason) },
-      host.frameSizeBytesMax,
+      sasl === null
+        ? host.frameSizeBytesMax
+        : () => Math.min(host.frameSizeBytesMax(), sasl.frameSizeBytesMax),
     )
     socket.start({
       nextBuffer: () => this.#receiver.nextBuffer(),
@@ -102,6 +124,31 @@ export class ClientConnection implements ExchangeOwner {
       drained: () => this.#onDrained(),
       closed: (error) => this.#onDisconnected(error),
     })
+  }
+
+  /** In Kafka's `type:name` form. */
+  get principal(): string {
+    return this.sasl === null ? this.#transportPrincipal : (this.sasl.principal ?? ANONYMOUS)
+  }
+
+  /** Neither reads nor starts requests for at least `forMs`. Responses are still sent (KIP-219). */
+  mute(forMs: number): void {
+    const untilMs = this.#host.clock.monotonicMs() + forMs
+    if (this.#closed || untilMs <= this.#mutedUntilMs) return
+    this.#mutedUntilMs = untilMs
+    this.#unmute?.cancel()
+    this.#unmute = this.#host.clock.schedule(forMs, () => {
+      this.#unmute = null
+      // The client was told to wait, so the time does not count as idle.
+      this.lastActiveMs = this.#host.clock.monotonicMs()
+      this.#startQueued()
+    })
+    this.updateFlowControl()
+  }
+
+  /** The remaining time, or 0. */
+  get mutedMs(): number {
+    return this.#unmute === null ? 0 : Math.max(0, this.#mutedUntilMs - this.#host.clock.monotonicMs())
   }
 
   get closed(): boolean {
@@ -280,7 +327,7 @@ export class ClientConnection implements ExchangeOwner {
 
   #mayStart(next: Exchange): boolean {
     if (this.#closed) return true
-    if (this.#host.isHeld(next.frame)) return false
+    if (this.#unmute !== null || this.#host.isHeld(next.frame)) return false
     if (this.#inFlight.length >= limits.inFlightRequestsPerConnectionMax || this.#peerIsSlow()) return false
     if (this.#inFlight.length === 0) return true
     const last = this.#inFlight[this.#inFlight.length - 1] as Exchange
@@ -369,6 +416,8 @@ export class ClientConnection implements ExchangeOwner {
     if (this.#closed) return
     const shouldPause =
       this.#closeWhenDrained ||
+      this.#unmute !== null ||
+      (this.#queued.length > 0 && this.sasl?.principal === null) ||
       this.#arrival?.sinceMs === null ||
       this.#queued.length >= limits.waitingRequestsPerConnectionMax ||
       this.#inFlight.length >= limits.inFlightRequestsPerConnectionMax ||
@@ -399,6 +448,7 @@ export class ClientConnection implements ExchangeOwner {
   #onDisconnected(error: Error | null): void {
     if (this.#closed) return
     this.#closed = true
+    this.#unmute?.cancel()
     this.#host.memory.release(this.#unflushedBytes)
     this.#unflushedBytes = 0
     if (error !== null)

@@ -1,4 +1,4 @@
-/** Binds the broker's listeners, enforces the connection limits, and closes idle and stalled connections. */
+/** Binds the broker's listeners, holds requests while it is not ready, and closes idle and stalled connections. */
 
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -6,17 +6,14 @@ import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Connection, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Endpoint } from '../config/endpoints.ts'
-import { ClientConnection, type ConnectionHost } from './client-connection.ts'
+import { Acceptor, type AcceptorLimits, type ListenerSecurity } from './acceptor.ts'
+import { ClientConnection, type ClientIdentity, type ConnectionHost } from './client-connection.ts'
 import type { Exchange } from './exchange.ts'
 import { LargeRequestAdmission } from './large-request-admission.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import { SlabPool } from './slab-pool.ts'
 
-export interface ConnectionLimits {
-  /** `max.connections` */
-  readonly connectionsMax: () => number
-  /** `max.connections.per.ip` */
-  readonly connectionsPerAddressMax: () => number
+export interface ConnectionLimits extends AcceptorLimits {
   /** True for `inter.broker.listener.name`, provided that clients have another listener. */
   readonly isForBrokers: (listenerName: string) => boolean
   /** `connections.max.idle.ms`. A negative value disables the timeout. */
@@ -45,11 +42,10 @@ export class Listeners {
   readonly #memory = new MemoryBudget(limits.requestMemoryBytesMax)
   readonly #arrivals = new LargeRequestAdmission(limits.arrivingRequestsBytesMax)
   readonly #connections = new Set<ClientConnection>()
-  readonly #perAddress = new Map<string, number>()
+  readonly #acceptor: Acceptor
   readonly #listeners: OpenListener[] = []
   #nextId = 1
   #sweep: Timer | null = null
-  #rejectedSinceSweep = 0
   #isClosed = false
   readonly #dispatcher: RequestDispatcher
   /**
@@ -64,6 +60,7 @@ export class Listeners {
     metrics: MetricsRegistry,
     connectionLimits: ConnectionLimits,
     dispatcher: RequestDispatcher,
+    security: ListenerSecurity | null = null,
   ) {
     this.#world = world
     this.#connectionLimits = connectionLimits
@@ -85,8 +82,19 @@ export class Listeners {
       isHeld: (frame) => this.#held === 'all' || (this.#held === 'produce' && dispatcher.isProduce(frame)),
       outlivesClient: (frame) => dispatcher.outlivesClient(frame),
       dispatch: (connection, exchange) => this.#dispatch(connection, exchange),
-      connectionClosed: (connection) => this.#onClosed(connection),
+      connectionClosed: (connection) => this.#connections.delete(connection),
     }
+    this.#acceptor = new Acceptor(
+      {
+        clock: world.clock,
+        log: world.log,
+        makeRoomFor: (listenerName) => this.#evictForBroker(listenerName),
+        startConnection: (listenerName, socket, identity) =>
+          this.#startConnection(listenerName, socket, identity),
+      },
+      connectionLimits,
+      security,
+    )
     metrics.gauge('kafka_network_connections', 'Open client connections.', () => this.#connections.size)
     metrics.gauge(
       'kafka_network_request_memory_bytes',
@@ -104,7 +112,7 @@ export class Listeners {
       const listener = await this.#world.network.listen(
         endpoint.host === '' ? '::' : endpoint.host,
         endpoint.port,
-        (socket) => this.#accept(endpoint.name, socket),
+        (socket) => this.#acceptor.accept(endpoint.name, socket),
       )
       this.#listeners.push({ endpoint, listener })
       if (!this.#isClosed) continue
@@ -161,6 +169,7 @@ export class Listeners {
     this.#isClosed = true
     this.#sweep?.cancel()
     const closing = this.#listeners.map(({ listener }) => listener.close())
+    this.#acceptor.close()
     const isServing = this.#held !== 'all'
     for (const connection of this.#connections) {
       if (isServing && (connection.busy || connection.socket.unsentBytes > 0)) connection.closeWhenDrained()
@@ -172,27 +181,10 @@ export class Listeners {
     await Promise.all(closing)
   }
 
-  #accept(listenerName: string, socket: Connection): void {
-    const address = socket.remoteAddress
-    const fromAddress = this.#perAddress.get(address) ?? 0
-    if (
-      fromAddress >= this.#connectionLimits.connectionsPerAddressMax() ||
-      (this.#connections.size >= this.#connectionLimits.connectionsMax() &&
-        !this.#evictForBroker(listenerName))
-    ) {
-      socket.destroy()
-      if (this.#rejectedSinceSweep++ === 0) {
-        this.#world.log.warn('Rejecting connections: max.connections or max.connections.per.ip is reached', {
-          address,
-          connections: this.#connections.size,
-          fromAddress,
-        })
-      }
-      return
-    }
-    // Read the count again: the evicted connection may have had the same address.
-    this.#perAddress.set(address, (this.#perAddress.get(address) ?? 0) + 1)
-    this.#connections.add(new ClientConnection(this.#nextId++, listenerName, socket, this.#host))
+  #startConnection(listenerName: string, socket: Connection, identity: ClientIdentity): ClientConnection {
+    const connection = new ClientConnection(this.#nextId++, listenerName, socket, this.#host, identity)
+    this.#connections.add(connection)
+    return connection
   }
 
   /**
@@ -210,14 +202,6 @@ export class Listeners {
     return idlest !== null
   }
 
-  #onClosed(connection: ClientConnection): void {
-    if (!this.#connections.delete(connection)) return
-    const address = connection.socket.remoteAddress
-    const left = (this.#perAddress.get(address) ?? 1) - 1
-    if (left === 0) this.#perAddress.delete(address)
-    else this.#perAddress.set(address, left)
-  }
-
   #scheduleSweep(): void {
     this.#sweep = this.#world.clock.schedule(limits.connectionSweepMs, () => {
       this.#sweepConnections()
@@ -229,12 +213,11 @@ export class Listeners {
     const nowMs = this.#world.clock.monotonicMs()
     const idleMsMax = this.#connectionLimits.idleMsMax()
     const stallMsMax = this.#memory.exhausted ? limits.sendStallMsExhausted : limits.sendStallMs
-    this.#rejectedSinceSweep = 0
     for (const connection of this.#connections) {
       if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
       else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > limits.arrivalMsContended)
         connection.close('timed out receiving a large request')
-      else if (connection.busy) continue
+      else if (connection.busy && connection.mutedMs === 0) continue
       else if (connection.requestsStarted === 0 && nowMs - connection.lastActiveMs > limits.firstRequestMs)
         connection.close('timed out waiting for the first request')
       else if (idleMsMax >= 0 && nowMs - connection.lastActiveMs > idleMsMax) connection.close('idle')

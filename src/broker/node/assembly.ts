@@ -24,6 +24,7 @@ import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
+import { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
@@ -31,6 +32,7 @@ import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
+import type { NodeSecurity } from './node-security.ts'
 
 /** The connect timeout for the check that a new voter is reachable. */
 const VOTER_PROBE_TIMEOUT_MS = 3_000
@@ -41,6 +43,7 @@ export interface NodeContext {
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
   readonly authorizer: Authorizer
+  readonly security: NodeSecurity
   readonly settings: Settings
   readonly storage: BrokerStorage
   readonly quorum: ClusterQuorum
@@ -68,6 +71,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     metrics,
     brokerEpoch,
     interBrokerListener: () => config.interBrokerListener,
+    security: context.security.interBroker,
     suspectedLeaders,
   })
   const replication = { controller: proposals, following: fetchers }
@@ -86,6 +90,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     config,
     metrics,
     audit: context.audit,
+    tls: context.security.tls,
     authorizer: context.authorizer,
     settings,
     handlers,
@@ -99,7 +104,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
-    connectToBroker: (host, port, options) => LeaderConnection.open(world, slabs, host, port, options),
+    connectToBroker: (host, port, options) =>
+      LeaderConnection.open(world, slabs, host, port, options, context.security.interBroker),
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     suspectedLeaders,
@@ -144,7 +150,7 @@ function createAlterPartitionManager(
   return manager
 }
 
-function createController({ config, world, settings, quorum }: NodeContext): Controller {
+function createController({ config, world, metrics, settings, quorum }: NodeContext): Controller {
   const node = { nodeId: config.nodeId, statics: config.statics }
   const duties = new ControllerDuties(quorum, node, world, {
     sessionTimeoutMs: () => settings.number('broker.session.timeout.ms'),
@@ -165,6 +171,7 @@ function createController({ config, world, settings, quorum }: NodeContext): Con
       quorum,
       node,
       random: world.random,
+      mutationQuotas: new MutationQuotas(world.clock, metrics, settings),
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)
         : undefined,

@@ -3,6 +3,7 @@ import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import { readPeerTls } from '../config/tls-material.ts'
+import { controllerApis } from '../controller/controller.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../quorum/open-raft-quorum.ts'
@@ -34,7 +35,7 @@ export async function openNodeQuorum(
       electionTimeoutMs: settings.number('controller.quorum.election.timeout.ms'),
       fetchTimeoutMs: settings.number('controller.quorum.fetch.timeout.ms'),
     },
-    versions: ownVersions(controllerCommands.map(({ api }) => ({ key: api.key, ...api.versions }))),
+    versions: ownVersions(controllerApis(controllerCommands)),
     bytesBetweenSnapshots: () => settings.number('metadata.log.max.record.bytes.between.snapshots'),
     snapshotIntervalMs: () => settings.number('metadata.log.max.snapshot.interval.ms'),
   }

@@ -7,7 +7,7 @@
 
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
-import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Listener } from '../../runtime/network.ts'
@@ -20,21 +20,22 @@ import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
-import { Listeners } from '../network/listeners.ts'
+import type { Listeners } from '../network/listeners.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
-import { Dispatcher } from '../requests/dispatcher.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { Authorizer } from '../security/authorizer.ts'
 import { assembleParts, type BrokerParts } from './assembly.ts'
 import { resolveBootstrapServers } from './bootstrap-servers.ts'
 import { BrokerLifecycle } from './broker-lifecycle.ts'
 import { type BrokerStorage, openStorage } from './broker-storage.ts'
+import { createListeners } from './client-listeners.ts'
 import { deltaSlices } from './delta-slices.ts'
 import { checkDirectories } from './directory-check.ts'
 import { openNodeQuorum } from './node-quorum.ts'
+import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
 import { checkRejoin } from './rejoin-check.ts'
 
@@ -68,6 +69,7 @@ export class Node {
   readonly #settings: Settings
   #openingStorage: Promise<BrokerStorage> | null = null
   #openingQuorum: Promise<ClusterQuorum> | null = null
+  #security: NodeSecurity | null = null
   #storage: BrokerStorage | null = null
   #quorum: ClusterQuorum | null = null
   #parts: BrokerParts | null = null
@@ -105,6 +107,22 @@ export class Node {
       )
       throw error
     }
+  }
+
+  /** Comes first, so that a mistake in the security configs changes nothing on disk. */
+  async #openSecurity(): Promise<NodeSecurity> {
+    const security = await openSecurity({
+      config: this.#config,
+      world: this.#world,
+      metrics: this.#metrics,
+      settings: this.#settings,
+      audit: this.#audit,
+      image: () => this.#quorum?.image ?? emptyImage,
+    })
+    if (this.#stopped !== null) security.close()
+    this.#throwIfStopped()
+    this.#security = security
+    return security
   }
 
   async #openStorage(): Promise<BrokerStorage> {
@@ -148,6 +166,7 @@ export class Node {
   }
 
   async #start(): Promise<void> {
+    const security = await this.#openSecurity()
     this.#openingStorage = this.#openStorage()
     const storage = await this.#openingStorage
     const config = this.#config
@@ -165,6 +184,7 @@ export class Node {
         metrics: this.#metrics,
         audit: this.#audit,
         authorizer: this.#authorizer,
+        security,
         settings: this.#settings,
         storage,
         quorum,
@@ -185,7 +205,7 @@ export class Node {
     const { partitions } = parts.services
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
-    if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum)
+    if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     storage.startMaintenance()
     this.#ready = true
     this.#world.log.info('Broker started', {
@@ -222,6 +242,7 @@ export class Node {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
+    this.#security?.tls.follow(this.#settings.layers)
     if (delta.configsChanged.length > 0) this.#lifecycle?.heartbeatNow()
     const { partitions } = parts.services
     // At startup the logs are already open, and no other node depends on this one yet.
@@ -270,10 +291,14 @@ export class Node {
   }
 
   /** Opens the listeners, registers the broker, and admits clients once it is unfenced. */
-  async #serve(parts: BrokerParts, storage: BrokerStorage, quorum: ClusterQuorum): Promise<void> {
+  async #serve(
+    parts: BrokerParts,
+    storage: BrokerStorage,
+    quorum: ClusterQuorum,
+    security: NodeSecurity,
+  ): Promise<void> {
     const { services } = parts
-    const dispatcher = new Dispatcher(services, this.#options.handlers ?? handlers)
-    const listeners = new Listeners(this.#world, this.#metrics, this.#connectionLimits(), dispatcher)
+    const listeners = createListeners(services, this.#options.handlers ?? handlers, security.listeners)
     this.#listeners = listeners
     const opened = await listeners.open(this.#config.listeners)
     this.#throwIfStopped()
@@ -329,6 +354,7 @@ export class Node {
     this.#parts?.close()
     await this.#quorum?.stop()
     await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
+    this.#security?.close()
     await this.#observability?.close()
     this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
   }
@@ -337,20 +363,5 @@ export class Node {
   #hasOtherLiveBroker(): boolean {
     const brokers = this.#quorum?.image.brokers.values() ?? []
     return [...brokers].some(({ id, fenced }) => id !== this.#config.nodeId && !fenced)
-  }
-
-  #connectionLimits() {
-    const settings = this.#settings
-    const { listeners, interBrokerListener } = this.#config
-    const affordable = Math.floor(this.#world.descriptorsMax * limits.descriptorsForConnectionsShare)
-    const configuredOr = (name: string, fallback: number): number =>
-      settings.isConfigured(name) ? settings.number(name) : fallback
-    return {
-      connectionsMax: () => configuredOr('max.connections', Math.min(limits.connectionsMax, affordable)),
-      connectionsPerAddressMax: () => settings.number('max.connections.per.ip'),
-      isForBrokers: (name: string) => listeners.length > 1 && name === interBrokerListener,
-      idleMsMax: () => settings.number('connections.max.idle.ms'),
-      frameSizeBytesMax: () => settings.number('socket.request.max.bytes'),
-    }
   }
 }

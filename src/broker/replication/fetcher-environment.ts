@@ -2,6 +2,7 @@
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
+import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
 import type { SuspectedLeaders } from './suspected-leaders.ts'
 
 export interface FetcherEnvironment {
@@ -14,6 +15,8 @@ export interface FetcherEnvironment {
   readonly brokerEpoch: () => bigint
   /** A leader without a listener of this name is contacted on its first listener. */
   readonly interBrokerListener: () => string
+  /** Defaults to PLAINTEXT. */
+  readonly security?: InterBrokerSecurity
   /** Notified when the connection to a leader breaks, and when it is established again. */
   readonly suspectedLeaders: Pick<SuspectedLeaders, 'suspect' | 'clear'>
 }

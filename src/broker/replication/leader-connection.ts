@@ -16,6 +16,7 @@ import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { FrameReceiver } from '../network/frame-receiver.ts'
 import type { Slab, SlabPool } from '../network/slab-pool.ts'
+import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
 
 export interface LeaderConnectionOptions {
   readonly clientId: string
@@ -32,7 +33,16 @@ interface InFlightRequest {
 }
 
 const API_VERSIONS_VERSION = 3
+/** The share of a SASL session's lifetime after which it is renewed. */
+const REAUTHENTICATION_SHARE = 0.75
 const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: 'replica' }
+
+/** The token is read after the response's memory has been reused. */
+function copyAuthBytes<Response extends object>(response: Response): Response {
+  return 'authBytes' in response
+    ? { ...response, authBytes: Buffer.from(response.authBytes as Buffer) }
+    : response
+}
 
 export class LeaderConnection {
   readonly #socket: Socket
@@ -44,6 +54,7 @@ export class LeaderConnection {
   readonly #supportedVersions = new Map<number, VersionRange>()
   #nextCorrelationId = 1
   #lastReceivedMs = 0
+  #reauthentication: Timer | null = null
   #failure: Error | null = null
 
   private constructor(
@@ -74,18 +85,21 @@ export class LeaderConnection {
     })
   }
 
-  /** Connects and negotiates versions. Rejects on a timeout. */
+  /** Connects, negotiates versions and logs in. Rejects on a timeout. */
   static async open(
     world: Pick<World, 'clock' | 'network'>,
     slabs: SlabPool,
     host: string,
     port: number,
     options: LeaderConnectionOptions,
+    { encrypt, logIn }: InterBrokerSecurity = { encrypt: null, logIn: null },
   ): Promise<LeaderConnection> {
-    const socket = await world.network.connect(host, port, options.connectTimeoutMs)
+    let socket = await world.network.connect(host, port, options.connectTimeoutMs)
+    if (encrypt !== null) socket = await encrypt(socket, host, options.responseTimeoutMs)
     const connection = new LeaderConnection(socket, world.clock, slabs, options)
     try {
       await connection.#negotiateVersions()
+      if (logIn !== null) await connection.#logIn(logIn)
     } catch (error) {
       connection.close()
       throw error
@@ -127,6 +141,16 @@ export class LeaderConnection {
       if (response.errorCode !== 0) throw new Error(`ApiVersions failed with error ${response.errorCode}`)
       for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
         this.#supportedVersions.set(apiKey, { min: minVersion, max: maxVersion })
+    })
+  }
+
+  /** The peer serves other requests during a re-authentication, so they need not wait for it. */
+  async #logIn(logIn: NonNullable<InterBrokerSecurity['logIn']>): Promise<void> {
+    const { sessionLifetimeMs } = await logIn((api, body) => this.request(api, body, copyAuthBytes))
+    if (sessionLifetimeMs === 0 || this.#failure !== null) return
+    const delayMs = Math.min(sessionLifetimeMs * REAUTHENTICATION_SHARE, limits.reauthenticationIntervalMsMax)
+    this.#reauthentication = this.#clock.schedule(delayMs, () => {
+      this.#logIn(logIn).catch((error: Error) => this.#fail(error))
     })
   }
 
@@ -194,6 +218,7 @@ export class LeaderConnection {
   #fail(error: Error): void {
     if (this.#failure !== null) return
     this.#failure = error
+    this.#reauthentication?.cancel()
     this.#socket.destroy()
     this.#receiver.close()
     for (const request of this.#inFlight.splice(0)) {

@@ -224,8 +224,8 @@ export class ReplicaFetcher {
         return responseTimeoutMs()
       },
     }
-    const { world } = this.#environment
-    const connection = await LeaderConnection.open(world, this.#slabs, host, port, options)
+    const { world, security } = this.#environment
+    const connection = await LeaderConnection.open(world, this.#slabs, host, port, options, security)
     if (generation !== this.#generation) {
       connection.close()
       return

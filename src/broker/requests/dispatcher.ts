@@ -20,6 +20,7 @@ import type { Exchange } from '../network/exchange.ts'
 import type { Call, Handler, SupportedApi } from './call.ts'
 import type { RequestContext, RequestInterceptor } from './interceptor.ts'
 import { requestMetrics } from './request-metrics.ts'
+import { passesSaslGate } from './sasl-gate.ts'
 
 interface DispatcherServices {
   readonly world: Pick<World, 'clock' | 'log'>
@@ -40,11 +41,13 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
   readonly #correlationId: number
   readonly #exchange: Exchange
   readonly #interceptors: readonly RequestInterceptor[]
+  readonly request: unknown
   #frameKept = false
 
   constructor(
     api: Api,
     header: RequestHeader,
+    request: unknown,
     connection: ClientConnection,
     exchange: Exchange,
     broker: Services,
@@ -53,6 +56,7 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
     this.api = api
     this.apiVersion = header.apiVersion
     this.clientId = header.clientId
+    this.request = request
     this.connection = connection
     this.broker = broker
     this.#correlationId = header.correlationId
@@ -155,6 +159,8 @@ export class Dispatcher<Services extends DispatcherServices> {
   }
 
   dispatch(connection: ClientConnection, exchange: Exchange): void {
+    const { sasl } = connection
+    if (sasl !== null && !passesSaslGate(sasl, connection, exchange)) return
     const header = decodeRequestHeader(exchange.frame)
     if (!header.ok) {
       this.#reject(connection, exchange, `malformed request header: ${header.error.message}`)
@@ -178,13 +184,22 @@ export class Dispatcher<Services extends DispatcherServices> {
       this.#reject(connection, exchange, `malformed ${api.name} request: ${request.error.message}`)
       return
     }
-    const call = new DispatchedCall(api, header.value, connection, exchange, this.#broker, this.#interceptors)
+    const call = new DispatchedCall(
+      api,
+      header.value,
+      request.value,
+      connection,
+      exchange,
+      this.#broker,
+      this.#interceptors,
+    )
     try {
       if (this.#admits(request.value, call)) handler.handle(request.value, call)
     } catch (error) {
       logInternalError(this.#broker, api, error)
       call.disconnect('internal error')
     }
+    for (const interceptor of this.#interceptors) interceptor.onDispatched?.(call)
     if (!call.frameKept) exchange.releaseFrame()
   }
 

@@ -16,6 +16,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'broker.session.timeout.ms': 'Time without a heartbeat after which a broker is fenced.',
   'cluster.id': 'Id that new directories are formatted with and existing ones must match.',
   'config.providers': 'Names of the providers that resolve placeholders in static configs.',
+  'connection.failed.authentication.delay.ms': 'Delay before a failed SASL login is reported.',
+  'connections.max.reauth.ms': 'Longest SASL session before the client must log in again; 0 means no limit.',
   'connections.max.idle.ms': 'Time after which an idle connection is closed.',
   'controller.listener.names': 'Listeners closed to clients; the first carries the quorum traffic.',
   'controller.quorum.bootstrap.servers': 'Controllers to discover the quorum from when no voters are listed.',
@@ -73,6 +75,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'replica.silence.timeout.ms':
     'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',
   'replica.socket.timeout.ms': "Timeout of a follower's requests.",
+  'sasl.server.max.receive.size': 'Largest request before a SASL login.',
   'socket.request.max.bytes': 'Largest request that a broker reads.',
   'transaction.max.timeout.ms': 'Longest transaction timeout that a producer may request.',
   'transaction.partition.verification.enable': 'Rejects transactional batches outside an open transaction.',

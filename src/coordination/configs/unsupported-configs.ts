@@ -18,7 +18,6 @@ export const refusedConfigs: ReadonlyMap<string, string> = new Map([
   ['alter.config.policy.class.name', 'config changes would not be checked'],
   ['client.quota.callback.class', 'clients would not be throttled'],
   ['create.topic.policy.class.name', 'new topics would not be checked'],
-  ['max.connection.creation.rate', 'new connections would not be throttled'],
   ['max.connections.per.ip.overrides', 'the limits for these addresses would not be enforced'],
   ['remote.log.storage.system.enable', 'records in tiered storage would be unreadable'],
 ])

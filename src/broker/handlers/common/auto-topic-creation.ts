@@ -9,6 +9,7 @@ import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
+import type { Requester } from '../../controller/envelope.ts'
 import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'
 import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
 import { forwardCreateTopics } from '../create-topics.ts'
@@ -29,6 +30,7 @@ export interface TopicSpec {
 export async function createMissingTopics(
   broker: BrokerServices,
   specs: readonly TopicSpec[],
+  requester: Requester | null = null,
 ): Promise<ReadonlyMap<string, number>> {
   const request: CreateTopicsRequest = {
     topics: specs.map((topic) => ({
@@ -42,11 +44,14 @@ export async function createMissingTopics(
     validateOnly: false,
   }
   const failures = new Map<string, number>()
-  const reply = await forwardCreateTopics(broker, createTopics.versions.max, request)
+  const reply = await forwardCreateTopics(broker, createTopics.versions.max, request, requester)
   for (const { name, errorCode: code } of reply.topics) {
     if (code === 0 || code === errorCode.TOPIC_ALREADY_EXISTS) continue
-    // A full disk or an unreachable controller may recover, so return a code that clients retry.
-    const isRetriable = code === errorCode.KAFKA_STORAGE_ERROR || code === errorCode.REQUEST_TIMED_OUT
+    // A full disk, an unreachable controller and a quota may recover, so return a code that clients retry.
+    const isRetriable =
+      code === errorCode.KAFKA_STORAGE_ERROR ||
+      code === errorCode.REQUEST_TIMED_OUT ||
+      code === errorCode.THROTTLING_QUOTA_EXCEEDED
     failures.set(name, isRetriable ? errorCode.LEADER_NOT_AVAILABLE : code)
   }
   return failures

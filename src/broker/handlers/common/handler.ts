@@ -3,6 +3,7 @@
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../../protocol/schema/message.ts'
 import type { ControllerCommand } from '../../controller/command.ts'
+import type { Requester } from '../../controller/envelope.ts'
 import type { Call as RequestCall, Handler as RequestHandler } from '../../requests/call.ts'
 import { type Permissions, unrestricted } from '../../security/authorizer.ts'
 import type { Access } from './access.ts'
@@ -56,12 +57,19 @@ export function serveByController<Q extends Fields, R extends Fields>(
 ): Handler {
   return serve(command.api, access, (request, call) => {
     const { broker, apiVersion } = call
-    const pending = broker.controller.call(command, apiVersion, request)
+    const pending = broker.controller.call(command, apiVersion, request, requesterOf(call))
     replyAsync(
       call,
       pending.then((response) => mapResponse(response, apiVersion)),
     )
   })
+}
+
+export function requesterOf({
+  connection,
+  clientId,
+}: Pick<Call<never>, 'connection' | 'clientId'>): Requester {
+  return { principal: connection.principal, clientId, clientAddress: connection.socket.remoteAddress }
 }
 
 /** Responds with the promise's result. A rejection is handled as in `continueAfter`. */

@@ -19,6 +19,7 @@ import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
+import type { BrokerTls } from '../../security/tls/broker-tls.ts'
 
 export interface BrokerServices {
   readonly logs: LogManager
@@ -27,6 +28,7 @@ export interface BrokerServices {
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
   readonly authorizer: Authorizer
+  readonly tls: Pick<BrokerTls, 'validate'>
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum

@@ -13,7 +13,7 @@ import type { Fields } from '../../../protocol/schema/field.ts'
 import { randomUuid } from '../../../runtime/random.ts'
 import { type ControllerCommand, decisionCommand, untyped } from '../../controller/command.ts'
 import { needsCluster } from '../common/access.ts'
-import { type Handler, replyAsync, serve } from '../common/handler.ts'
+import { type Handler, replyAsync, requesterOf, serve } from '../common/handler.ts'
 
 const createAclsCommand = decisionCommand(createAcls, {
   decide: (image, request, { random }) => decideCreateAcls(image, request, () => randomUuid(random)),
@@ -30,7 +30,8 @@ const deleteAclsCommand = decisionCommand(deleteAcls, {
 function serveAclChange<Q extends Fields, R extends Fields>(command: ControllerCommand<Q, R>): Handler {
   return serve(command.api, needsCluster('ALTER', command.errorResponse), (request, call) => {
     const { broker, apiVersion } = call
-    if (broker.authorizer.isEnabled) replyAsync(call, broker.controller.call(command, apiVersion, request))
+    if (broker.authorizer.isEnabled)
+      replyAsync(call, broker.controller.call(command, apiVersion, request, requesterOf(call)))
     else
       call.reply(command.errorResponse(request, errorCode.SECURITY_DISABLED, 'No Authorizer is configured.'))
   })

@@ -1,0 +1,119 @@
+/** Writes the administrative requests that changed something, or may have, to the audit log. */
+
+import { configResourceType } from '../../coordination/configs/definition.ts'
+import { errorCode, errorName } from '../../protocol/errors.ts'
+import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
+import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
+import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
+import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
+import { alterReplicaLogDirs } from '../../protocol/messages/alter-replica-log-dirs.ts'
+import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
+import { createAcls } from '../../protocol/messages/create-acls.ts'
+import { createPartitions } from '../../protocol/messages/create-partitions.ts'
+import { createTopics } from '../../protocol/messages/create-topics.ts'
+import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
+import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
+import { deleteRecords } from '../../protocol/messages/delete-records.ts'
+import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
+import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
+import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
+import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
+import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
+import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
+import { updateFeatures } from '../../protocol/messages/update-features.ts'
+import type { Fields, StructValue } from '../../protocol/schema/field.ts'
+import type { Api } from '../../protocol/schema/message.ts'
+import type { AuditLog } from '../security/audit-log.ts'
+import type { RequestInterceptor } from './interceptor.ts'
+
+type Describe = (request: unknown, response: unknown) => readonly string[]
+
+function audited<Q extends Fields, R extends Fields>(
+  api: Api<Q, R>,
+  describe: (request: StructValue<Q>, response: StructValue<R>) => readonly string[],
+): [number, Describe] {
+  return [api.key, describe as Describe]
+}
+
+function topicNames({ topics }: { readonly topics: readonly { readonly name: string }[] }): string[] {
+  return topics.map(({ name }) => `topic ${name}`)
+}
+
+/** Only the names: a value may be a secret. */
+function configNames(resource: {
+  resourceType: number
+  resourceName: string
+  configs: readonly { name: string }[]
+}): string {
+  const type = Object.entries(configResourceType).find(([, id]) => id === resource.resourceType)?.[0]
+  return `${type} ${resource.resourceName || '<default>'} (${resource.configs.map(({ name }) => name).join(', ')})`
+}
+
+const AUDITED: ReadonlyMap<number, Describe> = new Map([
+  audited(createTopics, topicNames),
+  audited(createPartitions, topicNames),
+  audited(deleteRecords, topicNames),
+  audited(alterPartitionReassignments, topicNames),
+  audited(deleteTopics, (_, { responses }) =>
+    responses.map(({ name, topicId }) => `topic ${name ?? topicId}`),
+  ),
+  audited(alterReplicaLogDirs, ({ dirs }) => dirs.flatMap(topicNames)),
+  audited(
+    electLeaders,
+    ({ topicPartitions }) => topicPartitions?.map(({ topic }) => `topic ${topic}`) ?? ['all topics'],
+  ),
+  audited(alterConfigs, ({ resources }) => resources.map(configNames)),
+  audited(incrementalAlterConfigs, ({ resources }) => resources.map(configNames)),
+  audited(deleteGroups, ({ groupsNames }) => groupsNames.map((name) => `group ${name}`)),
+  audited(offsetDelete, (request) => [`group ${request.groupId}`, ...topicNames(request)]),
+  audited(unregisterBroker, ({ brokerId }) => [`broker ${brokerId}`]),
+  audited(addRaftVoter, ({ voterId }) => [`voter ${voterId}`]),
+  audited(removeRaftVoter, ({ voterId }) => [`voter ${voterId}`]),
+  audited(updateFeatures, ({ featureUpdates }) =>
+    featureUpdates.map((to) => `${to.feature}=${to.maxVersionLevel}`),
+  ),
+  audited(createAcls, ({ creations }) => creations.map((acl) => `${acl.principal} on ${acl.resourceName}`)),
+  audited(deleteAcls, (_, { filterResults }) =>
+    filterResults.flatMap(({ matchingAcls }) =>
+      matchingAcls.map((acl) => `${acl.principal} on ${acl.resourceName}`),
+    ),
+  ),
+  audited(alterUserScramCredentials, ({ upsertions, deletions }) => [
+    ...upsertions.map(({ name }) => `set user ${name}`),
+    ...deletions.map(({ name }) => `delete user ${name}`),
+  ]),
+  audited(alterClientQuotas, ({ entries }) =>
+    entries.map(({ entity, ops }) => {
+      const parts = entity.map((part) => `${part.entityType} ${part.entityName ?? '<default>'}`)
+      return `${parts.join(' ')} (${ops.map((op) => `${op.key}=${op.remove ? '' : op.value}`).join(', ')})`
+    }),
+  ),
+])
+
+/** The error codes of a response's innermost results. */
+function resultCodes(value: unknown): number[] {
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return []
+  const inner = Object.values(value).flatMap(resultCodes)
+  const own = (value as { readonly errorCode?: number }).errorCode
+  return own === undefined || (own === errorCode.NONE && inner.length > 0) ? inner : [own]
+}
+
+export function changeAudit(audit: Pick<AuditLog, 'changed'>): RequestInterceptor {
+  return {
+    onResponse(body, { api, request, principal, clientAddress }) {
+      const describe = AUDITED.get(api.key)
+      if (describe === undefined || (request as { readonly validateOnly?: boolean }).validateOnly) return body
+      const codes = new Set(resultCodes(body))
+      // Refused requests stay out, so that a client without rights cannot use up the rate limit.
+      if (codes.has(errorCode.NONE) || codes.has(errorCode.REQUEST_TIMED_OUT))
+        audit.changed({
+          principal,
+          address: clientAddress,
+          api: api.name,
+          resources: describe(request, body).join('; '),
+          result: [...codes].map(errorName).join(', '),
+        })
+      return body
+    },
+  }
+}
