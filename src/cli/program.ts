@@ -4,8 +4,10 @@
  * Results go to standard output, and progress and errors to standard error. A failed command has a non-zero
  * exit code.
  */
+
 import { Command } from 'commander'
 import type { Terminal } from '../runtime/terminal.ts'
+import { registerAclCommands } from './acl.ts'
 import { addClusterCommands } from './cluster.ts'
 import { addConfigCommands } from './config.ts'
 import { addConsumeCommand } from './consume.ts'
@@ -48,6 +50,7 @@ export async function runProgram(
   addConfigCommands(program, context)
   addUserCommands(program, context)
   addQuotaCommands(program, context)
+  registerAclCommands(program, context)
   addClusterCommands(program, context)
   addPartitionCommands(program, context)
   addNodeCommands(program, context)

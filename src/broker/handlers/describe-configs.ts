@@ -3,13 +3,40 @@
  * image.
  */
 
+import { policyConfigNames } from '../../coordination/configs/security/authorizer-configs.ts'
 import { describeConfigs as describe } from '../../coordination/metadata/describe/describe-configs.ts'
-import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
+import {
+  type DescribeConfigsRequest,
+  type DescribeConfigsResponseInput,
+  describeConfigs,
+} from '../../protocol/messages/describe-configs.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 
 const NO_LOGGERS: ReadonlyMap<string, string> = new Map([['root', 'INFO']])
+
+/**
+ * Kafka hides these configs like all that it does not define. They are not secret and `sluice acl check` needs them, so a
+ * request that names them gets their values.
+ */
+function withAuthorizerPolicy(
+  response: DescribeConfigsResponseInput,
+  { resources }: DescribeConfigsRequest,
+  statics: ReadonlyMap<string, string>,
+): DescribeConfigsResponseInput {
+  const named = policyConfigNames.filter((name) =>
+    resources.some(({ configurationKeys }) => configurationKeys?.includes(name)),
+  )
+  if (named.length === 0) return response
+  const results = response.results.map((result) => ({
+    ...result,
+    configs: result.configs.map((row) =>
+      named.includes(row.name) ? { ...row, value: statics.get(row.name) ?? '', isSensitive: false } : row,
+    ),
+  }))
+  return { ...response, results }
+}
 
 const access: AccessTo<typeof describeConfigs> = needsEach({
   items: 'resources',
@@ -20,5 +47,6 @@ const access: AccessTo<typeof describeConfigs> = needsEach({
 
 export const describeConfigsHandler = serve(describeConfigs, access, (request, call) => {
   const { nodeId, statics } = call.broker.config
-  call.reply(describe(call.broker.quorum.image, request, { nodeId, statics, loggers: NO_LOGGERS }))
+  const response = describe(call.broker.quorum.image, request, { nodeId, statics, loggers: NO_LOGGERS })
+  call.reply(withAuthorizerPolicy(response, request, statics))
 })

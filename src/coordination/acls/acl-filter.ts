@@ -14,6 +14,16 @@ import {
 /** A null string matches every value. */
 export type AclFilter = Omit<DescribeAclsRequest, '_unknownTaggedFields'>
 
+export const everyAcl: AclFilter = {
+  resourceTypeFilter: ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: ANY,
+  permissionType: ANY,
+}
+
 export function isCodeOf(codes: Readonly<Record<string, number>>, code: number): boolean {
   return Object.values(codes).includes(code)
 }

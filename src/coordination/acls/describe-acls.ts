@@ -1,9 +1,8 @@
 /** DescribeAcls: the ACLs that match a filter, grouped by resource pattern. */
-import { errorCode } from '../../protocol/errors.ts'
 import type { DescribeAclsRequest, DescribeAclsResponseInput } from '../../protocol/messages/describe-acls.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { Acl } from './acl.ts'
-import { isKnownEntryFilter, isKnownPatternFilter, matchesFilter } from './acl-filter.ts'
+import { matchesFilter } from './acl-filter.ts'
 
 type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'> & { readonly acls: Acl[] }
 
@@ -16,8 +15,6 @@ export function describeAclsError(
 }
 
 export function describeAcls(image: MetadataImage, filter: DescribeAclsRequest): DescribeAclsResponseInput {
-  if (!isKnownPatternFilter(filter) || !isKnownEntryFilter(filter))
-    return describeAclsError(filter, errorCode.INVALID_REQUEST, 'The filter contains unknown elements.')
   const resources = new Map<string, Resource>()
   for (const [, acl] of image.acls) {
     if (!matchesFilter(filter, acl)) continue

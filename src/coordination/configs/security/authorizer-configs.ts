@@ -7,6 +7,9 @@ export const authorizerConfigs: Readonly<Record<string, string>> = {
   'super.users': 'Principals that ACLs do not restrict, separated by semicolons.',
 }
 
+/** The configs behind `AuthorizerPolicy`. */
+export const policyConfigNames: readonly string[] = ['super.users', 'allow.everyone.if.no.acl.found']
+
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 
 /** AclAuthorizer, from the time of ZooKeeper, makes the same decisions. */
@@ -46,7 +49,7 @@ export function parseAuthorizerConfig(statics: ReadonlyMap<string, string>): Aut
     const allowsEveryoneIfNoAcl = allowsEveryone.toLowerCase() === 'true'
     return { policy: { superUsers: new Set(superUsers), allowsEveryoneIfNoAcl }, problems, warnings: [] }
   }
-  const warnings = ['super.users', 'allow.everyone.if.no.acl.found']
+  const warnings = policyConfigNames
     .filter((name) => valueOfConfig(name) !== '')
     .map((name) => `${name} has no effect without authorizer.class.name: every client has full access`)
   return { policy: null, problems, warnings }

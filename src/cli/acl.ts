@@ -1,0 +1,172 @@
+/** `sluice acl …`: list, add, remove, check. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { addAcls, listAcls, removeAcls } from '../client/admin-acls.ts'
+import type { Cluster } from '../client/cluster.ts'
+import {
+  type Acl,
+  aclOperation,
+  aclPatternType,
+  aclPermission,
+  aclResourceType,
+  canonicalHost,
+  MATCH,
+  nameOfCode,
+  WILDCARD,
+  WILDCARD_PRINCIPAL,
+} from '../coordination/acls/acl.ts'
+import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../coordination/acls/acl-filter.ts'
+import type { Terminal } from '../runtime/terminal.ts'
+import { checkAccess } from './acl/check.ts'
+import {
+  type AclFlags,
+  aclOf,
+  grantedByRole,
+  patternTypeOf,
+  principalOf,
+  type Resource,
+  resourcesOf,
+  rightsOf,
+  withResourceFlags,
+  withRightFlags,
+} from './acl/selection.ts'
+import { type CliContext, withCluster, withClusterFlags } from './context.ts'
+import { printRows } from './output.ts'
+
+const COLUMNS = ['principal', 'permission', 'operation', 'resourceType', 'patternType', 'name', 'host']
+
+function printAcls(terminal: Terminal, flags: AclFlags, acls: readonly Acl[]): Promise<void> {
+  const keyOf = (acl: Acl): string =>
+    [
+      acl.principal,
+      acl.resourceType,
+      acl.resourceName,
+      acl.patternType,
+      acl.permissionType,
+      nameOfCode(aclOperation, acl.operation),
+      acl.host,
+    ].join('\0')
+  const rows = acls
+    .map((acl) => ({ acl, key: keyOf(acl) }))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ acl }) => ({
+      principal: acl.principal,
+      permission: nameOfCode(aclPermission, acl.permissionType),
+      operation: nameOfCode(aclOperation, acl.operation),
+      resourceType: nameOfCode(aclResourceType, acl.resourceType),
+      patternType: nameOfCode(aclPatternType, acl.patternType),
+      name: acl.resourceName,
+      host: acl.host,
+    }))
+  return printRows(terminal, flags.output, rows, COLUMNS)
+}
+
+/** An ACL with a host name or a subnet would never match, which is dangerous for a DENY. */
+function parseHost(text: string): string {
+  const host = canonicalHost(text)
+  const isIpv4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(host)
+  if (host === WILDCARD || isIpv4 || /^([\da-f]{1,4}:){7}[\da-f]{1,4}$/.test(host)) return host
+  throw new InvalidArgumentError('expected an IP address.')
+}
+
+function resourceFilter({ resourceType, name }: Resource, patternTypeFilter: number): AclFilter {
+  return {
+    ...everyAcl,
+    resourceTypeFilter: aclResourceType[resourceType],
+    resourceNameFilter: name,
+    patternTypeFilter,
+  }
+}
+
+async function list(
+  terminal: Terminal,
+  cluster: Cluster,
+  user: string | undefined,
+  flags: AclFlags,
+): Promise<void> {
+  const principals = user === undefined ? null : [principalOf(user), WILDCARD_PRINCIPAL]
+  const filters = resourcesOf(flags).map((resource) => resourceFilter(resource, MATCH))
+  const acls = (await listAcls(cluster, everyAcl))
+    .filter(({ principal }) => principals?.includes(principal) ?? true)
+    .filter((acl) => filters.length === 0 || filters.some((filter) => matchesFilter(filter, acl)))
+  await printAcls(terminal, flags, acls)
+}
+
+function aclsOf(user: string, flags: AclFlags): Acl[] {
+  return rightsOf(flags, grantedByRole).map((right) => aclOf(principalOf(user), right, flags))
+}
+
+async function add(terminal: Terminal, cluster: Cluster, user: string, flags: AclFlags): Promise<void> {
+  // Both roles include DESCRIBE, so denying one would also break the other.
+  if (flags.deny && (flags.producer || flags.consumer))
+    throw new Error('--deny needs --operation instead of a role')
+  const acls = aclsOf(user, flags)
+  await addAcls(cluster, acls)
+  await printAcls(terminal, flags, acls)
+  if (flags.consumer && flags.group === undefined)
+    terminal.writeError('To join a group or commit offsets, the consumer also needs --group\n')
+}
+
+function allAclsOf(user: string, flags: AclFlags): AclFilter[] {
+  const filters = resourcesOf(flags).map((resource) =>
+    resourceFilter(resource, patternTypeOf(resource, flags)),
+  )
+  if (filters.length === 0 && flags.prefix) throw new Error('--prefix needs a resource')
+  return (filters.length === 0 ? [everyAcl] : filters).map((filter) => ({
+    ...filter,
+    principalFilter: principalOf(user),
+  }))
+}
+
+async function remove(
+  terminal: Terminal,
+  cluster: Cluster,
+  user: string,
+  flags: AclFlags & { readonly all?: boolean },
+): Promise<void> {
+  const removed = await removeAcls(
+    cluster,
+    flags.all ? allAclsOf(user, flags) : aclsOf(user, flags).map(exactFilter),
+  )
+  if (removed.length === 0) throw new Error('no ACL matches; `sluice acl list` shows the existing ones')
+  await printAcls(terminal, flags, removed)
+}
+
+function withAclFlags(command: Command): Command {
+  return withRightFlags(command)
+    .option('--prefix', 'the names are prefixes')
+    .option('--deny', 'a DENY, which overrides every ALLOW')
+}
+
+export function registerAclCommands(program: Command, context: CliContext): void {
+  const acl = program.command('acl').description('manage who may do what')
+  const define = <User>(
+    usage: string,
+    description: string,
+    run: (terminal: Terminal, cluster: Cluster, user: User, flags: AclFlags) => Promise<void>,
+  ): Command =>
+    withClusterFlags(acl.command(usage).description(description), context).action(
+      (user: User, flags: AclFlags) =>
+        withCluster(context, flags, (cluster) => run(context.terminal, cluster, user, flags)),
+    )
+  withResourceFlags(define('list [user]', 'show all ACLs, or those that apply to a user or a resource', list))
+  withAclFlags(define('add <user>', 'add ACLs; "*" is every user or every name', add)).option(
+    '--host <address>',
+    'only for clients at this IP address',
+    parseHost,
+  )
+  // Any text is accepted as the host, so that a useless ACL can be removed.
+  withAclFlags(define('remove <user>', 'remove the ACLs that the same options would add', remove))
+    .option('--host <address>', 'the host of the ACLs', canonicalHost)
+    .addOption(
+      new Option('--all', "all of the user's ACLs, or all on the named resources").conflicts([
+        'operation',
+        'producer',
+        'consumer',
+        'deny',
+        'host',
+      ]),
+    )
+  withRightFlags(
+    define('check <user>', 'explain whether a user may do something; exit code 1 if not', checkAccess),
+  ).option('--host <address>', "the client's IP address", parseHost)
+}

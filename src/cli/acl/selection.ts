@@ -1,0 +1,189 @@
+/** The options that name resources and operations, which all `sluice acl` commands share. */
+import { type Command, InvalidArgumentError } from 'commander'
+import {
+  type Acl,
+  aclOperation,
+  aclPatternType,
+  aclPermission,
+  aclResourceType,
+  CLUSTER_NAME,
+  nameOfCode,
+  WILDCARD,
+} from '../../coordination/acls/acl.ts'
+import { type ServedResourceType, supportedOperations } from '../../coordination/authorized-operations.ts'
+import { type ClusterFlags, collectText } from '../context.ts'
+import { escapeControls } from '../output.ts'
+
+type OperationName = keyof typeof aclOperation
+
+export interface AclFlags extends ClusterFlags {
+  readonly topic?: readonly string[]
+  readonly group?: readonly string[]
+  readonly transactionalId?: readonly string[]
+  readonly cluster?: boolean
+  readonly operation?: readonly OperationName[]
+  readonly producer?: boolean
+  readonly consumer?: boolean
+  readonly prefix?: boolean
+  readonly deny?: boolean
+  readonly host?: string
+}
+
+export interface Resource {
+  readonly resourceType: ServedResourceType
+  readonly name: string
+}
+
+export interface Right extends Resource {
+  readonly operation: OperationName
+}
+
+type Roles = Readonly<
+  Record<'producer' | 'consumer', Partial<Record<ServedResourceType, readonly OperationName[]>>>
+>
+
+/** What `kafka-acls --producer` and `--consumer` grant, so that either tool can remove what the other added. */
+export const grantedByRole: Roles = {
+  producer: { Topic: ['WRITE', 'DESCRIBE', 'CREATE'], TransactionalId: ['WRITE', 'DESCRIBE'] },
+  consumer: { Topic: ['READ', 'DESCRIBE'], Group: ['READ'] },
+}
+
+/** What a client needs to work with existing topics. */
+export const neededByRole: Roles = {
+  producer: { Topic: ['WRITE', 'DESCRIBE'], TransactionalId: ['WRITE', 'DESCRIBE'] },
+  consumer: { Topic: ['READ', 'DESCRIBE'], Group: ['READ', 'DESCRIBE'] },
+}
+
+const resourceOptions: Readonly<Record<string, string>> = {
+  Topic: '--topic',
+  Group: '--group',
+  TransactionalId: '--transactional-id',
+  Cluster: '--cluster',
+}
+
+function optionValueOf(operation: string): string {
+  return operation.toLowerCase().replaceAll('_', '-')
+}
+
+/** Accepts `describe-configs`, `DESCRIBE_CONFIGS` and `DescribeConfigs`. */
+function collectOperations(text: string, before: readonly OperationName[] | undefined): OperationName[] {
+  const names = Object.keys(aclOperation) as OperationName[]
+  const letters = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '')
+  const operations = text.split(',').map((word) => {
+    const operation = names.find((name) => letters(name) === letters(word))
+    if (operation === undefined)
+      throw new InvalidArgumentError(`expected ${names.map(optionValueOf).join(', ')}.`)
+    return operation
+  })
+  return [...(before ?? []), ...operations]
+}
+
+export function withResourceFlags(command: Command): Command {
+  return command
+    .option('--topic <name>', 'a topic, repeatable', collectText)
+    .option('--group <id>', 'a consumer group, repeatable', collectText)
+    .option('--transactional-id <id>', 'a transactional id, repeatable', collectText)
+    .option('--cluster', 'the cluster')
+}
+
+export function withRightFlags(command: Command): Command {
+  return withResourceFlags(command)
+    .option('--operation <names>', 'for example read,write; repeatable', collectOperations)
+    .option('--producer', 'write to the topics, also with the transactional ids')
+    .option('--consumer', 'read the topics, also as a member of the groups')
+}
+
+export function principalOf(user: string): string {
+  if (user === '') throw new Error('the user name is empty')
+  return /^(User|Group):/.test(user) ? user : `User:${user}`
+}
+
+export function resourcesOf(flags: AclFlags): Resource[] {
+  const named = (resourceType: ServedResourceType, names: readonly string[] = []): Resource[] =>
+    [...new Set(names)].map((name) => ({ resourceType, name }))
+  const resources = [
+    ...named('Topic', flags.topic),
+    ...named('Group', flags.group),
+    ...named('TransactionalId', flags.transactionalId),
+    ...named('Cluster', flags.cluster ? [CLUSTER_NAME] : []),
+  ]
+  const unnamed = resources.find(({ name }) => name === '')
+  if (unnamed !== undefined) throw new Error(`the value of ${resourceOptions[unnamed.resourceType]} is empty`)
+  return resources
+}
+
+function isSupported({ resourceType, operation }: Right): boolean {
+  // DELETE on the cluster allows deleting any topic, although Kafka does not report it as an authorized operation.
+  if (operation === 'ALL' || (operation === 'DELETE' && resourceType === 'Cluster')) return true
+  return supportedOperations[resourceType].some((supported) => supported === operation)
+}
+
+export function rightsOf(flags: AclFlags, roles: Roles): Right[] {
+  const resources = resourcesOf(flags)
+  if (resources.length === 0)
+    throw new Error('name a resource with --topic, --group, --transactional-id or --cluster')
+  return resources.flatMap((resource) => {
+    const { resourceType } = resource
+    const option = resourceOptions[resourceType]
+    const operations = new Set([
+      ...(flags.operation ?? []),
+      ...((flags.producer && roles.producer[resourceType]) || []),
+      ...((flags.consumer && roles.consumer[resourceType]) || []),
+    ])
+    if (operations.size === 0) {
+      const fitting = (['producer', 'consumer'] as const).filter((role) => resourceType in roles[role])
+      throw new Error(
+        `${option} needs ${['--operation', ...fitting.map((role) => `--${role}`)].join(' or ')}`,
+      )
+    }
+    const rights = [...operations].map((operation) => ({ ...resource, operation }))
+    const unsupported = rights.find((right) => !isSupported(right))
+    if (unsupported === undefined) return rights
+    const supported = supportedOperations[resourceType].map(optionValueOf).join(', ')
+    throw new Error(
+      `${optionValueOf(unsupported.operation)} does not apply to ${option}, which supports ${supported}`,
+    )
+  })
+}
+
+export function patternTypeOf({ resourceType, name }: Resource, flags: Pick<AclFlags, 'prefix'>): number {
+  if (!flags.prefix || resourceType === 'Cluster') return aclPatternType.LITERAL
+  if (name === WILDCARD) throw new Error('"*" already matches every name; omit --prefix')
+  return aclPatternType.PREFIXED
+}
+
+export function aclOf(
+  principal: string,
+  right: Right,
+  flags: Pick<AclFlags, 'prefix' | 'deny' | 'host'>,
+): Acl {
+  return {
+    resourceType: aclResourceType[right.resourceType],
+    resourceName: right.name,
+    patternType: patternTypeOf(right, flags),
+    principal,
+    host: flags.host ?? WILDCARD,
+    operation: aclOperation[right.operation],
+    permissionType: flags.deny ? aclPermission.DENY : aclPermission.ALLOW,
+  }
+}
+
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${escapeControls(text).replaceAll("'", "'\\''")}'`
+}
+
+/** The command that adds or removes exactly this ACL. */
+export function commandFor(verb: 'add' | 'remove', acl: Acl): string {
+  const resourceType = nameOfCode(aclResourceType, acl.resourceType)
+  const words = [
+    acl.principal,
+    resourceOptions[resourceType] ?? '',
+    ...(resourceType === 'Cluster' ? [] : [acl.resourceName]),
+    ...(acl.patternType === aclPatternType.PREFIXED ? ['--prefix'] : []),
+    '--operation',
+    optionValueOf(nameOfCode(aclOperation, acl.operation)),
+    ...(acl.permissionType === aclPermission.DENY ? ['--deny'] : []),
+    ...(acl.host === WILDCARD ? [] : ['--host', acl.host]),
+  ]
+  return `sluice acl ${verb} ${words.map(shellWord).join(' ')}`
+}
