@@ -8,6 +8,7 @@
 import type { BrokerConfig } from './broker/config/broker-config.ts'
 import { formatAddress } from './broker/config/endpoints.ts'
 import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
+import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
 import { brokerGreeting } from './greeting.ts'
 import { limits } from './runtime/limits.ts'
 import type { Log } from './runtime/log.ts'
@@ -53,9 +54,11 @@ function logConfig(log: Log, { config, warnings, irrelevant }: LoadedConfig & { 
   const { listener: controllerListener, tls } = config.quorum
   for (const listener of [...config.listeners, controllerListener]) {
     if (listener === null) continue
-    const protocol = listener === controllerListener && tls !== null ? 'SSL' : 'PLAINTEXT'
+    const protocol = config.securityProtocols.get(listener.name) ?? (tls === null ? 'PLAINTEXT' : 'SSL')
     log.info(`Listener ${listener.name}://${formatAddress(listener)} uses ${protocol}`)
   }
+  const exposure = quorumExposureWarning(config)
+  if (exposure !== null) log.warn(exposure)
 }
 
 /** The supervisor of `--nodes` never writes to standard input, so the first read completes when it exits. */
@@ -73,7 +76,7 @@ function hasPeers({ nodeId, quorum }: BrokerConfig): boolean {
 }
 
 async function connectPeers(): Promise<PeerNetwork> {
-  const { createGrpcPeers } = await import('./runtime/node/grpc-peers.ts')
+  const { createGrpcPeers } = await import('./runtime/node/grpc/grpc-peers.ts')
   return createGrpcPeers()
 }
 

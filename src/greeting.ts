@@ -1,7 +1,14 @@
 /** The lines that show a new user how to connect once the brokers are ready. */
 import type { BrokerConfig } from './broker/config/broker-config.ts'
 import { type Address, type Endpoint, formatAddress, isWildcardHost } from './broker/config/endpoints.ts'
+import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
 import { shellCommand } from './runtime/node/invocation.ts'
+
+/** Starts a line that the supervisor of `--nodes` repeats. */
+export const WARNING_PREFIX = 'WARNING: '
+
+const SECURED_HINT =
+  'clients need TLS or SASL settings; give them to sluice with --command-config FILE or --profile NAME\n'
 
 function isLocal({ host }: Address): boolean {
   return isWildcardHost(host) || host === '127.0.0.1' || host === 'localhost'
@@ -17,11 +24,25 @@ function commandHints(bootstrap: string): string {
   return `write lines with  ${produce}\nread them with    ${consume}\n`
 }
 
-export function brokerGreeting(
-  { advertised, interBrokerListener }: BrokerConfig,
-  bound: readonly Endpoint[],
-): string {
+export function brokerGreeting(config: BrokerConfig, bound: readonly Endpoint[]): string {
+  const { advertised, securityProtocols, interBrokerListener } = config
   const endpoints = bound.map((endpoint) => advertised.get(endpoint.name) ?? endpoint)
+  const hints = [...securityProtocols.values()].every((protocol) => protocol === 'PLAINTEXT')
+    ? plaintextHints(endpoints, interBrokerListener)
+    : securedHints(endpoints, securityProtocols)
+  const warning = quorumExposureWarning(config)
+  return warning === null ? hints : `${hints}${WARNING_PREFIX}${warning}\n`
+}
+
+function securedHints(endpoints: readonly Endpoint[], protocols: BrokerConfig['securityProtocols']): string {
+  const lines = endpoints.map(
+    (endpoint) =>
+      `listener ${endpoint.name} at ${connectable(endpoint)} uses ${protocols.get(endpoint.name)}\n`,
+  )
+  return lines.join('') + SECURED_HINT
+}
+
+function plaintextHints(endpoints: readonly Endpoint[], interBrokerListener: string): string {
   const internal = endpoints.find(({ name }) => name === interBrokerListener) ?? endpoints[0]
   if (internal === undefined) return ''
   const external = endpoints.filter(({ name }) => name !== internal.name)
@@ -37,7 +58,7 @@ export function brokerGreeting(
   ].join('\n')
 }
 
-export function clusterGreeting(brokers: readonly Address[]): string {
+export function clusterGreeting(brokers: readonly Address[], isSecured: boolean): string {
   const bootstrap = brokers.map(connectable).join(',')
-  return `point any Kafka client at ${bootstrap}\n${commandHints(bootstrap)}`
+  return `point any Kafka client at ${bootstrap}\n${isSecured ? SECURED_HINT : commandHints(bootstrap)}`
 }

@@ -5,7 +5,7 @@
  */
 import { type LocalNode, planLocalCluster } from './broker/config/local-cluster-plan.ts'
 import type { StartOptions } from './cli/start.ts'
-import { clusterGreeting } from './greeting.ts'
+import { clusterGreeting, WARNING_PREFIX } from './greeting.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { shellCommand } from './runtime/node/invocation.ts'
 import type { Processes, StartedProcess } from './runtime/processes.ts'
@@ -54,11 +54,18 @@ function supervise(terminal: Terminal, processes: Processes, nodes: readonly Loc
     for (const node of nodes) {
       const child = processes.start(node.arguments, {
         onLine(text) {
-          if (!text.startsWith('listening on ')) return
+          if (text.startsWith(WARNING_PREFIX)) void terminal.write(`${text}\n`)
+          // A node prints one such line for each of its listeners.
+          if (!text.startsWith('listening on ') || ready.has(node.id)) return
           void terminal.write(`node ${node.id} ${text}\n`)
           ready.add(node.id)
           if (ready.size === nodes.length)
-            void terminal.write(clusterGreeting(nodes.map(({ address }) => address)))
+            void terminal.write(
+              clusterGreeting(
+                nodes.map(({ address }) => address),
+                node.isSecured,
+              ),
+            )
         },
         onExit(isClean, cause) {
           children.delete(node.id)
@@ -73,5 +80,8 @@ function supervise(terminal: Terminal, processes: Processes, nodes: readonly Loc
 }
 
 function redactSecret(argument: string): string {
-  return argument.replace(/^([\w.-]+\.(?:password|passphrase|secret|key|jaas\.config))=.*/s, '$1=<redacted>')
+  return argument.replace(
+    /^([\w.-]+\.(?:password|passphrase|secret|key|jaas\.config|initial\.users))=.*/s,
+    '$1=<redacted>',
+  )
 }

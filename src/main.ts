@@ -4,10 +4,13 @@
  * The broker is imported on demand, so that client commands start quickly.
  */
 import { runProgram, type StartBroker } from './cli/program.ts'
+import type { Recover } from './cli/recover.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { nodeHttpClient } from './runtime/node/http/client.ts'
+import { quote, shellCommand } from './runtime/node/invocation.ts'
 import { nodeNetwork } from './runtime/node/network.ts'
+import { nodePrivateFiles } from './runtime/node/private-files.ts'
 import { nodeRandom } from './runtime/node/random.ts'
 import { createNodeTerminal } from './runtime/node/terminal.ts'
 import { nodeTls } from './runtime/node/tls.ts'
@@ -33,8 +36,10 @@ const start: StartBroker = async (options) => {
   await startBrokerProcess(terminal, options)
 }
 
-await runProgram(terminal, world, start, async (options) => {
+const recoverQuorum: Recover = async (options) => {
   const { recover } = await import('./broker/node/recover.ts')
   const { createNodeDisk } = await import('./runtime/node/disk.ts')
   return await recover({ ...world, disk: createNodeDisk() }, options)
-})
+}
+
+await runProgram(terminal, world, start, recoverQuorum, { files: nodePrivateFiles, shellCommand, quote })

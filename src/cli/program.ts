@@ -19,6 +19,7 @@ import { addPartitionCommands } from './partition.ts'
 import { addProduceCommand } from './produce.ts'
 import { addQuotaCommands } from './quota.ts'
 import { addRecoverCommand, type Recover } from './recover.ts'
+import { addSecurityCommands, type SecurityHost } from './security/security.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addTopicCommands } from './topic.ts'
 import { addTransactionCommands } from './transaction.ts'
@@ -32,6 +33,7 @@ export async function runProgram(
   world: CliWorld,
   startBroker: StartBroker,
   recover: Recover,
+  securityHost: SecurityHost,
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
@@ -55,6 +57,7 @@ export async function runProgram(
   addPartitionCommands(program, context)
   addNodeCommands(program, context)
   addRecoverCommand(program, context, recover)
+  addSecurityCommands(program, context, securityHost)
   addLogCommands(program, context)
   addWireCommands(program, context)
   try {

@@ -167,6 +167,8 @@ export const limits = {
   peerUnsentBytesMax: 64 * MiB,
   /** Inbound streams that have not completed the handshake. Further ones are refused. */
   peerPendingHandshakesMax: 64,
+  /** Connections to the quorum port whose TLS handshake is not complete. */
+  peerUnauthenticatedMax: 256,
   /** Timeout of the handshake. */
   peerHelloMs: 5_000,
   /** Idle time before a keepalive ping to a peer, and the timeout of that ping. */

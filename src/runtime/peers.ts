@@ -5,21 +5,23 @@
  * Production uses gRPC, and tests and the simulator use memory.
  */
 import type { ProbeResult } from './probe.ts'
+import type { TlsClientOptions, TlsServerOptions } from './tls.ts'
 
 export interface PeerAddress {
   readonly host: string
   readonly port: number
 }
 
-/** PEM material for mutual TLS. Each side must present a certificate signed by one of the authorities. */
+/** Mutual TLS between nodes. The options are read for every new connection, so certificates can rotate. */
 export interface PeerTls {
-  readonly certificate: Buffer
-  readonly privateKey: Buffer
-  /** Null unless the key is encrypted. */
-  readonly passphrase: string | null
-  readonly authorities: Buffer
-  /** Whether the server's certificate must match the host name that the client connected to. */
-  readonly verifiesHostName: boolean
+  /** Null while this node still connects in plaintext. */
+  readonly client: TlsClientOptions | null
+  readonly server: TlsServerOptions
+  /** Whether peers may still connect in plaintext, and thus without authentication. */
+  readonly acceptsPlaintext: boolean
+  /** Whether a trusted certificate, in DER, belongs to a node. Must not throw. */
+  admits(certificate: Buffer, address: string): boolean
+  onHandshakeFailed(address: string, reason: string): void
 }
 
 /** One end of a stream. */

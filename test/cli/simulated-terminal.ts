@@ -1,7 +1,10 @@
 /** Runs a CLI command against a simulated cluster and captures its output. */
+
 import { runProgram } from '../../src/cli/program.ts'
 import type { SimulatedCluster } from '../../src/embedded/start-simulation.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
+import { quote, shellCommand } from '../../src/runtime/node/invocation.ts'
+import { nodePrivateFiles } from '../../src/runtime/node/private-files.ts'
 import type { Terminal } from '../../src/runtime/terminal.ts'
 
 export interface CommandResult {
@@ -61,6 +64,7 @@ export async function sluiceIn(
       { ...client, clock },
       async () => {},
       () => Promise.reject(new Error('no disk')),
+      { files: nodePrivateFiles, shellCommand, quote },
     ),
   )
   const bytes = Buffer.concat(written)

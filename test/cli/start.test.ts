@@ -69,7 +69,7 @@ it('refuses dynamic security, listener and limit configs, and logs ineffective t
     'max.connections.per.ip.overrides=127.0.0.1:0',
     'max.connection.creation.rate=5',
     'listeners=SSL://:9093',
-    'listener.name.controller.ssl.keystore.location=/new.pem',
+    'listener.name.controller.ssl.client.auth=none',
   ])
     expect(await run(`config alter 1 -t broker --set ${config}`)).toEqual(failure('INVALID_CONFIG'))
   expect(await run('config alter 1 -t broker --set num.io.threads=9 --unset listeners')).toMatchObject({

@@ -120,10 +120,13 @@ describe('three nodes with TLS in the quorum', () => {
     expect(await outputUntil(words, storesOf(strangers.issue('doubter'), strangers))).toMatch(words)
   })
 
-  test('are not joined by a node with a JKS store, which exits and recommends PEM', async () => {
-    const output = await outputUntil(/PEM/, { ...SECURE, 'ssl.keystore.location': '/etc/node.jks' })
-    expect(output).toContain(
-      'JKS stores are not supported; convert the store to PEM and set ssl.keystore.type=PEM',
+  test('are not joined by a node whose store is missing, which exits', async () => {
+    const settings = {
+      ...storesOf(authority.issue('lost'), authority),
+      'ssl.keystore.location': '/no/node.pem',
+    }
+    expect(await outputUntil(/no such file/, settings)).toContain(
+      'Cannot set up TLS for listener CONTROLLER: ssl.keystore.location: cannot use /no/node.pem: there is no such file',
     )
   })
 })

@@ -35,11 +35,18 @@ export function mergeSources(
   ]) {
     const previous = merged.get(entry.name)
     // The values stay out of the message because they may be secrets.
-    if (previous !== undefined && previous.origin !== entry.origin && previous.value !== entry.value)
+    if (previous !== undefined && isConflict(previous, entry, sources.environment))
       warnings.push(`${entry.name} from ${entry.origin} overrides a different value from ${previous.origin}`)
     merged.set(entry.name, entry)
   }
   return resolvePlaceholders(merged, sources, problems)
+}
+
+function isConflict(previous: ConfigEntry, entry: ConfigEntry, environment: Environment): boolean {
+  // `sluice start --nodes` shifts the ports of the configured listeners for each node.
+  const ignoresPorts = entry.name === 'listeners' && environment.SLUICE_SUPERVISED === 'true'
+  const compared = ({ value }: ConfigEntry): string => (ignoresPorts ? value.replace(/:\d+/g, '') : value)
+  return previous.origin !== entry.origin && compared(previous) !== compared(entry)
 }
 
 function fileEntries(

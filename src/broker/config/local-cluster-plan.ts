@@ -11,7 +11,7 @@ import {
 import { configList } from './config-list.ts'
 import type { ConfigSources } from './config-sources.ts'
 import { isContainerImage } from './container-defaults.ts'
-import { type Address, DEFAULT_LISTENER, endpointsOf, formatAddress } from './endpoints.ts'
+import { type Address, DEFAULT_LISTENER, type Endpoint, endpointsOf, formatAddress } from './endpoints.ts'
 import { effectiveEntries, observabilityOf } from './load-config.ts'
 import { clusterIdOf, type VoterEntry } from './quorum-config.ts'
 import { SecurityProtocols } from './security-protocols.ts'
@@ -20,6 +20,8 @@ import { DEFAULT_LOG_DIRECTORY, isFormatted, logDirectoriesEntry, storedClusterI
 export interface LocalNode {
   readonly id: number
   readonly address: Address
+  /** Whether a listener uses TLS or SASL. */
+  readonly isSecured: boolean
   readonly arguments: readonly string[]
 }
 
@@ -39,7 +41,8 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
   // Each node logs the warnings about its sources.
   const entries = effectiveEntries(sources, { problems, warnings: [] })
   problems.push(...singleNodeConfigProblems(entries))
-  const first = firstAddress(entries, isContainerImage(sources.environment), problems)
+  const secured = securedListeners(entries, count, problems)
+  const first = secured[0] ?? firstAddress(entries, isContainerImage(sources.environment), problems)
   const directory = baseDirectory(entries, sources.readFile, diagnostics)
   const mismatch = storedClusterProblem(directory, count, first, entries.has('cluster.id'), sources.readFile)
   if (mismatch !== null) problems.push(`${mismatch}, or choose another --data-dir`)
@@ -54,13 +57,18 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
     if (metadataDirectory) configs.push(['metadata.log.dir', `${metadataDirectory}/${id}`])
     const options = [
       ['--node-id', String(id)],
-      ['--listen', formatAddress(address)],
+      ...(secured.length === 0
+        ? [['--listen', formatAddress(address)]]
+        : secured.map((listener) => [
+            '--listen',
+            `${listener.name}://${formatAddress(addressOf(id, listener))}`,
+          ])),
       ['--quorum', voters.join(',')],
       ['--data-dir', `${directory}/${id}`],
       sources.file === null ? [] : ['--config', sources.file],
       ...configs.map(([name, value]) => ['--set', `${name}=${value}`]),
     ]
-    return { id, address, arguments: ['start', ...options.flat()] }
+    return { id, address, isSecured: secured.length > 0, arguments: ['start', ...options.flat()] }
   })
   return { ...diagnostics, nodes }
 }
@@ -101,14 +109,28 @@ function singleNodeConfigProblems(entries: ConfigEntries): string[] {
   )
 }
 
-/** Only the command line moves the cluster, because its id is derived from the addresses. */
-function firstAddress(entries: ConfigEntries, isContainer: boolean, problems: string[]): Address {
+/** All client listeners if any of them uses TLS or SASL, and otherwise none. Each node adds its offset to every port. */
+function securedListeners(entries: ConfigEntries, count: number, problems: string[]): Endpoint[] {
   const statics = valuesOf(entries)
-  const listeners = endpointsOf(statics, 'listeners', problems)
-  // The nodes never see these listeners, so they could not refuse a secured one.
   const protocols = new SecurityProtocols(statics, { problems, warnings: [] })
   const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase() ?? 'CONTROLLER')
-  for (const { name } of listeners) if (!controllerNames.includes(name)) protocols.resolveForClients(name)
+  const listeners = endpointsOf(statics, 'listeners', problems)
+    .filter(({ name }) => !controllerNames.includes(name))
+    .map((listener) => ({ ...listener, host: listener.host || '0.0.0.0' }))
+  const [first] = listeners
+  if (first === undefined || listeners.every(({ name }) => protocols.resolve(name) === 'PLAINTEXT')) return []
+  const ports = [...listeners.map(({ port }) => port), first.port + CONTROLLER_PORT_OFFSET]
+  const overlap = ports.some((port, index) =>
+    ports.slice(index + 1).some((other) => Math.abs(port - other) < count),
+  )
+  if (overlap || ports.includes(0))
+    problems.push(`listeners: with --nodes ${count}, the ports must be fixed and at least ${count} apart`)
+  return listeners
+}
+
+/** Only the command line moves the cluster, because its id is derived from the addresses. */
+function firstAddress(entries: ConfigEntries, isContainer: boolean, problems: string[]): Address {
+  const listeners = endpointsOf(valuesOf(entries), 'listeners', [])
   if (entries.get('listeners')?.origin !== COMMAND_LINE)
     return isContainer ? { ...DEFAULT_LISTENER, host: '0.0.0.0' } : DEFAULT_LISTENER
   const [first = DEFAULT_LISTENER] = listeners

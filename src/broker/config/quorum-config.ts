@@ -12,6 +12,12 @@ import { type ListenerTlsSettings, listenerPrefix, tlsSettings } from './tls-set
 
 export type NodeRole = 'broker' | 'controller'
 
+/**
+ * The steps from PLAINTEXT to SSL, each of which can talk to the previous one. `allow` accepts both and connects
+ * in plaintext, `prefer` accepts both and connects with TLS, and `require` accepts only TLS.
+ */
+export type QuorumTlsMode = (typeof TLS_MODES)[number]
+
 export interface VoterEntry {
   readonly id: number
   readonly host: string
@@ -29,10 +35,13 @@ export interface QuorumConfig {
   readonly listenerName: string
   /** Mutual TLS between nodes; null for PLAINTEXT. */
   readonly tls: ListenerTlsSettings | null
+  readonly tlsMode: QuorumTlsMode
   /** Derived from the voter list; null without one. */
   readonly clusterId: string | null
 }
 
+const TLS_MODES = ['allow', 'prefer', 'require'] as const
+const TLS_MODE = 'controller.quorum.tls.mode'
 const DEFAULT_LISTENER_NAME = 'CONTROLLER'
 const VOTER = /^(\d{1,10})@(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/@]+)):(\d{1,5})$/
 /** Placeholder for a standalone voter, to which no node connects. */
@@ -85,13 +94,15 @@ export function quorumConfig(
   const [listenerName = DEFAULT_LISTENER_NAME] = configList(statics.get('controller.listener.names') ?? '')
   const opened = listeners.find(({ name }) => name === listenerName.toUpperCase())
   const ownEntry = self === undefined ? null : { name: listenerName, host: self.host, port: self.port }
+  const protocol = isStandalone ? null : protocols.resolve(listenerName)
   return {
     roles,
     voters: isStandalone ? [{ id: nodeId, ...STANDALONE_ADDRESS }] : voters,
     bootstrapServers,
     listener: isStandalone ? null : (opened ?? ownEntry),
     listenerName,
-    tls: isStandalone ? null : quorumTls(statics, listenerName, protocols.resolve(listenerName), problems),
+    tls: protocol === null ? null : quorumTls(statics, listenerName, protocol, problems),
+    tlsMode: tlsModeOf(statics, protocol, problems),
     clusterId: voters.length > 0 ? clusterIdOf(voters) : null,
   }
 }
@@ -120,6 +131,22 @@ function quorumTls(
   if (clientAuth !== 'required')
     problems.push(`${name}: TLS in the quorum is mutual, so it must be required, not ${clientAuth}`)
   return settings.value
+}
+
+function tlsModeOf(
+  statics: ReadonlyMap<string, string>,
+  protocol: string | null,
+  problems: string[],
+): QuorumTlsMode {
+  const text = statics.get(TLS_MODE)?.trim()
+  if (!text) return 'require'
+  const mode = TLS_MODES.find((known) => known === text)
+  if (mode === undefined) problems.push(`${TLS_MODE}: "${text}" is not one of ${TLS_MODES.join(', ')}`)
+  else if (protocol === 'PLAINTEXT')
+    problems.push(
+      `${TLS_MODE} is set, but the controller listener uses PLAINTEXT; map it to SSL in listener.security.protocol.map`,
+    )
+  return mode ?? 'require'
 }
 
 function rolesOf(text: string | undefined, votes: boolean, problems: string[]): NodeRole[] {

@@ -4,13 +4,12 @@
  * A blank node waits until one server has a cluster to join, or until all have responded. In the second case they are the
  * initial voters. Starting with fewer could form two clusters, because their ids do not show whether they are a majority.
  */
-import type { PeerAddress } from '../../runtime/peers.ts'
+import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { formatAddress } from '../config/endpoints.ts'
 import { clusterIdOf, type VoterEntry } from '../config/quorum-config.ts'
-import { readPeerTls } from '../config/tls-material.ts'
 import { type DiscoveredPeer, discoverPeer, serveDiscovery } from '../quorum/transport/peer-discovery.ts'
 
 const RETRY_MS = 200
@@ -20,13 +19,14 @@ const WARNING_INTERVAL_MS = 5_000
 export async function resolveBootstrapServers(
   config: BrokerConfig,
   world: World,
+  tls: PeerTls | null,
   needsVoters: boolean,
   checkRunning: () => void,
 ): Promise<BrokerConfig> {
-  const { bootstrapServers, listener, tls } = config.quorum
+  const { bootstrapServers, listener } = config.quorum
   if (bootstrapServers.length === 0) return config
   const { peerCodec: codec } = await import('../quorum/transport/peer-codec.ts')
-  const transport = { codec, tls: tls === null ? null : await readPeerTls(world.disk, tls) }
+  const transport = { codec, tls }
   // The random directory id lets this node recognize itself behind any address.
   const self = { clusterId: '', sender: { id: config.nodeId, directoryId: randomUuid(world.random) } }
   const server =

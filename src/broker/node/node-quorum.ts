@@ -1,8 +1,8 @@
 /** Opens this node's part of the metadata quorum from its config and its storage. */
+import type { PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
-import { readPeerTls } from '../config/tls-material.ts'
 import { controllerApis } from '../controller/controller.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -17,9 +17,10 @@ export async function openNodeQuorum(
   settings: Settings,
   storage: BrokerStorage,
   world: World,
+  tls: PeerTls | null,
   isRejoining: boolean,
 ): Promise<ClusterQuorum> {
-  const { voters, listener, listenerName, tls } = config.quorum
+  const { voters, listener, listenerName } = config.quorum
   const unconfiguredSource = isRejoining ? 'peer' : 'local'
   const options: RaftQuorumOptions = {
     clusterId: storage.clusterId,
@@ -30,7 +31,7 @@ export async function openNodeQuorum(
     voters,
     listener: listener === null ? null : { host: listener.host, port: listener.port },
     listenerName,
-    tls: tls === null ? null : await readPeerTls(world.disk, tls),
+    tls,
     timeouts: {
       electionTimeoutMs: settings.number('controller.quorum.election.timeout.ms'),
       fetchTimeoutMs: settings.number('controller.quorum.fetch.timeout.ms'),

@@ -11,6 +11,7 @@ import { emptyImage, type MetadataImage } from '../../coordination/metadata/imag
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Listener } from '../../runtime/network.ts'
+import type { PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
@@ -125,7 +126,7 @@ export class Node {
     return security
   }
 
-  async #openStorage(): Promise<BrokerStorage> {
+  async #openStorage(quorumTls: PeerTls | null): Promise<BrokerStorage> {
     const config = this.#config
     if (config.observability !== null)
       this.#observability = await serveObservability(
@@ -139,19 +140,20 @@ export class Node {
     if (this.#rejoin !== null) checkRejoin(disk, stored, config.nodeId, this.#rejoin)
     const needsVoters =
       this.#rejoin !== null || stored.directories.every(({ metadataLog }) => metadataLog !== 'present')
-    this.#config = await resolveBootstrapServers(config, this.#world, needsVoters, () =>
+    this.#config = await resolveBootstrapServers(config, this.#world, quorumTls, needsVoters, () =>
       this.#throwIfStopped(),
     )
     this.#storage = await openStorage(this.#config, this.#settings, this.#world, stored, this.#rejoin)
     return this.#storage
   }
 
-  async #openQuorum(storage: BrokerStorage): Promise<ClusterQuorum> {
+  async #openQuorum(storage: BrokerStorage, tls: PeerTls | null): Promise<ClusterQuorum> {
     const quorum = await openNodeQuorum(
       this.#config,
       this.#settings,
       storage,
       this.#world,
+      tls,
       this.#rejoin !== null,
     )
     this.#quorum = quorum
@@ -167,11 +169,15 @@ export class Node {
 
   async #start(): Promise<void> {
     const security = await this.#openSecurity()
-    this.#openingStorage = this.#openStorage()
+    const quorumTls = security.tls.forQuorum({
+      audit: this.#audit,
+      mayActAsNode: (principal, address) => this.#authorizer.mayActAsNode(principal, address),
+    })
+    this.#openingStorage = this.#openStorage(quorumTls)
     const storage = await this.#openingStorage
     const config = this.#config
     this.#throwIfStopped()
-    this.#openingQuorum = this.#openQuorum(storage)
+    this.#openingQuorum = this.#openQuorum(storage, quorumTls)
     const quorum = await this.#openingQuorum
     this.#throwIfStopped()
     const raftMetrics = new RaftMetrics(this.#metrics, quorum, this.#world.clock)
@@ -242,7 +248,7 @@ export class Node {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
-    this.#security?.tls.follow(this.#settings.layers)
+    this.#security?.tls.follow(this.#settings.layers, !this.#ready)
     if (delta.configsChanged.length > 0) this.#lifecycle?.heartbeatNow()
     const { partitions } = parts.services
     // At startup the logs are already open, and no other node depends on this one yet.

@@ -33,6 +33,6 @@ function launcher({ script, workingDirectory, environment }: Invocation): string
   return ['node', path.startsWith('..') ? script : path]
 }
 
-function quote(word: string): string {
+export function quote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }

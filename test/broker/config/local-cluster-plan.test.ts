@@ -15,6 +15,13 @@ it('gives each node its own ports and directories', () => {
   )
 })
 
+it('keeps the listeners of a secured config', () => {
+  const { nodes } = plan(3, { properties: 'listeners=SASL_SSL://localhost:7000,SSL://:7100,CONTROLLER://:1' })
+  expect(nodes[1]?.arguments.join(' ')).toContain(
+    '--listen SASL_SSL://localhost:7001 --listen SSL://0.0.0.0:7101 --quorum 1@localhost:8000,',
+  )
+})
+
 it.each<[string, Setup]>([
   [
     'sets advertised.listeners for each node',
@@ -22,7 +29,7 @@ it.each<[string, Setup]>([
   ],
   ['set by KAFKA_ADVERTISED_LISTENERS', { environment: { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://a:1' } }],
   ['sets node.id for each node', { overrides: { 'node.id': '2' } }],
-  ['only PLAINTEXT', { properties: 'listeners=SSL://:9092' }],
+  ['at least 3 apart', { properties: 'listeners=SSL://:9092,PLAINTEXT://:9093' }],
   ['holds the data of a single node', { files: formatted('./data') }],
 ])('refuses with "%s"', (cause, setup) => {
   expect(plan(3, setup).problems).toEqual([expect.stringContaining(cause)])

@@ -1,8 +1,8 @@
 import { Client, credentials } from '@grpc/grpc-js'
 import { afterEach, describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
-import { COMMAND } from '../../../src/runtime/node/grpc-calls.ts'
-import { createGrpcPeers } from '../../../src/runtime/node/grpc-peers.ts'
+import { COMMAND } from '../../../src/runtime/node/grpc/grpc-calls.ts'
+import { createGrpcPeers } from '../../../src/runtime/node/grpc/grpc-peers.ts'
 import type { PeerHandlers, PeerServer } from '../../../src/runtime/peers.ts'
 
 const HOST = '127.0.0.1'

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Server as NetServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
-import { createGrpcPeers } from '../../../src/runtime/node/grpc-peers.ts'
+import { createGrpcPeers } from '../../../src/runtime/node/grpc/grpc-peers.ts'
 import {
   PeerCallError,
   type PeerHandlers,
@@ -12,6 +12,7 @@ import {
   type PeerStream,
   type PeerTls,
 } from '../../../src/runtime/peers.ts'
+import { distinguishedName } from '../../../src/security/tls/distinguished-name.ts'
 import { Authority, type Certificate } from '../../cluster/support/certificates.ts'
 
 const HOST = '127.0.0.1'
@@ -285,21 +286,35 @@ describe('peers over gRPC', () => {
     }
   })
 
-  it('accept an encrypted key, and report an unusable one', async () => {
+  it('refuse a trusted peer that is not a node, and report only real handshake failures', async () => {
     const authority = trusted()
-    const issued = authority.issue('locked')
-    const locked = {
-      ...authority.tlsOf(issued),
-      privateKey: readFileSync(authority.encrypted(issued, 'secret')),
+    const failures: string[] = []
+    const { server, accepted } = await serve(echo, {
+      ...authority.tlsOf(authority.issue('node')),
+      admits: (certificate) => distinguishedName(certificate) === 'CN=node',
+      onHandshakeFailed: (address, reason) => failures.push(`${address}: ${reason}`),
+    })
+    const address = { host: HOST, port: server.port }
+    const client = authority.tlsOf(authority.issue('client'))
+    const { collector } = dial(server.port, client)
+    await collector.untilClosed()
+    expect(collector.closedWith[0]?.message).toContain('super.users')
+    await expect(peers().call(address, client, Buffer.from('a'), 400)).rejects.toBeInstanceOf(PeerCallError)
+    expect(await peers().probe(address, 5_000)).toBe('listening')
+    await dial(server.port).collector.untilClosed()
+    expect(accepted).toEqual([])
+    expect(new Set(failures)).toEqual(new Set([`${HOST}: the client does not use TLS`]))
+  })
+
+  it('serve TLS and plaintext on one port during a migration', async () => {
+    const authority = trusted()
+    const tls = authority.tlsOf(authority.issue('node'))
+    const { server } = await serve(echo, { ...tls, acceptsPlaintext: true })
+    for (const client of [tls, { ...tls, client: null }, null]) {
+      await dial(server.port, client).collector.untilFrames(1)
+      const response = await peers().call({ host: HOST, port: server.port }, client, Buffer.from('a'), 5_000)
+      expect(String(response)).toBe('re: a')
     }
-    const { server } = await serve(echo, { ...locked, passphrase: 'secret' })
-    const { collector } = dial(server.port, authority.tlsOf(authority.issue('other')), 'localhost')
-    await collector.untilFrames(1)
-    await expect(serve(echo, { ...locked, passphrase: 'wrong' })).rejects.toThrow(
-      'the key of ssl.keystore cannot be used',
-    )
-    const foreign = { ...locked, privateKey: readFileSync(authority.issue('foreign').key) }
-    await expect(serve(echo, foreign)).rejects.toThrow('it does not match the first certificate')
   })
 
   it('reject untrusted and plaintext peers with a hint for the operator', async () => {
@@ -307,7 +322,7 @@ describe('peers over gRPC', () => {
     const ours = authority.tlsOf(authority.issue('ours'))
     const strangers = trusted()
     // The client trusts the server, but not the reverse.
-    const stranger = { ...strangers.tlsOf(strangers.issue('stranger')), authorities: ours.authorities }
+    const stranger = authority.tlsOf(strangers.issue('stranger'))
     const secure = await serve(echo, ours)
     const plain = await serve(echo)
     const fooled = await serve(echo, stranger)
@@ -334,8 +349,11 @@ describe('peers over gRPC', () => {
     const { collector } = dial(server.port, tls)
     await collector.untilClosed()
     expect(collector.closedWith[0]?.message).toContain('certificate is not trusted')
-    const { collector: careless } = dial(server.port, { ...tls, verifiesHostName: false })
-    await careless.untilFrames(1)
+    const careless = { ...tls, client: { ...tls.client, verifyHostName: false } }
+    await dial(server.port, careless).collector.untilFrames(1)
+    const { collector: toClient } = dial(server.port, { ...careless, admits: () => false })
+    await toClient.untilClosed()
+    expect(toClient.frames).toEqual([])
   })
 
   it('probe a listener, also one that never responds', async () => {
@@ -353,13 +371,13 @@ describe('peers over gRPC', () => {
 /** A certificate authority whose files are removed after the test. */
 class TestAuthority extends Authority {
   tlsOf({ key, certificate }: Certificate): PeerTls {
-    return {
-      certificate: readFileSync(certificate),
-      privateKey: readFileSync(key),
-      passphrase: null,
-      authorities: readFileSync(this.certificate),
-      verifiesHostName: true,
+    const client = {
+      cert: readFileSync(certificate, 'utf8'),
+      key: readFileSync(key, 'utf8'),
+      ca: readFileSync(this.certificate, 'utf8'),
     }
+    const server = { ...client, clientAuth: 'required' } as const
+    return { client, server, acceptsPlaintext: false, admits: () => true, onHandshakeFailed() {} }
   }
 }
 

@@ -5,6 +5,7 @@ import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../../runtime/metrics.ts'
 import type { Connection } from '../../../runtime/network.ts'
+import type { PeerTls } from '../../../runtime/peers.ts'
 import type { Tls } from '../../../runtime/tls.ts'
 import type { World } from '../../../runtime/world.ts'
 import { ANONYMOUS, type SecurityProtocol, usesTls } from '../../../security/security-protocol.ts'
@@ -13,6 +14,7 @@ import type { Parsed } from '../../config/endpoints.ts'
 import { type ListenerTlsSettings, listenerPrefix, tlsSettings } from '../../config/tls-settings.ts'
 import type { ListenerTls, TlsSession } from '../listener-security.ts'
 import type { ListenerCertificates, ListenerPeers, TlsEnvironment } from './listener-certificates.ts'
+import { type QuorumGate, quorumTls } from './quorum-tls.ts'
 
 type TlsWorld = Pick<World, 'clock' | 'disk' | 'log' | 'tls'>
 
@@ -93,14 +95,20 @@ export class BrokerTls implements ListenerTls {
     return await tls.connect(socket, host, listener.material.client, timeoutMs)
   }
 
-  /** Applies the dynamic configs. The first call must pass those that were stored when the node started. */
-  follow({ dynamic }: BrokerConfigLayers): void {
+  /** Null if the quorum uses PLAINTEXT. */
+  forQuorum(gate: QuorumGate): PeerTls | null {
+    const { listenerName, tlsMode } = this.#config.quorum
+    const listener = this.#config.quorum.tls && this.#listeners.get(listenerName.toUpperCase())
+    return listener ? quorumTls(listener, tlsMode, gate) : null
+  }
+
+  /** Applies the dynamic configs. Those that a node finds at startup need not be compatible with its static ones. */
+  follow({ dynamic }: BrokerConfigLayers, isStartup = false): void {
     if (dynamic === this.#dynamic) return
-    const isRotation = this.#dynamic !== null
     this.#dynamic = dynamic
     for (const listener of this.#listeners.values()) {
       const settings = settingsOf(this.#config, listener.name, dynamic)
-      if (settings.ok) listener.configure(settings.value, isRotation)
+      if (settings.ok) listener.configure(settings.value, !isStartup)
       else listener.refuse(settings.message)
     }
   }

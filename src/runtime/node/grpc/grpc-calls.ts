@@ -12,9 +12,9 @@ import {
   type ServerDuplexStream,
   status,
 } from '@grpc/grpc-js'
-import type { Clock, Timer } from '../clock.ts'
-import { limits } from '../limits.ts'
-import { PeerCallError, type PeerHandlers } from '../peers.ts'
+import type { Clock, Timer } from '../../clock.ts'
+import { limits } from '../../limits.ts'
+import { PeerCallError, type PeerHandlers } from '../../peers.ts'
 
 /** The path of the method in `quorum.proto`. */
 export const COMMAND = '/sluice.quorum.v1.SluiceQuorum/Command'

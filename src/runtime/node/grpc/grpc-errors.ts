@@ -4,7 +4,8 @@
  */
 
 /** The peer accepted the connection and closed it before the gRPC handshake. */
-const CLOSED_EARLY = /Failed to connect|ECONNRESET|socket disconnected before secure TLS connection/
+const CLOSED_EARLY =
+  /Failed to connect|Connection dropped|EPIPE|ECONNRESET|socket disconnected before secure TLS connection/
 const NO_TLS = /wrong version number|packet length too long/i
 const ALERT = /alert|certificate required|unknown ca|bad certificate/i
 const UNTRUSTED = /self.signed|unable to (get|verify)|certificate has expired|not yet valid|altnames/i
@@ -19,6 +20,6 @@ export function explainPeerError(message: string, usesTls: boolean): string {
   if (UNTRUSTED.test(message))
     return `the peer's certificate is not trusted (check ssl.truststore): ${message}`
   if (ALERT.test(message) || CLOSED_EARLY.test(message))
-    return `${message}; the peer rejected the TLS handshake. Check that it trusts this node's certificate (ssl.keystore)`
+    return `${message}; the peer rejected the TLS handshake. Check that it trusts this node's certificate (ssl.keystore), and that its super.users list this node`
   return message
 }

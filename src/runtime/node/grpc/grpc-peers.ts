@@ -12,12 +12,12 @@ import {
   logVerbosity,
   Metadata,
   Server,
-  type ServerCredentials,
+  ServerCredentials,
   type ServerDuplexStream,
   type ServiceDefinition,
   setLogVerbosity,
 } from '@grpc/grpc-js'
-import { limits } from '../limits.ts'
+import { limits } from '../../limits.ts'
 import type {
   PeerAddress,
   PeerHandlers,
@@ -26,13 +26,14 @@ import type {
   PeerServer,
   PeerStream,
   PeerTls,
-} from '../peers.ts'
-import { type ProbeResult, probeAddress } from '../probe.ts'
-import { createNodeClock } from './clock.ts'
+} from '../../peers.ts'
+import { type ProbeResult, probeAddress } from '../../probe.ts'
+import { createNodeClock } from '../clock.ts'
+import { nodeNetwork } from '../network.ts'
 import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
-import { clientCredentials, serverCredentials } from './grpc-credentials.ts'
+import { clientCredentials } from './grpc-credentials.ts'
 import { explainPeerError } from './grpc-errors.ts'
-import { nodeNetwork } from './network.ts'
+import { listenWithTls } from './grpc-tls-listener.ts'
 
 const EXCHANGE = '/sluice.quorum.v1.SluiceQuorum/Exchange'
 
@@ -148,19 +149,21 @@ function acceptStream(handlers: PeerHandlers, call: ServerDuplexStream<Buffer, B
   return stream
 }
 
-/** Returns the bound port. An empty host binds all interfaces, falling back to IPv4 only. */
-async function bind(server: Server, host: string, port: number, secure: ServerCredentials): Promise<number> {
+/** An empty host binds all interfaces, falling back to IPv4 only. */
+async function listen(server: Server, host: string, port: number, tls: PeerTls | null): Promise<PeerServer> {
+  const insecure = ServerCredentials.createInsecure()
+  if (tls !== null) {
+    const injector = server.createConnectionInjector(insecure)
+    return await listenWithTls(host, port, tls, (socket) => injector.injectConnection(socket))
+  }
   const bindTo = (address: string): Promise<number> =>
     new Promise((resolve, reject) => {
-      server.bindAsync(address, secure, (error, actual) => (error === null ? resolve(actual) : reject(error)))
+      server.bindAsync(hostAndPort(address, port), insecure, (error, actual) =>
+        error === null ? resolve(actual) : reject(error),
+      )
     })
-  try {
-    if (host !== '') return await bindTo(hostAndPort(host, port))
-    return await bindTo(hostAndPort('::', port)).catch(() => bindTo(hostAndPort('0.0.0.0', port)))
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new Error(`cannot listen for peers on ${host}:${port}: ${reason}`)
-  }
+  const bound = await (host === '' ? bindTo('::').catch(() => bindTo('0.0.0.0')) : bindTo(host))
+  return { port: bound, async close() {} }
 }
 
 async function serve(
@@ -179,13 +182,15 @@ async function serve(
     },
     command: (call: ServerDuplexStream<Buffer, Buffer>) => serveCalls(handlers.onCall, call),
   })
-  const bound = await bind(server, host, port, serverCredentials(tls))
+  const listener = await listen(server, host, port, tls).catch((error: Error) => {
+    throw new Error(`cannot listen for peers on ${host}:${port}: ${error.message}`)
+  })
   return {
-    port: bound,
+    port: listener.port,
     close() {
       for (const stream of streams) stream.close()
       server.forceShutdown()
-      return Promise.resolve()
+      return listener.close()
     },
   }
 }
@@ -206,7 +211,8 @@ class GrpcPeers implements PeerNetwork {
       call.cancel()
       client.close()
     }
-    const stream = new GrpcStream(call, disconnect, (message) => explainPeerError(message, tls !== null))
+    const usesTls = tls !== null && tls.client !== null
+    const stream = new GrpcStream(call, disconnect, (message) => explainPeerError(message, usesTls))
     stream.start(receiver)
     return stream
   }

@@ -1,0 +1,96 @@
+/** Where the nodes of a new secure cluster run: on this machine, in Compose, or one on each of several hosts. */
+
+export interface NodeLayout {
+  /** The name of the node's directory. */
+  readonly name: string
+  /** Where the node finds that directory. */
+  readonly runtimeDirectory: string
+  /** For its certificate. */
+  readonly hosts: readonly string[]
+  /** The configs that depend on the layout. */
+  readonly configs: Readonly<Record<string, string>>
+}
+
+export interface ClusterLayout {
+  readonly nodes: readonly NodeLayout[]
+  readonly bootstrap: string
+}
+
+/** Where a node's directory is mounted or copied to. */
+export const INSTALLED_DIRECTORY = '/etc/sluice'
+/** Distances from a node's client port. The second is the one that `sluice start --nodes` uses. */
+export const REPLICATION_PORT_OFFSET = 100
+export const CONTROLLER_PORT_OFFSET = 1_000
+export const containerPorts = { clients: 29_092, replication: 29_093, controller: 9_192 } as const
+
+const LOOPBACK = ['localhost', '127.0.0.1', '::1']
+const PROTOCOLS = 'CLIENT:SASL_SSL,REPLICATION:SSL,CONTROLLER:SSL'
+
+function nodeIds(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index + 1)
+}
+
+function address(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+function localBootstrap(count: number, port: number): string {
+  return nodeIds(count)
+    .map((id) => address('localhost', port + id - 1))
+    .join(',')
+}
+
+/** All nodes share one directory, because `sluice start --nodes` derives their ids and ports from one file. */
+export function localLayout(directory: string, count: number, port: number): ClusterLayout {
+  const configs = {
+    listeners: `CLIENT://127.0.0.1:${port},REPLICATION://127.0.0.1:${port + REPLICATION_PORT_OFFSET}`,
+    'listener.security.protocol.map': PROTOCOLS,
+  }
+  return {
+    nodes: [{ name: 'node', runtimeDirectory: `${directory}/node`, hosts: LOOPBACK, configs }],
+    bootstrap: localBootstrap(count, port),
+  }
+}
+
+/** CLIENT serves this machine, and INSIDE serves other containers. */
+export function composeLayout(count: number, port: number): ClusterLayout {
+  const { clients, replication, controller } = containerPorts
+  const voters = nodeIds(count).map((id) => `${id}@sluice-${id}:${controller}`)
+  const nodes = nodeIds(count).map((id) => {
+    const listeners = (outside: string, inside: string): string =>
+      `CLIENT://${outside}:${port + id - 1},INSIDE://${inside}:${clients},REPLICATION://${inside}:${replication}`
+    const configs = {
+      'node.id': String(id),
+      'controller.quorum.voters': voters.join(','),
+      listeners: listeners('0.0.0.0', '0.0.0.0'),
+      'advertised.listeners': listeners('localhost', `sluice-${id}`),
+      'listener.security.protocol.map': `INSIDE:SASL_SSL,${PROTOCOLS}`,
+    }
+    return {
+      name: `node-${id}`,
+      runtimeDirectory: INSTALLED_DIRECTORY,
+      hosts: [`sluice-${id}`, ...LOOPBACK],
+      configs,
+    }
+  })
+  return { nodes, bootstrap: localBootstrap(count, port) }
+}
+
+export function hostsLayout(hosts: readonly string[], port: number): ClusterLayout {
+  const listeners = (host: string): string =>
+    `CLIENT://${address(host, port)},REPLICATION://${address(host, port + REPLICATION_PORT_OFFSET)}`
+  const voters = hosts.map((host, index) => `${index + 1}@${address(host, port + CONTROLLER_PORT_OFFSET)}`)
+  const nodes = hosts.map((host, index) => ({
+    name: `node-${index + 1}`,
+    runtimeDirectory: INSTALLED_DIRECTORY,
+    hosts: [...new Set([host, ...LOOPBACK])],
+    configs: {
+      'node.id': String(index + 1),
+      'controller.quorum.voters': voters.join(','),
+      listeners: `${listeners('')},CONTROLLER://:${port + CONTROLLER_PORT_OFFSET}`,
+      'advertised.listeners': listeners(host),
+      'listener.security.protocol.map': PROTOCOLS,
+    },
+  }))
+  return { nodes, bootstrap: hosts.map((host) => address(host, port)).join(',') }
+}

@@ -1,0 +1,171 @@
+/** The directory of `sluice security`: a certificate authority, and the files of the nodes and clients that it serves. */
+
+import {
+  SCRAM_ITERATIONS_MIN,
+  type ScramMechanism,
+  scramMechanismByName,
+} from '../../protocol/scram-mechanisms.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { PrivateFiles } from '../../runtime/private-files.ts'
+import type { Random } from '../../runtime/random.ts'
+import { randomSalt, saltPassword } from '../../security/sasl/scram-keys.ts'
+import { createAuthority, issueCertificate, type KeyPair } from '../../security/tls/certificates.ts'
+import { type CertificateFacts, describeCertificate } from '../../security/tls/key-stores.ts'
+import type { ClusterLayout } from './cluster-layout.ts'
+import {
+  ADMIN,
+  adminProperties,
+  certificateClientProperties,
+  containerClientProperties,
+  MECHANISM,
+  NODE_NAME,
+  serverProperties,
+} from './templates.ts'
+
+export interface SecurityWorld {
+  readonly clock: Clock
+  readonly random: Random
+  readonly files: PrivateFiles
+}
+
+interface CreateOptions {
+  readonly validDays: number
+  /** The content of docker-compose.yml, if the nodes run in containers. */
+  readonly composeFile: string | null
+  /** The path of a second copy of admin.properties. */
+  readonly profileFile: string | null
+}
+
+const OWNER_ONLY = { directory: 0o700, file: 0o600 }
+/**
+ * A container may run under any user id, so what it mounts is readable by all. On the host, the owner-only
+ * directory above keeps other users out.
+ */
+const MOUNTED = { directory: 0o755, file: 0o644 }
+const PASSWORD_BYTES = 24
+
+function keyStoreOf({ key, certificate }: KeyPair): string {
+  return key + certificate
+}
+
+export class SecurityDirectory {
+  readonly path: string
+  readonly #world: SecurityWorld
+
+  constructor(world: SecurityWorld, path: string) {
+    this.#world = world
+    this.path = world.files.absolutePath(path)
+  }
+
+  async create(layout: ClusterLayout, { validDays, composeFile, profileFile }: CreateOptions): Promise<void> {
+    const { clock, random, files } = this.#world
+    if (files.list(this.path)?.length)
+      throw new Error(`${this.path} is not empty, and nothing was changed; choose another --dir`)
+    if (profileFile !== null && files.read(profileFile) !== null)
+      throw new Error(`${profileFile} exists, and nothing was changed; choose another --profile`)
+    const nowMs = clock.wallMs()
+    // The suffix tells the authorities of two clusters apart, also while a trust store holds both.
+    const authority = createAuthority({ name: `sluice-ca-${random.bytes(4).toString('hex')}`, nowMs })
+    // Everything that can be refused comes before the first write.
+    const nodes = layout.nodes.map((node) => ({
+      ...node,
+      keys: issueCertificate(authority, { name: NODE_NAME, hosts: node.hosts, nowMs, validDays }),
+    }))
+    const password = random.bytes(PASSWORD_BYTES).toString('hex')
+    const credential = await adminCredential(password, random)
+    const admin = adminProperties(this.path, layout.bootstrap, password)
+    this.#writeAll(this.path, OWNER_ONLY, {
+      '.gitignore': '*\n',
+      'ca.key': authority.key,
+      'ca.pem': authority.certificate,
+      'admin.properties': admin,
+      ...(composeFile !== null && { 'docker-compose.yml': composeFile }),
+    })
+    for (const node of nodes)
+      this.#writeAll(`${this.path}/${node.name}`, composeFile === null ? OWNER_ONLY : MOUNTED, {
+        'ca.pem': authority.certificate,
+        'node.pem': keyStoreOf(node.keys),
+        'server.properties': serverProperties(node, credential),
+        ...(composeFile !== null && { 'client.properties': containerClientProperties() }),
+      })
+    if (profileFile === null) return
+    files.makeDirectory(profileFile.slice(0, profileFile.lastIndexOf('/')), OWNER_ONLY.directory)
+    files.create(profileFile, admin, OWNER_ONLY.file)
+  }
+
+  /** Gives every node a new key and a certificate for the same hosts. */
+  renew(validDays: number): { readonly file: string; readonly certificate: CertificateFacts }[] {
+    const { clock, files } = this.#world
+    const authority = this.#authority()
+    const names = (files.list(this.path) ?? []).filter((name) => /^node(-\d+)?$/.test(name)).sort()
+    if (names.length === 0) throw new Error(`${this.path} holds no node directories`)
+    const renewed = names.map((name) => {
+      const file = `${this.path}/${name}/node.pem`
+      const hosts = this.#certificateIn(file).alternativeNames.map((host) => host.replace(/^[^:]+:/, ''))
+      return {
+        file,
+        keys: issueCertificate(authority, { name: NODE_NAME, hosts, nowMs: clock.wallMs(), validDays }),
+      }
+    })
+    for (const { file, keys } of renewed) files.replace(file, keyStoreOf(keys))
+    return renewed.map(({ file, keys }) => ({ file, certificate: describeCertificate(keys.certificate) }))
+  }
+
+  /** Returns the client's principal and the directory of its files. */
+  issueClient(name: string, validDays: number): { readonly principal: string; readonly directory: string } {
+    if (!/^\w[\w.@-]*$/.test(name))
+      throw new Error(`${JSON.stringify(name)} is not a client name; use letters, digits and . _ @ -`)
+    if (name === NODE_NAME) throw new Error(`${NODE_NAME} is the name of the nodes, which are super users`)
+    const { clock, files } = this.#world
+    const authority = this.#authority()
+    const directory = `${this.path}/clients/${name}`
+    if (files.list(directory) !== null)
+      throw new Error(`${directory} exists; move it away to issue a new certificate`)
+    const keys = issueCertificate(authority, { name, nowMs: clock.wallMs(), validDays })
+    this.#writeAll(directory, OWNER_ONLY, {
+      'ca.pem': authority.certificate,
+      'client.pem': keyStoreOf(keys),
+      'client.properties': certificateClientProperties(directory, `${directory}/client.pem`),
+    })
+    return { principal: `User:${describeCertificate(keys.certificate).subject}`, directory }
+  }
+
+  #writeAll(directory: string, modes: typeof OWNER_ONLY, contents: Readonly<Record<string, string>>): void {
+    const { files } = this.#world
+    files.makeDirectory(directory, modes.directory)
+    for (const [name, content] of Object.entries(contents))
+      files.create(`${directory}/${name}`, content, modes.file)
+  }
+
+  #authority(): KeyPair {
+    const file = `${this.path}/ca.pem`
+    const { notAfterMs } = this.#certificateIn(file)
+    if (notAfterMs < this.#world.clock.wallMs())
+      throw new Error(`the authority in ${file} expired at ${new Date(notAfterMs).toISOString()}`)
+    return { certificate: this.#read(file), key: this.#read(`${this.path}/ca.key`) }
+  }
+
+  #certificateIn(file: string): CertificateFacts {
+    const text = this.#read(file)
+    try {
+      return describeCertificate(text)
+    } catch {
+      throw new Error(`${file} holds no valid certificate`)
+    }
+  }
+
+  #read(file: string): string {
+    const content = this.#world.files.read(file)
+    if (content === null)
+      throw new Error(`${file} does not exist; --dir must name a directory from "sluice security init"`)
+    return content.toString('utf8')
+  }
+}
+
+/** Salted, so that the nodes' files do not hold the password itself. */
+async function adminCredential(password: string, random: Random): Promise<string> {
+  const mechanism = scramMechanismByName(MECHANISM) as ScramMechanism
+  const salt = randomSalt(random)
+  const salted = await saltPassword(mechanism, password, salt, SCRAM_ITERATIONS_MIN)
+  return `${MECHANISM}=[name=${ADMIN},iterations=${SCRAM_ITERATIONS_MIN},salt=${salt.toString('base64')},saltedpassword=${salted.toString('base64')}]`
+}
