@@ -14,6 +14,7 @@ export type ClientErrorCode =
   | 'UNSUPPORTED'
   | 'BAD_ANSWER'
   | 'TLS_FAILED'
+  | 'INVALID_OPTION'
   | 'CLOSED'
 
 export class ClientError extends Error {

@@ -12,13 +12,15 @@ import { type MetadataResponse, metadata } from '../protocol/messages/metadata.t
 import type { Fields, StructInput, StructValue } from '../protocol/schema/field.ts'
 import type { Api } from '../protocol/schema/message.ts'
 import type { Clock } from '../runtime/clock.ts'
+import type { CodecPool } from '../runtime/codec-pool.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { SaslOptions } from '../security/sasl/sasl-options.ts'
 import { brokerError, ClientError, isLoginRefused } from './client-error.ts'
-import { BrokerConnection, type ConnectionOptions } from './connection.ts'
+import type { BrokerConnection, ConnectionOptions } from './connection.ts'
+import { ConnectionPool } from './connection-pool.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
@@ -26,6 +28,10 @@ export interface ClientWorld {
   readonly random: Random
   /** Required for the `ssl` option. */
   readonly tls?: Tls
+  /** Unset in worlds that control time. They compress on the calling thread. */
+  readonly codecPool?: CodecPool
+  /** Receives events for tracing. `message` is only called if something listens to `event`. */
+  readonly publish?: (event: string, message: () => object) => void
 }
 
 export interface ClusterOptions {
@@ -52,6 +58,16 @@ export interface Node {
 export interface Leadership {
   readonly leaderId: number
   readonly leaderEpoch: number
+}
+
+/**
+ * A separate connection to each broker. A broker serves a connection's requests in order, so a long poll or a parked
+ * JoinGroup must not share one with other requests.
+ */
+export interface Lane {
+  connection(nodeId: number): Promise<BrokerConnection>
+  /** Pending requests fail with CLOSED. */
+  close(): Promise<void>
 }
 
 export type TopicMetadata = MetadataResponse['topics'][number]
@@ -88,11 +104,10 @@ export class Cluster {
   readonly #bootstrap: readonly { host: string; port: number }[]
   readonly #connectionOptions: ConnectionOptions
   readonly #retryMs: number
-  readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  readonly #pool: ConnectionPool
+  readonly #lanePools = new Set<ConnectionPool>()
   readonly #coordinators = new Map<string, number>()
   readonly #topics = new Map<string, TopicMetadata>()
-  /** Connections whose handshake is in progress. */
-  readonly #handshaking = new Set<BrokerConnection>()
   /** The highest leader epoch seen, by topic id and partition. */
   readonly #leaderEpochs = new Map<string, number>()
   /**
@@ -116,6 +131,7 @@ export class Cluster {
       sasl: options.sasl && { options: options.sasl, random: world.random },
     }
     this.#retryMs = options.retryMs ?? 15_000
+    this.#pool = this.#newPool()
   }
 
   get nodes(): readonly Node[] {
@@ -177,6 +193,32 @@ export class Cluster {
   /** Returns a connection to a broker, or to any broker if `nodeId` is null. */
   async connection(nodeId: number | null): Promise<BrokerConnection> {
     if (nodeId === null || nodeId === ANY_NODE) return this.#anyConnection()
+    return this.#connectTo(nodeId, this.#pool)
+  }
+
+  /** The lane shares this cluster's metadata, and closes with it at the latest. */
+  lane(): Lane {
+    const pool = this.#newPool()
+    if (this.#closed) void pool.close()
+    else this.#lanePools.add(pool)
+    return {
+      connection: (nodeId) => this.#connectTo(nodeId, pool),
+      close: () => {
+        this.#lanePools.delete(pool)
+        return pool.close()
+      },
+    }
+  }
+
+  #newPool(): ConnectionPool {
+    return new ConnectionPool(this.world, this.#connectionOptions, () => {
+      // With acks=0, a disconnect is the only sign that the broker is no longer the leader.
+      if (this.#topics.size > 0) this.#rotation++
+      this.#topics.clear()
+    })
+  }
+
+  async #connectTo(nodeId: number, pool: ConnectionPool): Promise<BrokerConnection> {
     let node = this.#nodes.get(nodeId)
     if (node === undefined) {
       await this.refresh([])
@@ -184,7 +226,7 @@ export class Cluster {
     }
     if (node === undefined)
       throw new ClientError('BROKER_NOT_AVAILABLE', `broker ${nodeId} is not in the cluster metadata`, true)
-    return this.#connect(node.host, node.port)
+    return pool.connect(node.host, node.port)
   }
 
   /** Fetches metadata for `topics`, or for all topics if null. Creates missing topics if `create` is true. */
@@ -220,6 +262,11 @@ export class Cluster {
       this.#leaderEpochs.delete(first)
     }
     return { ...topic, partitions }
+  }
+
+  /** Undefined if the topic's metadata is missing or has proved stale. The object changes with every refresh. */
+  cachedTopic(name: string): TopicMetadata | undefined {
+    return this.#topics.get(name)
   }
 
   /** Returns a topic's metadata, from the cache if possible. */
@@ -357,13 +404,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.#closed = true
-    const connections = [...this.#connections.values()]
-    this.#connections.clear()
-    for (const connection of this.#handshaking) connection.close()
-    for (const opening of connections) {
-      const connection = await opening.catch(() => null)
-      connection?.close()
-    }
+    await Promise.all([this.#pool, ...this.#lanePools].map((pool) => pool.close()))
   }
 
   /**
@@ -379,7 +420,7 @@ export class Cluster {
     let failure: unknown = new ClientError('CONNECTION_FAILED', 'no broker to connect to', false)
     let hasFinalFailure = false
     for (const [index, { host, port }] of candidates.entries()) {
-      const newest = this.#connect(host, port)
+      const newest = this.#pool.connect(host, port)
       dialled.push(newest)
       const failed = newest.catch((error: unknown) => {
         // A broker that is down must not hide a misconfiguration, which would then be retried.
@@ -404,39 +445,5 @@ export class Cluster {
     } finally {
       timer.cancel()
     }
-  }
-
-  #connect(host: string, port: number): Promise<BrokerConnection> {
-    if (this.#closed) return Promise.reject(new ClientError('CLOSED', 'the client is closed', false))
-    const key = `${host}:${port}`
-    const known = this.#connections.get(key)
-    if (known !== undefined) return known
-    const forget = (): void => {
-      // A failed handshake calls this twice, and a new connection may have taken the key in between.
-      if (this.#connections.get(key) === opening) this.#connections.delete(key)
-      // With acks=0, a disconnect is the only sign that the broker is no longer the leader.
-      if (this.#topics.size > 0) this.#rotation++
-      this.#topics.clear()
-    }
-    let handshaking: BrokerConnection | null = null
-    const dialled = (connection: BrokerConnection): void => {
-      handshaking = connection
-      if (this.#closed) connection.close()
-      else this.#handshaking.add(connection)
-    }
-    const opening = BrokerConnection.open(
-      this.world.network,
-      this.world.clock,
-      host,
-      port,
-      this.#connectionOptions,
-      forget,
-      dialled,
-    ).finally(() => {
-      if (handshaking !== null) this.#handshaking.delete(handshaking)
-    })
-    this.#connections.set(key, opening)
-    opening.catch(forget)
-    return opening
   }
 }

@@ -1,0 +1,65 @@
+/** One connection to each address, opened on first use and reopened after it is lost. */
+import type { Clock } from '../runtime/clock.ts'
+import type { Network } from '../runtime/network.ts'
+import { ClientError } from './client-error.ts'
+import { BrokerConnection, type ConnectionOptions } from './connection.ts'
+
+export class ConnectionPool {
+  readonly #world: { readonly network: Network; readonly clock: Clock }
+  readonly #options: ConnectionOptions
+  readonly #onLost: () => void
+  readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  /** Connections whose handshake is in progress. */
+  readonly #handshaking = new Set<BrokerConnection>()
+  #closed = false
+
+  /** `onLost` is called when a connection fails or cannot be opened. */
+  constructor(
+    world: { readonly network: Network; readonly clock: Clock },
+    options: ConnectionOptions,
+    onLost: () => void,
+  ) {
+    this.#world = world
+    this.#options = options
+    this.#onLost = onLost
+  }
+
+  connect(host: string, port: number): Promise<BrokerConnection> {
+    if (this.#closed) return Promise.reject(new ClientError('CLOSED', 'the client is closed', false))
+    const key = `${host}:${port}`
+    const known = this.#connections.get(key)
+    if (known !== undefined) return known
+    const forget = (): void => {
+      // A failed handshake calls this twice, and a new connection may have taken the key in between.
+      if (this.#connections.get(key) === opening) this.#connections.delete(key)
+      if (!this.#closed) this.#onLost()
+    }
+    let handshaking: BrokerConnection | null = null
+    const dialled = (connection: BrokerConnection): void => {
+      handshaking = connection
+      if (this.#closed) connection.close()
+      else this.#handshaking.add(connection)
+    }
+    const { network, clock } = this.#world
+    const opening = BrokerConnection.open(network, clock, host, port, this.#options, forget, dialled).finally(
+      () => {
+        if (handshaking !== null) this.#handshaking.delete(handshaking)
+      },
+    )
+    this.#connections.set(key, opening)
+    opening.catch(forget)
+    return opening
+  }
+
+  /** Pending requests fail with CLOSED. */
+  async close(): Promise<void> {
+    this.#closed = true
+    const connections = [...this.#connections.values()]
+    this.#connections.clear()
+    for (const connection of this.#handshaking) connection.close()
+    for (const opening of connections) {
+      const connection = await opening.catch(() => null)
+      connection?.close()
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** A topic declared with its serializers, which give producers and consumers typed keys and values. */
+import { checkOptions, invalidOption, rule } from './options.ts'
+
+export interface SerializerContext {
+  readonly topic: string
+  readonly field: 'key' | 'value'
+}
+
+/** Never sees null: a null key and a tombstone bypass it. It may be asynchronous, for example to look up a schema. */
+export interface Serializer<T> {
+  serialize(value: T, context: SerializerContext): Uint8Array | Promise<Uint8Array>
+  deserialize(bytes: Buffer, context: SerializerContext): T | Promise<T>
+}
+
+export interface Topic<Key = Buffer, Value = Buffer> {
+  readonly name: string
+  readonly key: Serializer<Key>
+  readonly value: Serializer<Value>
+}
+
+const bytes: Serializer<Buffer> = { serialize: (value) => value, deserialize: (value) => value }
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+const string: Serializer<string> = {
+  serialize: (value) => Buffer.from(value),
+  deserialize: (value) => utf8.decode(value),
+}
+
+/** `validate` checks parsed input and may throw, as the `parse` method of a schema library does. */
+function json<T>(validate: (parsed: unknown) => T = (parsed) => parsed as T): Serializer<T> {
+  return {
+    serialize: (value) => Buffer.from(JSON.stringify(value)),
+    deserialize: (value) => validate(JSON.parse(utf8.decode(value))),
+  }
+}
+
+/** Big-endian, as Java's serializers write numbers. */
+function fixedSize<T>(
+  sizeBytes: number,
+  write: (target: Buffer, value: T) => void,
+  read: (source: Buffer) => T,
+): Serializer<T> {
+  return {
+    serialize(value) {
+      const target = Buffer.allocUnsafe(sizeBytes)
+      write(target, value)
+      return target
+    },
+    deserialize(source) {
+      if (source.length !== sizeBytes)
+        throw new Error(`expected ${sizeBytes} bytes, but found ${source.length}`)
+      return read(source)
+    },
+  }
+}
+
+function writeInt32(target: Buffer, value: number): void {
+  // Buffer would round silently.
+  if (!Number.isInteger(value)) throw new Error(`${value} is not an integer`)
+  target.writeInt32BE(value)
+}
+
+export const serializers = {
+  bytes,
+  string,
+  json,
+  int32: fixedSize<number>(4, writeInt32, (source) => source.readInt32BE()),
+  int64: fixedSize<bigint>(
+    8,
+    (target, value) => target.writeBigInt64BE(value),
+    (source) => source.readBigInt64BE(),
+  ),
+  float64: fixedSize<number>(
+    8,
+    (target, value) => target.writeDoubleBE(value),
+    (source) => source.readDoubleBE(),
+  ),
+}
+
+const serializerRule = {
+  expected: 'a serializer, such as serializers.string or serializers.json()',
+  accepts: (value: unknown) =>
+    rule.function.accepts((value as Partial<Serializer<unknown>> | null)?.deserialize),
+}
+
+/** A key or value without a serializer is a Buffer. */
+export function defineTopic<Key = Buffer, Value = Buffer>(
+  name: string,
+  options: { readonly key?: Serializer<Key>; readonly value?: Serializer<Value> } = {},
+): Topic<Key, Value> {
+  if (!rule.text.accepts(name)) throw invalidOption('defineTopic needs the name of a topic')
+  checkOptions('defineTopic', options, { key: serializerRule, value: serializerRule })
+  return {
+    name,
+    key: options.key ?? (bytes as Serializer<Key>),
+    value: options.value ?? (bytes as Serializer<Value>),
+  }
+}
