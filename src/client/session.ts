@@ -67,7 +67,14 @@ export class Session {
   async #renew(waiting: readonly (() => void)[]): Promise<void> {
     await this.logIn().catch((error: ClientError) => {
       this.#renewAtMs = Number.POSITIVE_INFINITY
-      this.#options.onFailed(error)
+      // A broker allows one re-authentication per second. A new connection is not subject to that.
+      const isTooEarly = error.code === 'ILLEGAL_SASL_STATE'
+      const { address, onFailed } = this.#options
+      onFailed(
+        isTooEarly
+          ? new ClientError('CONNECTION_FAILED', `${address} refused to re-authenticate`, true)
+          : error,
+      )
     })
     this.#waiting = null
     for (const send of waiting) send()

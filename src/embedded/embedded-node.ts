@@ -11,9 +11,11 @@ import { type Broker, type BrokerOptions, createBroker } from '../broker/node/br
 // The quorum imports this lazily. Every embedded node needs it, so load it up front.
 import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
+import type { HttpClient } from '../runtime/http-client.ts'
 import type { Log } from '../runtime/log.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
+import type { Tls } from '../runtime/tls.ts'
 import type { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import type { HostIncarnation, VirtualNetwork } from '../simulation/virtual-network.ts'
@@ -32,6 +34,8 @@ export interface NodeEnvironment {
   readonly clock: Clock
   readonly hostTurn: () => Promise<void>
   readonly realNetwork: Network
+  readonly tls: Tls
+  readonly http: HttpClient
   readonly calendar: Calendar
   readonly network: VirtualNetwork
   readonly peers: VirtualPeers
@@ -47,6 +51,8 @@ export interface NodeEnvironment {
 export interface EmbeddedNodeOptions {
   readonly id: number
   readonly voters: readonly number[]
+  /** The name of the client listener, which is also its security protocol. */
+  readonly listenerName: string
   readonly settings: Readonly<Record<string, string>>
   readonly storage: NodeStorage
 }
@@ -133,6 +139,8 @@ export class EmbeddedNode {
         calendar: clocks.calendar,
         disk: storage.disk,
         network: ownNetwork,
+        tls: this.#environment.tls,
+        http: this.#environment.http,
         peers: peers.of(ends),
         random: this.#environment.random.stream(`${this.host}-${this.#incarnationCount}`),
         log: logOf(this.id),
@@ -157,7 +165,7 @@ export class EmbeddedNode {
   }
 
   #config() {
-    const { voters, settings, storage } = this.#options
+    const { voters, listenerName, settings, storage } = this.#options
     const loaded = loadConfig({
       file: null,
       environment: {},
@@ -165,7 +173,7 @@ export class EmbeddedNode {
         ...settings,
         'node.id': String(this.id),
         'log.dirs': storage.directory,
-        listeners: `PLAINTEXT://${this.clientPort.host}:${this.clientPort.port},CONTROLLER://${this.host}:${QUORUM_PORT}`,
+        listeners: `${listenerName}://${this.clientPort.host}:${this.clientPort.port},CONTROLLER://${this.host}:${QUORUM_PORT}`,
         'controller.quorum.voters': voters.map((id) => `${id}@${hostOf(id)}:${QUORUM_PORT}`).join(','),
       }),
     })

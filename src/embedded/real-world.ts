@@ -8,9 +8,11 @@ import type { Network } from '../runtime/network.ts'
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { createNodeDisk } from '../runtime/node/disk.ts'
 import { hostTurn } from '../runtime/node/host-turn.ts'
+import { nodeHttpClient } from '../runtime/node/http/client.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { temporaryDirectory } from '../runtime/node/temporary-directory.ts'
+import { nodeTls } from '../runtime/node/tls.ts'
 import { SeededRandom } from '../simulation/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import { VirtualLinks } from '../simulation/virtual-links.ts'
@@ -33,6 +35,8 @@ import { faultyHandlers } from './faulty-handlers.ts'
 import { hasInitialData, makeInitialData } from './initial-data.ts'
 import { LiveEvents } from './live-events.ts'
 import { directoryStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
+import { ClusterSecurity } from './security/cluster-security.ts'
+import type { SecurityOptions } from './security/security-options.ts'
 
 /**
  * Longer than the first election takes with cold code. An earlier timeout would only disrupt that election.
@@ -46,6 +50,7 @@ export class RealWorld implements ClusterWorld {
   readonly nodes: readonly EmbeddedNode[]
   readonly links: VirtualLinks
   readonly history: EventHistory
+  readonly security: ClusterSecurity
   readonly rules = new FaultRules()
   readonly #clock = createNodeClock({ keepsAlive: true })
   readonly #startedMs = this.#clock.monotonicMs()
@@ -53,9 +58,10 @@ export class RealWorld implements ClusterWorld {
   readonly #network: VirtualNetwork
   readonly #directory: ReturnType<typeof temporaryDirectory> | null
 
-  constructor(options: TestClusterOptions, storage: StorageKind) {
-    const settings = brokerConfigs(options)
+  constructor(options: TestClusterOptions & SecurityOptions, storage: StorageKind) {
     const clock = this.#clock
+    this.security = new ClusterSecurity(options, nodeRandom, clock.wallMs())
+    const settings = this.security.brokerConfigs(brokerConfigs(options))
     const random = new SeededRandom(options.seed ?? nodeRandom.below(SEED_LIMIT))
     this.history = new EventHistory(() => clock.monotonicMs() - this.#startedMs + this.#calendar.aheadMs)
     this.links = new VirtualLinks(this.#calendar, random.stream('links'))
@@ -70,6 +76,7 @@ export class RealWorld implements ClusterWorld {
           {
             id,
             voters,
+            listenerName: this.security.protocol,
             settings: { 'controller.quorum.election.timeout.ms': ELECTION_TIMEOUT_MS, ...settings },
             storage: this.#storageOf(id),
           },
@@ -88,7 +95,7 @@ export class RealWorld implements ClusterWorld {
 
   async start(options: TestClusterOptions): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start()))
-    if (hasInitialData(options)) await this.#makeInitialData(options)
+    if (hasInitialData(options) || this.security.hasUsers) await this.#makeInitialData(options)
   }
 
   /** Uses a client on the virtual network, which leaves no sockets to close. */
@@ -101,10 +108,15 @@ export class RealWorld implements ClusterWorld {
       connect: (host, port, timeoutMs) => virtual.connect(this.#hostAt(port) ?? host, port, timeoutMs),
     }
     const client = new Cluster(
-      { clock: clocks.clock, network, random: nodeRandom },
-      { bootstrap: this.bootstrap, clientId: endpoint.host },
+      { clock: clocks.clock, network, random: nodeRandom, tls: nodeTls },
+      {
+        bootstrap: this.bootstrap,
+        clientId: endpoint.host,
+        ...this.security.clientOptions(undefined, 'plain'),
+      },
     )
     try {
+      await this.security.createUsersAndAcls(client)
       await makeInitialData(client, options)
     } finally {
       await client.close()
@@ -163,6 +175,8 @@ export class RealWorld implements ClusterWorld {
       clock: this.#clock,
       hostTurn,
       realNetwork: nodeNetwork,
+      tls: nodeTls,
+      http: nodeHttpClient,
       calendar: this.#calendar,
       network: this.#network,
       peers: new VirtualPeers(this.links),

@@ -2,10 +2,11 @@
 import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
 import { RealWorld } from './real-world.ts'
+import type { ClientOptions, PasswordMechanism, SecurityOptions } from './security/security-options.ts'
 import type { TestCluster } from './test-cluster.ts'
 import { validateOptions } from './validate-options.ts'
 
-export interface StartOptions extends TestClusterOptions {
+export interface StartOptions extends TestClusterOptions, SecurityOptions {
   /** Default: `'memory'`. */
   readonly storage?: StorageKind
 }
@@ -14,6 +15,11 @@ export interface StartOptions extends TestClusterOptions {
 export interface StartedCluster extends TestCluster {
   /** The `host:port` of every node. The addresses stay the same across restarts. */
   readonly bootstrap: string[]
+  /**
+   * The brokers, TLS and SASL options for a client of one of `users`. Without a user, they are those of a super user.
+   * The default mechanism is `'scram-sha-512'`.
+   */
+  clientOptions(user?: string, mechanism?: PasswordMechanism): ClientOptions
 }
 
 class RealCluster extends ControlledCluster implements StartedCluster {
@@ -26,6 +32,10 @@ class RealCluster extends ControlledCluster implements StartedCluster {
 
   get bootstrap(): string[] {
     return this.#real.bootstrap
+  }
+
+  clientOptions(user?: string, mechanism: PasswordMechanism = 'scram-sha-512'): ClientOptions {
+    return { brokers: this.bootstrap, ...this.#real.security.clientOptions(user, mechanism) }
   }
 }
 

@@ -10,6 +10,13 @@ export type {
 export type { Duration } from './duration.ts'
 export type { ApiName } from './error-responses.ts'
 export type { DelayFault, FailFault, Fault, FaultCode } from './fault-rules.ts'
+export type {
+  AclOperation,
+  AclOptions,
+  ClientOptions,
+  PasswordMechanism,
+  SecurityOptions,
+} from './security/security-options.ts'
 export { type StartedCluster, type StartOptions, startCluster } from './start-cluster.ts'
 export { type SimulatedCluster, startSimulation } from './start-simulation.ts'
 export type { TestCluster } from './test-cluster.ts'

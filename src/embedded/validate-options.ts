@@ -1,6 +1,8 @@
 /** Validates the options of a test cluster at run time, for callers that no compiler checks. */
+import { aclOperation } from '../coordination/acls/acl.ts'
 import { brokerDefinitions } from '../coordination/configs/definition.ts'
 import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
+import type { AclOptions, SecurityOptions } from './security/security-options.ts'
 
 type Check = (value: unknown, path: string) => void
 
@@ -12,6 +14,9 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['replicas', 'replicationFactor'],
   ['configEntries', 'configs'],
   ['messages', 'records'],
+  ['ssl', 'tls'],
+  ['sasl', 'users'],
+  ['principal', 'user'],
 ])
 const TYPO_DISTANCE_MAX = 2
 
@@ -26,6 +31,7 @@ function expecting(expected: string, isValid: (value: unknown) => boolean): Chec
 
 const isBytes = (value: unknown): boolean => typeof value === 'string' || ArrayBuffer.isView(value)
 const string = expecting('a string', (value) => typeof value === 'string')
+const boolean = expecting('true or false', (value) => typeof value === 'boolean')
 const number = expecting('a number', Number.isFinite)
 const integer = expecting('an integer', Number.isInteger)
 const bytes = expecting('a string, a Buffer or null', (value) => value === null || isBytes(value))
@@ -102,11 +108,47 @@ const record = shape<InitialRecord>({
   timestampMs: optional(number),
 })
 
-const cluster = shape<TestClusterOptions & { storage: unknown }>({
+const password: Check = (value, path) => {
+  if (typeof value !== 'string' || !/^[^\0]+$/.test(value))
+    throw new TypeError(`${path} must be a password: a string that is not empty`)
+}
+
+const operations = arrayOf(
+  expecting(`one of ${Object.keys(aclOperation).join(', ')}`, (value) =>
+    Object.hasOwn(aclOperation, String(value)),
+  ),
+)
+
+const aclFields = shape<AclOptions>({
+  user: expecting(
+    'a user name without "User:"',
+    (value) => typeof value === 'string' && !/^(User:|$)/.test(value),
+  ),
+  allow: optional(operations),
+  deny: optional(operations),
+  topic: optional(string),
+  group: optional(string),
+  transactionalId: optional(string),
+  cluster: optional(boolean),
+  prefixed: optional(boolean),
+})
+
+const acl: Check = (value, path) => {
+  aclFields(value, path)
+  const { allow, deny, topic, group, transactionalId, cluster } = value as AclOptions
+  if (!allow?.length && !deny?.length) throw new TypeError(`${path} needs operations in allow or deny`)
+  if (!(topic || group || transactionalId || cluster))
+    throw new TypeError(`${path} needs a topic, a group, a transactionalId or cluster: true`)
+}
+
+const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown }>({
   nodes: optional(number),
   topics: optional(arrayOf(stringOr(topic))),
   configs: optional(brokerConfigs),
   records: optional(recordOf(arrayOf(stringOr(record)))),
+  tls: optional(boolean),
+  users: optional(recordOf(password)),
+  acls: optional(arrayOf(acl)),
   seed: optional(number),
   latency: optional(stringOr(shape({ leastMs: number, mostMs: number }))),
   storage: optional(expecting('"memory" or "folder"', (value) => value === 'memory' || value === 'folder')),

@@ -1,10 +1,11 @@
 /**
- * Runs transactional programs in other languages against three Sluice nodes. Needs a JDK with Maven, Python and Go.
+ * Runs programs in other languages against Sluice. Needs a JDK with Maven, Python and Go.
  *
  *   npm run interop -- [--only NAME]
  *   npm run interop -- --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
  *
  * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
+ * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
  */
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -15,6 +16,7 @@ import { CommittedReader } from '../faults/support/committed-reader.ts'
 import { conclude, pause, textArgument, until } from '../faults/support/script.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
+import { runSaslClients } from './sasl.ts'
 
 const TIMEOUT_MS = 180_000
 const CLIENTS = {
@@ -26,7 +28,7 @@ const FRAMEWORKS = ['StreamsApp', 'SpringApp', 'FlinkApp']
 
 const only = textArgument('only')
 const peer = textArgument('peer')
-const cluster = peer === null ? await BrokerCluster.start() : null
+const cluster = peer === null && only !== 'sasl' ? await BrokerCluster.start() : null
 const bootstrap = cluster?.bootstrap ?? peer ?? ''
 const kafka = kafkaOf({ bootstrap })
 const violations: string[] = []
@@ -101,4 +103,5 @@ try {
 } finally {
   await cluster?.close()
 }
+if (peer === null && (only ?? 'sasl') === 'sasl') violations.push(...(await runSaslClients()))
 conclude(violations, 'every program behaved as on Kafka')

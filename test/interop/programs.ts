@@ -12,8 +12,9 @@ function run(cwd: string, command: string, ...args: string[]): void {
   execFileSync(command, args, { cwd, stdio: 'inherit' })
 }
 
-export function java(name: string): string[] {
-  const directory = join(CACHE, name)
+/** `profile` names the libraries in pom.xml. */
+export function java(name: string, profile = name): string[] {
+  const directory = join(CACHE, profile)
   const classPath = `${directory}:${directory}/libs/*`
   if (!existsSync(join(directory, 'libs')))
     run(
@@ -24,7 +25,7 @@ export function java(name: string): string[] {
       '-f',
       join(HERE, 'java/pom.xml'),
       '-P',
-      name,
+      profile,
       'dependency:copy-dependencies',
       `-DoutputDirectory=${directory}/libs`,
     )
@@ -32,16 +33,16 @@ export function java(name: string): string[] {
   return ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, name]
 }
 
-export function librdkafka(): string[] {
+export function librdkafka(script = 'librdkafka.py'): string[] {
   const directory = join(CACHE, 'python')
   if (!existsSync(join(directory, 'confluent_kafka')))
     run(directory, 'python3', '-m', 'pip', 'install', '-q', '--target', '.', 'confluent-kafka')
-  return ['env', `PYTHONPATH=${directory}`, 'python3', join(HERE, 'librdkafka.py')]
+  return ['env', `PYTHONPATH=${directory}`, 'python3', join(HERE, script)]
 }
 
-export function franzGo(): string[] {
+export function franzGo(program = '.'): string[] {
   const directory = join(CACHE, 'franz-go')
   cpSync(join(HERE, 'franz-go'), directory, { recursive: true })
-  run(directory, 'go', 'build', '-mod=mod', '-o', 'client')
+  run(directory, 'go', 'build', '-mod=mod', '-o', 'client', program)
   return [join(directory, 'client')]
 }

@@ -150,7 +150,7 @@ function createAlterPartitionManager(
   return manager
 }
 
-function createController({ config, world, metrics, settings, quorum }: NodeContext): Controller {
+function createController({ security, config, world, metrics, settings, quorum }: NodeContext): Controller {
   const node = { nodeId: config.nodeId, statics: config.statics }
   const duties = new ControllerDuties(quorum, node, world, {
     sessionTimeoutMs: () => settings.number('broker.session.timeout.ms'),
@@ -158,6 +158,7 @@ function createController({ config, world, metrics, settings, quorum }: NodeCont
     rebalances: () => settings.boolean('auto.leader.rebalance.enable'),
     rebalanceIntervalMs: () => settings.number('leader.imbalance.check.interval.seconds') * 1_000,
     interBrokerListener: config.interBrokerListener,
+    initialUsers: security.initialUsers,
   })
   const { voters, listener, listenerName } = config.quorum
   // A quorum that started with one voter may have grown since.

@@ -9,7 +9,7 @@ import type { Settings } from '../config/settings.ts'
 import type { ListenerSecurity } from '../network/acceptor.ts'
 import type { AuditLog } from '../security/audit-log.ts'
 import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
-import { openBrokerSasl } from '../security/sasl/broker-sasl.ts'
+import { type BrokerSasl, openBrokerSasl } from '../security/sasl/broker-sasl.ts'
 import type { SaslEnvironment } from '../security/sasl-session.ts'
 import { type BrokerTls, openBrokerTls } from '../security/tls/broker-tls.ts'
 
@@ -17,6 +17,7 @@ export interface NodeSecurity {
   readonly tls: BrokerTls
   readonly listeners: ListenerSecurity
   readonly interBroker: InterBrokerSecurity
+  readonly initialUsers: BrokerSasl['initialUsers']
   close(): void
 }
 
@@ -82,6 +83,7 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
           : null,
       logIn: login && ((request) => authenticate(request, login, world)),
     },
+    initialUsers: sasl.initialUsers,
     close() {
       sasl.close()
       tls.close()

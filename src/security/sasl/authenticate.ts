@@ -7,6 +7,7 @@ import type { Api } from '../../protocol/schema/message.ts'
 import { scramSha256, scramSha512 } from '../../protocol/scram-mechanisms.ts'
 import type { Random } from '../../runtime/random.ts'
 import { formatBearerMessage, SEPARATOR } from './oauthbearer-messages.ts'
+import { formatPlainMessage } from './plain-messages.ts'
 import { SaslError } from './sasl-error.ts'
 import type { OAuthBearerOptions, SaslOptions } from './sasl-options.ts'
 import { authenticateScram, type Exchange } from './scram-client.ts'
@@ -42,7 +43,7 @@ export async function authenticate(
   }
   switch (options.mechanism) {
     case 'plain':
-      await exchange(Buffer.from(`\0${options.username}\0${options.password}`))
+      await exchange(formatPlainMessage(options.username, options.password))
       break
     case 'scram-sha-256':
       await authenticateScram(exchange, scramSha256, options, world.random)

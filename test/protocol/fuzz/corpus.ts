@@ -23,7 +23,7 @@ import { type GoldenLine, readGoldenLines } from '../golden-files.ts'
 export interface Seed {
   readonly name: string
   readonly bytes: Buffer
-  readonly decode: (bytes: Buffer) => Decoded<unknown>
+  readonly decode: (bytes: Buffer) => Decoded<unknown> | { readonly ok: false }
   /** Encodes the decoded value again. Set for messages only. */
   readonly encode?: (value: unknown) => void
 }

@@ -5,6 +5,7 @@
 import { EncodeError } from '../../../src/protocol/wire-error.ts'
 import { readCorpus, type Seed } from './corpus.ts'
 import { mutate, Random } from './mutate.ts'
+import { saslSeeds } from './sasl-corpus.ts'
 
 export interface FuzzOptions {
   readonly inputs: number
@@ -22,9 +23,10 @@ export interface FuzzReport {
 
 /** Vectors larger than this are rarely worth their time. */
 const SMALL_SIZE_BYTES_MAX = 600
-/** How often an input is any message, is a record set, or is encoded again after decoding. */
+/** How often an input is any message, is a record set, is SASL or JAAS text, or is encoded again after decoding. */
 const ANY_MESSAGE_EVERY = 8
 const RECORD_SET_EVERY = 16
+const SASL_EVERY = 16
 const WRITE_AGAIN_EVERY = 4
 /** A slower input is retried, because the machine may have paused. */
 const SLOW_MS = 20
@@ -35,14 +37,18 @@ const HEAP_LOOK_EVERY = 50_000
 export function fuzz({ inputs, seed }: FuzzOptions): FuzzReport {
   const { messages, recordSets } = readCorpus()
   const small = messages.filter(({ bytes }) => bytes.length <= SMALL_SIZE_BYTES_MAX)
+  const seedsOf = (input: number): readonly Seed[] => {
+    if (input % RECORD_SET_EVERY === 0) return recordSets
+    if (input % SASL_EVERY === 2) return saslSeeds
+    return input % ANY_MESSAGE_EVERY === 1 ? messages : small
+  }
   const random = new Random(seed)
   const heapBefore = process.memoryUsage().heapUsed
   const start = performance.now()
   let accepted = 0
   let slowestMs = 0
   for (let input = 0; input < inputs; input++) {
-    const seeds =
-      input % RECORD_SET_EVERY === 0 ? recordSets : input % ANY_MESSAGE_EVERY === 1 ? messages : small
+    const seeds = seedsOf(input)
     const chosen = seeds[random.below(seeds.length)]
     if (chosen === undefined) throw new Error('the corpus is empty')
     const bytes = mutate(chosen.bytes, random)

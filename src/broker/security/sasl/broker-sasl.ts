@@ -15,11 +15,11 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ListenerSasl, SaslServer } from '../listener-security.ts'
 import { initialUserRecords } from './initial-users.ts'
 import { OAuthBearerServer } from './oauthbearer-server.ts'
+import { openTokenValidator } from './oauthbearer-settings.ts'
 import { PlainServer, plainUsers } from './plain-server.ts'
 import { enabledMechanisms, MechanismSettings } from './sasl-settings.ts'
 import { ScramCredentialStore } from './scram-credential-store.ts'
 import { ScramServer } from './scram-server.ts'
-import { openTokenValidator } from './token-validator.ts'
 
 export interface BrokerSasl extends ListenerSasl {
   /** Null unless the inter-broker listener uses SASL. */

@@ -4,9 +4,9 @@
  * An invalid token gets a challenge with the error. The login fails when the client acknowledges it.
  */
 import { parseBearerMessage } from '../../../security/sasl/oauthbearer-messages.ts'
+import type { TokenValidator, ValidToken } from '../../../security/sasl/token-validator.ts'
 import type { SaslServer, SaslStep } from '../listener-security.ts'
 import { failure, invalidCredentials, success } from './steps.ts'
-import type { TokenValidator, ValidToken } from './token-validator.ts'
 
 const INVALID_TOKEN = '{"status":"invalid_token"}'
 

@@ -1,5 +1,6 @@
 /** The server's side of PLAIN (RFC 4616), for the users in a JAAS login module. */
 import type { Login } from '../../../security/sasl/login-modules.ts'
+import { parsePlainMessage, plainFieldCount } from '../../../security/sasl/plain-messages.ts'
 import { secretsEqual } from '../../../security/sasl/scram-keys.ts'
 import type { SaslServer, SaslStep } from '../listener-security.ts'
 import { failure, foreignAuthorizationId, success } from './steps.ts'
@@ -23,12 +24,12 @@ export class PlainServer implements SaslServer {
   }
 
   async evaluate(token: Buffer): Promise<SaslStep> {
-    const fields = token.toString().split('\0', 4)
-    if (fields.length !== 3) {
-      const message = `Invalid SASL/PLAIN response: expected 3 tokens, got ${fields.length}`
+    const fields = parsePlainMessage(token)
+    if (fields === null) {
+      const message = `Invalid SASL/PLAIN response: expected 3 tokens, got ${plainFieldCount(token)}`
       return failure(message, 'malformed PLAIN message', null)
     }
-    const [authorizationId, user, password] = fields
+    const { authorizationId, username: user, password } = fields
     if (!user) return failure('Authentication failed: username not specified', 'no user name', null)
     if (!password) return failure('Authentication failed: password not specified', 'no password', user)
     const expected = this.#passwords.get(user)

@@ -5,9 +5,9 @@
  * client can send such a token, so those reloads are rate-limited. A failed reload keeps the previous keys.
  */
 import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose'
-import type { Timer } from '../../../runtime/clock.ts'
-import type { World } from '../../../runtime/world.ts'
-import { type OAuthEndpoint, parseJsonObject } from '../../../security/sasl/oauth-endpoint.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import type { World } from '../../runtime/world.ts'
+import { type OAuthEndpoint, parseJsonObject } from './oauth-endpoint.ts'
 
 export type Jose = typeof import('jose')
 
