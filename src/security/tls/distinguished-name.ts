@@ -42,6 +42,7 @@ function formatAttribute(attribute: DerValue): string {
   return `${keyword ?? id}=${text === null ? `#${value.encoded.toString('hex')}` : escaped(text)}`
 }
 
+/** Java 17 reads Teletex and BMP strings as UTF-8, which garbles them and can make two names equal. */
 function textOf(value: DerValue): string | null {
   switch (value.tag) {
     case tag.utf8String:

@@ -5,8 +5,8 @@ import type { RE2JS } from 're2js'
 export type PrincipalMapper = (distinguishedName: string) => string | null
 
 const CONFIG = 'ssl.principal.mapping.rules'
-/** The groups are the pattern, the replacement and the letter case. Like Kafka, it skips text after a rule. */
-const RULE = /\s*(?:DEFAULT\s*|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)[^,]*)?(?:,|$)/y
+/** The groups are the pattern, the replacement and the letter case. */
+const RULE = /\s*(?:DEFAULT\s*|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)\s*)?(?:,|$)/y
 /** An escaped character, a named group or a numbered group. */
 const REFERENCE = /\\(.)|\$\{(\w+)\}|\$(\d+)/g
 

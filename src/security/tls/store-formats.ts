@@ -2,12 +2,11 @@
  * Decodes PEM, JKS and PKCS12 stores. The content decides the format, because Java also opens a PKCS12 file as
  * type JKS and the reverse. The libraries for the binary formats are loaded on first use.
  */
-import type { pkcs12 } from 'node-forge'
 import { pemBlocks, toPem } from './pem.ts'
 
 /** Everything is PEM. */
 export interface StoreContent {
-  /** Each returns a private key. Only a key from a PEM store may still be encrypted. */
+  /** Each returns a private key. It may still be encrypted with that password. */
   readonly keys: readonly ((password: string) => string)[]
   /** The certificates that may belong to a key's chain. */
   readonly chain: readonly string[]
@@ -46,23 +45,16 @@ async function decodeJks(bytes: Buffer, password: string | null): Promise<StoreC
   }
 }
 
-/** jks-js drops chains and needs aliases, which openssl does not write, so this uses the library below it. */
 async function decodePkcs12(bytes: Buffer, password: string | null): Promise<StoreContent> {
-  const { default: forge } = await import('node-forge')
-  const { asn1, pki } = forge
-  const bags = orFail('PKCS12', () =>
-    forge.pkcs12.pkcs12FromAsn1(asn1.fromDer(bytes.toString('binary')), password ?? ''),
-  ).safeContents.flatMap(({ safeBags }) => safeBags)
-  const pemOf = (label: string, value: pkcs12.Bag['asn1']): string =>
-    toPem(label, Buffer.from(asn1.toDer(value).getBytes(), 'binary'))
-  // The library decodes RSA keys and certificates, and leaves all others as ASN.1.
-  const certificates = bags
-    .filter(({ type }) => type === pki.oids.certBag)
-    .map((bag) => pemOf('CERTIFICATE', bag.cert ? pki.certificateToAsn1(bag.cert) : bag.asn1))
-  const keys = bags
-    .filter(({ type }) => type === pki.oids.keyBag || type === pki.oids.pkcs8ShroudedKeyBag)
-    .map((bag) => () => (bag.key ? pki.privateKeyToPem(bag.key) : pemOf('PRIVATE KEY', bag.asn1)))
-  return { keys, chain: certificates, trusted: certificates }
+  const { readPkcs12 } = await import('./pkcs12.ts')
+  const { keys, certificates } = orFail('PKCS12', () => readPkcs12(bytes, password ?? ''))
+  // Java trusts only entries. A store from `openssl pkcs12 -nokeys` has none, and can only mean all its certificates.
+  const trusted = certificates.filter(({ isEntry }) => isEntry || keys.length === 0)
+  return {
+    keys: keys.map((key) => () => key),
+    chain: certificates.map(({ pem }) => pem),
+    trusted: trusted.map(({ pem }) => pem),
+  }
 }
 
 function orFail<T>(format: string, decode: () => T): T {
