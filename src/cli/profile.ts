@@ -84,6 +84,8 @@ async function readSettings(
     const bytes = world.readFile(path)
     if (bytes === null) throw new Error('no such file')
     const properties = new Map(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
+    // An empty profile would select the default address. Scripts for Kafka's tools do pass empty files.
+    if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
     return await clientSettings(properties, { ...world, readFile }, jaasFileIn(environment.KAFKA_OPTS))
   } catch (error) {
     throw new Error(`${path}: ${(error as Error).message}`)

@@ -12,7 +12,7 @@ import { CLIENT_SECRET, IdentityProvider } from '../security/sasl/identity-provi
 
 const PROFILES = '/home/me/.config/sluice/profiles'
 
-const files = new Map<string, string>()
+const files = new Map([[`${PROFILES}/empty.properties`, '']])
 let provider: IdentityProvider
 let cluster: StartedCluster
 
@@ -179,6 +179,7 @@ test.each([
 
 test.each([
   ['--profile prod', `${PROFILES}/prod.properties: no such file`],
+  ['--profile empty', 'the profile is empty'],
   ['--profile ../admin', 'not a profile name'],
   ['--profile admin --command-config x', 'not both'],
 ])('refuses %s', async (flags, message) => {

@@ -13,7 +13,7 @@ import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
 import { nodeTls } from '../../src/runtime/node/tls.ts'
-import { IdentityProvider } from '../security/sasl/identity-provider.ts'
+import { CLIENT_SECRET, IdentityProvider } from '../security/sasl/identity-provider.ts'
 import { readValues } from './stock-client.ts'
 
 const PASSWORD = 'hunter2 "ü\\,=$'
@@ -177,6 +177,27 @@ test('initial users log in between brokers, stay secret, and do not return once 
   await Promise.all(cluster.nodes.map((node) => cluster.restart(node)))
   expect(await describeUsers(admin)).toMatchObject([{ user: 'broker' }])
   await expect(as('alice').refresh([])).rejects.toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED' })
+})
+
+test('brokers replicate with tokens from the token endpoint', async () => {
+  const provider = await IdentityProvider.start()
+  onTestFinished(() => provider.close())
+  await using cluster = await startCluster({
+    nodes: 2,
+    users: {},
+    records: { replicated: ['x'] },
+    configs: {
+      ...provider.brokerConfigs,
+      'sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
+      'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
+      'sasl.oauthbearer.token.endpoint.url': provider.tokenUrl,
+      'sasl.oauthbearer.client.credentials.client.id': 'broker',
+      'sasl.oauthbearer.client.credentials.client.secret': CLIENT_SECRET,
+      'min.insync.replicas': 2,
+    },
+  })
+  expect(provider.requests.token).toBeGreaterThan(0)
+  expect(provider.requests.token).toBeLessThanOrEqual(cluster.nodes.length)
 })
 
 test('a client with TLS or SASL explains that a listener has neither', async () => {

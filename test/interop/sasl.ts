@@ -129,10 +129,7 @@ async function checkClients(setup: Setup): Promise<string[]> {
       check(`${name}, ${mechanism}`, accepted, accepted === 'produced')
       setup.provider.audience = 'billing'
       const refused = await client(mechanism, 'wrong')
-      // franz-go does not show the challenge that describes the error.
-      const refusal =
-        name === 'franz-go' && mechanism === 'OAUTHBEARER' ? 'unexpected data' : REFUSALS[mechanism]
-      check(`${name}, ${mechanism}, invalid`, refused, refused.includes(refusal))
+      check(`${name}, ${mechanism}, invalid`, refused, refused.includes(REFUSALS[mechanism]))
     }
   await kafkaConfigs('--alter', '--delete-config', 'SCRAM-SHA-256')
   for (const [name, client] of clients) {

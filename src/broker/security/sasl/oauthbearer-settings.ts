@@ -24,7 +24,7 @@ export async function openTokenValidator(
   const { listener } = settings
   if (kafkaClassName(settings.get(HANDLER)) === UNSECURED_HANDLER) {
     world.log.warn(
-      `Listener ${listener} accepts unsigned OAUTHBEARER tokens, so every client can log in as any user`,
+      `Listener ${listener} accepts unsigned OAUTHBEARER tokens, so clients can choose their user name`,
     )
     return unsignedTokenValidator(unsignedRules(settings), world.clock)
   }
