@@ -4,12 +4,15 @@ import type { ErrorResponse } from '../broker/handlers/common/access.ts'
 import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { controllerCommands } from '../broker/handlers/controller-commands.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
+import { describeScramError } from '../coordination/scram/describe-credentials.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
+import { alterClientQuotas } from '../protocol/messages/alter-client-quotas.ts'
 import { alterConfigs } from '../protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../protocol/messages/alter-partition-reassignments.ts'
 import { alterReplicaLogDirs } from '../protocol/messages/alter-replica-log-dirs.ts'
+import { alterUserScramCredentials } from '../protocol/messages/alter-user-scram-credentials.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
 import { createAcls } from '../protocol/messages/create-acls.ts'
 import { createPartitions } from '../protocol/messages/create-partitions.ts'
@@ -19,6 +22,7 @@ import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../protocol/messages/delete-records.ts'
 import { deleteTopics } from '../protocol/messages/delete-topics.ts'
 import { describeAcls } from '../protocol/messages/describe-acls.ts'
+import { describeClientQuotas } from '../protocol/messages/describe-client-quotas.ts'
 import { describeCluster } from '../protocol/messages/describe-cluster.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { describeGroups } from '../protocol/messages/describe-groups.ts'
@@ -27,6 +31,7 @@ import { describeProducers } from '../protocol/messages/describe-producers.ts'
 import { describeQuorum } from '../protocol/messages/describe-quorum.ts'
 import { describeTopicPartitions } from '../protocol/messages/describe-topic-partitions.ts'
 import { describeTransactions } from '../protocol/messages/describe-transactions.ts'
+import { describeUserScramCredentials } from '../protocol/messages/describe-user-scram-credentials.ts'
 import { electLeaders } from '../protocol/messages/elect-leaders.ts'
 import { endTxn } from '../protocol/messages/end-txn.ts'
 import { fetch } from '../protocol/messages/fetch.ts'
@@ -48,6 +53,8 @@ import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import { offsetForLeaderEpoch } from '../protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import { removeRaftVoter } from '../protocol/messages/remove-raft-voter.ts'
+import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
+import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
@@ -145,6 +152,23 @@ export const errorResponders = {
   DescribeAcls: responder(describeAcls, describeAclsError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),
+  SaslHandshake: responder(saslHandshake, (_request, errorCode) => ({ errorCode, mechanisms: [] })),
+  SaslAuthenticate: responder(saslAuthenticate, (_request, errorCode, errorMessage) => ({
+    errorCode,
+    errorMessage,
+    authBytes: Buffer.alloc(0),
+  })),
+  DescribeUserScramCredentials: responder(describeUserScramCredentials, (request, errorCode, errorMessage) =>
+    describeScramError(request, { errorCode, errorMessage }),
+  ),
+  AlterUserScramCredentials: commandResponder(alterUserScramCredentials),
+  DescribeClientQuotas: responder(describeClientQuotas, (_request, errorCode, errorMessage) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage,
+    entries: null,
+  })),
+  AlterClientQuotas: commandResponder(alterClientQuotas),
 } satisfies Readonly<Record<string, ErrorResponder>>
 
 /** The APIs that faults can be injected into: all that the broker serves. */

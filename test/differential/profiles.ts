@@ -46,6 +46,18 @@ export interface Profile {
 
 const absentBroker = oneOf([UNKNOWN_BROKER], [-1, INT32_MAX])
 const voter: FieldTable = { voterId: absentBroker, voterDirectoryId: oneOf([UNKNOWN_UUID]) }
+/** Kafka closes the connection if a code is 0, UNKNOWN, so the edge values stay valid. */
+const aclCodes = (codes: readonly number[]) => oneOf(codes, codes)
+const aclFields: FieldTable = {
+  resourceType: aclCodes([2, 3]),
+  resourceTypeFilter: aclCodes([1, 2]),
+  resourceName: oneOf(['a']),
+  resourcePatternType: aclCodes([3, 4]),
+  patternTypeFilter: aclCodes([1, 2, 3, 4]),
+  principal: oneOf(['User:a']),
+  operation: aclCodes([2, 3]),
+  permissionType: aclCodes([2, 3]),
+}
 const quorumTopic = (topicName: string, partitionIndex: number) => [
   { topicName, partitions: [{ partitionIndex }] },
 ]
@@ -366,6 +378,32 @@ export const profiles: Readonly<Record<string, Profile>> = {
   // Without listeners, no broker tries to reach the new voter.
   AddRaftVoter: { fields: { ...voter, listeners: oneOf([[]]) } },
   RemoveRaftVoter: { fields: voter },
+  // Neither broker has SASL or an authorizer here. `test/acls` compares brokers that do.
+  SaslHandshake: { fields: { mechanism: oneOf(['PLAIN']) } },
+  SaslAuthenticate: {},
+  DescribeAcls: { fields: aclFields },
+  CreateAcls: { fields: aclFields },
+  DeleteAcls: { fields: aclFields },
+  // Users and quotas belong to the whole cluster, so these requests name only what does not exist and change nothing.
+  DescribeUserScramCredentials: { fields: { users: oneOf([[{ name: 'missing' }]]) } },
+  AlterUserScramCredentials: {
+    fields: { deletions: oneOf([[{ name: 'missing', mechanism: 1 }]]), upsertions: oneOf([[]]) },
+  },
+  DescribeClientQuotas: {
+    fields: {
+      entityType: oneOf(['user', 'client-id', 'ip']),
+      matchType: oneOf([1, 2]),
+      match: oneOf([null]),
+    },
+  },
+  AlterClientQuotas: {
+    fields: {
+      entity: oneOf([[{ entityType: 'user', entityName: 'missing' }]]),
+      key: oneOf(['producer_byte_rate', 'request_percentage'], ['unknown']),
+      value: oneOf([1_000], [0]),
+      validateOnly: oneOf([true]),
+    },
+  },
 }
 
 export function profileOf({ name }: Api): Profile {

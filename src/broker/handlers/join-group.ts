@@ -3,10 +3,10 @@
  * completes.
  */
 
+import { joinGroupError } from '../../coordination/groups/responses.ts'
 import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
-import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
@@ -17,7 +17,9 @@ function dashedUuid(bytes: Buffer): string {
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-')
 }
 
-const access: AccessTo<typeof joinGroup> = needsGroup('READ', errorResponses.JoinGroup)
+const access: AccessTo<typeof joinGroup> = needsGroup('READ', (_request, code, _message, apiVersion) =>
+  joinGroupError(code, apiVersion, ''),
+)
 
 export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
   const { broker, apiVersion } = call

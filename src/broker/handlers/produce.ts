@@ -28,7 +28,7 @@ import type {
 } from '../coordinators/transactions/partition-verifier.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
-import { unrestricted } from '../security/authorizer.ts'
+import { type Permissions, unrestricted } from '../security/authorizer.ts'
 import { topicDenialCode } from './common/access.ts'
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { type AccessTo, type Call, continueAfter, serve } from './common/handler.ts'
@@ -323,17 +323,29 @@ function partitionResponse(
   }
 }
 
-function failAll(request: ProduceRequest, call: Call<ProduceResponseInput>, code: number): void {
+/** Returns 0 if the client may write to the topic. */
+function authorizeTopic(topic: TopicData, { broker }: Call<never>, permissions: Permissions): number {
+  return permissions === unrestricted ? 0 : topicDenialCode(permissions, 'WRITE', topic, broker.quorum.image)
+}
+
+function failAll(
+  request: ProduceRequest,
+  call: Call<ProduceResponseInput>,
+  codeOf: (topic: TopicData) => number,
+): void {
   call.reply({
-    responses: request.topicData.map((topic) => ({
-      name: topic.name,
-      topicId: topic.topicId,
-      partitionResponses: topic.partitionData.map((data) => ({
-        index: data.index,
-        errorCode: code,
-        baseOffset: NO_OFFSET,
-      })),
-    })),
+    responses: request.topicData.map((topic) => {
+      const code = codeOf(topic)
+      return {
+        name: topic.name,
+        topicId: topic.topicId,
+        partitionResponses: topic.partitionData.map((data) => ({
+          index: data.index,
+          errorCode: code,
+          baseOffset: NO_OFFSET,
+        })),
+      }
+    }),
     throttleTimeMs: 0,
   })
 }
@@ -372,7 +384,7 @@ function hasTransactionalBatch({ topicData }: ProduceRequest): boolean {
 function rejectTransaction(request: ProduceRequest, call: Call<ProduceResponseInput>): void {
   if (request.acks === ACKS_NONE)
     call.disconnect('transactional records without an authorized transactional id')
-  else failAll(request, call, errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+  else failAll(request, call, () => errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 }
 
 /** The handler authorizes WRITE on each topic, because with acks=0 a denial has no response to go into. */
@@ -389,7 +401,11 @@ export const produceHandler = serve(
   access,
   (request, call, permissions) => {
     if (request.acks < ACKS_ALL || request.acks > 1) {
-      failAll(request, call, errorCode.INVALID_REQUIRED_ACKS)
+      failAll(
+        request,
+        call,
+        (topic) => authorizeTopic(topic, call, permissions) || errorCode.INVALID_REQUIRED_ACKS,
+      )
       return
     }
     if (lacksTransactionalId(request)) {
@@ -399,10 +415,7 @@ export const produceHandler = serve(
     const inFlight = new ProduceInFlight(call, request)
     try {
       for (const topic of request.topicData) {
-        const code =
-          permissions === unrestricted
-            ? 0
-            : topicDenialCode(permissions, 'WRITE', topic, call.broker.quorum.image)
+        const code = authorizeTopic(topic, call, permissions)
         for (const data of topic.partitionData) inFlight.append(topic, data.index, data.records, code)
       }
     } finally {

@@ -59,6 +59,8 @@ export interface BrokerParts {
 export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): BrokerParts {
   const { config, world, metrics, settings, storage, quorum } = context
   const controller = createController(context)
+  // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
+  quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
   const proposals = createAlterPartitionManager(context, controller, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)

@@ -115,6 +115,11 @@ export class Authorizer {
     return this.#source !== null
   }
 
+  /** Indexes the current ACLs now. Otherwise the next request that needs them would. */
+  refresh(): void {
+    this.#source?.currentIndex()
+  }
+
   /** Returns `unrestricted`, and allocates nothing, unless ACLs apply to the client. `api` is for the audit log. */
   permissionsOf(principal: string, address: string, api: string): Permissions {
     const source = this.#source

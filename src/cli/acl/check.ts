@@ -115,13 +115,24 @@ export async function checkAccess(
   const decide = await decider(terminal, cluster, { principal, host: canonicalHost(flags.host ?? WILDCARD) })
   const rows = attempts.map((attempt) => {
     const decision = decide(attempt)
+    // The missing ACL for READ or WRITE would also allow DESCRIBE.
+    const isImplied =
+      attempt.operation === 'DESCRIBE' &&
+      decision.rule === 'no-matching-acl' &&
+      attempts.some(
+        (other) =>
+          other.resourceType === attempt.resourceType &&
+          other.name === attempt.name &&
+          (other.operation === 'READ' || other.operation === 'WRITE') &&
+          decide(other).rule === 'no-matching-acl',
+      )
     return {
       principal,
       ...attempt,
       allowed: decision.isAllowed,
       rule: decision.rule,
       reason: decision.rule === 'acl' ? formatAcl(decision.acl) : explanations[decision.rule],
-      fix: fixFor(principal, attempt, decision),
+      fix: isImplied ? null : fixFor(principal, attempt, decision),
     }
   })
   await printRows(terminal, flags.output, rows, ['operation', 'resourceType', 'name', 'allowed', 'reason'])

@@ -133,7 +133,7 @@ export function rightsOf(flags: AclFlags, roles: Roles): Right[] {
     if (operations.size === 0) {
       const fitting = (['producer', 'consumer'] as const).filter((role) => resourceType in roles[role])
       throw new Error(
-        `${option} needs ${['--operation', ...fitting.map((role) => `--${role}`)].join(' or ')}`,
+        `${option} needs one of: ${['--operation', ...fitting.map((role) => `--${role}`)].join(', ')}`,
       )
     }
     const rights = [...operations].map((operation) => ({ ...resource, operation }))

@@ -2,11 +2,13 @@
  * ACLs by resource pattern and principal.
  *
  * Finding the patterns that apply to a name takes one hash lookup for the name, one for the wildcard and one for each
- * distinct prefix length, however many ACLs there are.
+ * distinct prefix length, however many ACLs there are. The result is cached until an ACL changes.
  */
+
 import type { AccessControlEntryRecord } from '../metadata/record.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { type Acl, aclPatternType, canonicalHost, WILDCARD } from './acl.ts'
+import { aclLimits } from './limits.ts'
 
 /** The ACLs of one resource pattern by principal, each with its canonical host. Never empty. */
 export type PatternAcls = ReadonlyMap<string, ReadonlyMap<Acl, string>>
@@ -18,8 +20,10 @@ class TypeIndex {
   /** The number of prefixed ACLs of each prefix length. */
   readonly prefixLengths = new Map<number, number>()
   readonly byPrincipal = new Map<string, Map<Acl, string>>()
+  readonly #cache = new Map<string, readonly PatternAcls[]>()
 
   add(acl: Acl): void {
+    this.#clearCache()
     const host = canonicalHost(acl.host)
     inner(inner(this.#patternsOf(acl), acl.resourceName), acl.principal).set(acl, host)
     inner(this.byPrincipal, acl.principal).set(acl, host)
@@ -27,12 +31,32 @@ class TypeIndex {
   }
 
   delete(acl: Acl): void {
+    this.#clearCache()
     const patterns = this.#patternsOf(acl)
     const principals = inner(patterns, acl.resourceName)
     deleteInner(principals, acl.principal, acl)
     if (principals.size === 0) patterns.delete(acl.resourceName)
     deleteInner(this.byPrincipal, acl.principal, acl)
     this.#countPrefix(acl, -1)
+  }
+
+  patternsFor(name: string): readonly PatternAcls[] {
+    const cached = this.#cache.get(name)
+    if (cached !== undefined) return cached
+    const prefixed = [...this.prefixLengths.keys()]
+      .filter((length) => length <= name.length)
+      .map((length) => this.prefixes.get(name.slice(0, length)))
+    const patterns = [this.literals.get(name), ...prefixed, this.literals.get(WILDCARD)].filter(
+      (pattern) => pattern !== undefined,
+    )
+    // Clients choose the names.
+    if (this.#cache.size >= aclLimits.cachedNamesMax) this.#clearCache()
+    if (name.length <= aclLimits.cachedNameCharactersMax) this.#cache.set(name, patterns)
+    return patterns
+  }
+
+  #clearCache(): void {
+    if (this.#cache.size > 0) this.#cache.clear()
   }
 
   #patternsOf(acl: Acl): TypeIndex['literals'] {
@@ -95,19 +119,8 @@ export class AclIndex {
   }
 
   /** The patterns that apply to a resource. */
-  patternsFor(resourceType: number, name: string): PatternAcls[] {
-    const type = this.#types.get(resourceType)
-    const patterns: PatternAcls[] = []
-    if (type === undefined) return patterns
-    const literal = type.literals.get(name)
-    if (literal !== undefined) patterns.push(literal)
-    for (const length of type.prefixLengths.keys()) {
-      const prefixed = length <= name.length ? type.prefixes.get(name.slice(0, length)) : undefined
-      if (prefixed !== undefined) patterns.push(prefixed)
-    }
-    const wildcard = type.literals.get(WILDCARD)
-    if (wildcard !== undefined) patterns.push(wildcard)
-    return patterns
+  patternsFor(resourceType: number, name: string): readonly PatternAcls[] {
+    return this.#types.get(resourceType)?.patternsFor(name) ?? []
   }
 
   /** The ACLs that name exactly this principal, each with its canonical host. */

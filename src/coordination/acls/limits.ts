@@ -8,4 +8,7 @@ export const aclLimits = {
   textCharactersMax: 1_024,
   /** Comparisons of a filter with an ACL in one DeleteAcls request. */
   comparisonsPerRequestMax: 2_000_000,
+  /** Names per resource type whose patterns the index caches, and the length of such a name. */
+  cachedNamesMax: 20_000,
+  cachedNameCharactersMax: 255,
 } as const

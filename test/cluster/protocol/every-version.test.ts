@@ -87,6 +87,12 @@ const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   EndTxn: [49],
   TxnOffsetCommit: [49],
   DescribeTransactions: [105],
+  SaslHandshake: [34],
+  SaslAuthenticate: [34],
+  DescribeAcls: [54],
+  CreateAcls: [54],
+  DeleteAcls: [54],
+  AlterUserScramCredentials: [91],
 }
 
 describe('typical requests', () => {

@@ -2,20 +2,28 @@
  * One typical request per API and version, for an existing topic and group. Fields that a version lacks are
  * omitted.
  */
+
+import { everyAcl } from '../../../src/coordination/acls/acl-filter.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
+import { alterClientQuotas } from '../../../src/protocol/messages/alter-client-quotas.ts'
 import { alterConfigs } from '../../../src/protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../../../src/protocol/messages/alter-partition-reassignments.ts'
 import { alterReplicaLogDirs } from '../../../src/protocol/messages/alter-replica-log-dirs.ts'
+import { alterUserScramCredentials } from '../../../src/protocol/messages/alter-user-scram-credentials.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
+import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
 import { createPartitions } from '../../../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
+import { deleteAcls } from '../../../src/protocol/messages/delete-acls.ts'
 import { deleteGroups } from '../../../src/protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
+import { describeAcls } from '../../../src/protocol/messages/describe-acls.ts'
+import { describeClientQuotas } from '../../../src/protocol/messages/describe-client-quotas.ts'
 import { describeCluster } from '../../../src/protocol/messages/describe-cluster.ts'
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
@@ -24,6 +32,7 @@ import { describeProducers } from '../../../src/protocol/messages/describe-produ
 import { describeQuorum } from '../../../src/protocol/messages/describe-quorum.ts'
 import { describeTopicPartitions } from '../../../src/protocol/messages/describe-topic-partitions.ts'
 import { describeTransactions } from '../../../src/protocol/messages/describe-transactions.ts'
+import { describeUserScramCredentials } from '../../../src/protocol/messages/describe-user-scram-credentials.ts'
 import { electLeaders } from '../../../src/protocol/messages/elect-leaders.ts'
 import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
@@ -45,6 +54,8 @@ import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { removeRaftVoter } from '../../../src/protocol/messages/remove-raft-voter.ts'
+import { saslAuthenticate } from '../../../src/protocol/messages/sasl-authenticate.ts'
+import { saslHandshake } from '../../../src/protocol/messages/sasl-handshake.ts'
 import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../../../src/protocol/messages/unregister-broker.ts'
@@ -292,9 +303,44 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(describeTopicPartitions, (_, { topic }) => ({ topics: [{ name: topic }] })),
 ]
 
+const securityRequests = [
+  typical(saslHandshake, () => ({ mechanism: 'PLAIN' })),
+  typical(saslAuthenticate, () => ({ authBytes: Buffer.from('\0user\0password') })),
+  typical(describeAcls, () => everyAcl),
+  typical(createAcls, (_, { topic }) => ({
+    creations: [
+      {
+        resourceType: 2,
+        resourceName: topic,
+        principal: 'User:a',
+        host: '*',
+        operation: 3,
+        permissionType: 3,
+      },
+    ],
+  })),
+  typical(deleteAcls, () => ({ filters: [everyAcl] })),
+  typical(describeUserScramCredentials, () => ({ users: null })),
+  typical(alterUserScramCredentials, () => ({
+    deletions: [{ name: 'missing', mechanism: 1 }],
+    upsertions: [],
+  })),
+  typical(describeClientQuotas, () => ({ components: [], strict: false })),
+  typical(alterClientQuotas, () => ({
+    entries: [
+      {
+        entity: [{ entityType: 'user', entityName: 'a' }],
+        ops: [{ key: 'producer_byte_rate', value: 1_000, remove: false }],
+      },
+    ],
+    validateOnly: false,
+  })),
+]
+
 export const typicalRequests: readonly TypicalRequest[] = [
   ...dataRequests,
   ...transactionRequests,
   ...groupRequests,
   ...adminRequests,
+  ...securityRequests,
 ]
