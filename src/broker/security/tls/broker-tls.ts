@@ -51,8 +51,8 @@ function settingsOf(config: BrokerConfig, name: string, dynamic: ConfigLookup): 
 }
 
 function peersOf(config: BrokerConfig, name: string): ListenerPeers {
-  if (useOf(config, name) === 'quorum') return 'quorum'
   const { listener, roles } = config.quorum
+  if (useOf(config, name) === 'quorum') return listener === null ? 'quorum-outbound' : 'quorum'
   const isStandalone = listener === null && roles.includes('controller')
   return name === config.interBrokerListener && !isStandalone ? 'brokers' : 'none'
 }

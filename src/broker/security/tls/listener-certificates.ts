@@ -33,13 +33,14 @@ export interface TlsEnvironment {
   readonly metrics: MetricsRegistry
 }
 
-/** The nodes that connect to a listener, besides clients. */
-export type ListenerPeers = 'none' | 'brokers' | 'quorum'
+/** The nodes that a listener's stores are used with. An observer without a quorum port only connects to them. */
+export type ListenerPeers = 'none' | 'brokers' | 'quorum' | 'quorum-outbound'
 
 interface InitialState {
   readonly snapshot: StoreSnapshot
   readonly material: TlsMaterial
   readonly mapName: PrincipalMapper
+  readonly isServer: boolean
   /** Whether this node's stores show what its peers accept. */
   readonly checksPeers: boolean
 }
@@ -48,6 +49,7 @@ export class ListenerCertificates {
   readonly name: string
   readonly #environment: TlsEnvironment
   readonly #mapName: PrincipalMapper
+  readonly #isServer: boolean
   readonly #checksPeers: boolean
   readonly #expiry: ExpiryMonitor
   readonly #refusals: Counter
@@ -72,19 +74,26 @@ export class ListenerCertificates {
       const snapshot = new StoreSnapshot(disk, settings)
       const material = await loadMaterial(settings, snapshot.readFile)
       const mapName = await parsePrincipalRules(settings.principalMappingRules)
+      const isServer = peers !== 'quorum-outbound'
       let checksPeers = peers !== 'none'
       // A node starts with an expired certificate, because a dynamic config or a new file may replace it.
       if (validityError(material, clock.wallMs()) === null) {
-        await checkHandshake(tls, material)
+        if (isServer) await checkHandshake(tls, material)
         if (checksPeers)
           await checkTrustedBy(tls, material, material).catch((error: Error) => {
             if (peers === 'brokers')
               throw new Error(`brokers with these stores cannot connect to each other: ${error.message}`)
-            // Each controller may trust only the certificates of the others.
+            // A node of the quorum may trust only the certificates of the others, or have one that is only for clients.
             checksPeers = false
           })
       }
-      return new ListenerCertificates(name, environment, { snapshot, material, mapName, checksPeers })
+      return new ListenerCertificates(name, environment, {
+        snapshot,
+        material,
+        mapName,
+        isServer,
+        checksPeers,
+      })
     } catch (error) {
       throw new Error(`Cannot set up TLS for listener ${name}: ${(error as Error).message}`)
     }
@@ -95,6 +104,7 @@ export class ListenerCertificates {
     this.name = name
     this.#environment = environment
     this.#mapName = initial.mapName
+    this.#isServer = initial.isServer
     this.#checksPeers = initial.checksPeers
     this.#material = initial.material
     this.#seen = initial.snapshot
@@ -184,7 +194,7 @@ export class ListenerCertificates {
     if (next.identity.cert !== current.identity.cert) {
       const error = validityError(next, clock.wallMs())
       if (error !== null) throw error
-      await checkHandshake(tls, next)
+      if (this.#isServer) await checkHandshake(tls, next)
     }
     if (isRotation) checkSameNames(current, next)
     if (isRotation && this.#checksPeers) await checkPeersAgree(tls, current, next, clock.wallMs())

@@ -8,6 +8,7 @@ import {
   type ReadFile,
   type Trust,
 } from '../../../security/tls/key-stores.ts'
+import { pemBlocks } from '../../../security/tls/pem.ts'
 import type { ListenerTlsSettings } from '../../config/tls-settings.ts'
 
 export interface TlsMaterial {
@@ -52,7 +53,8 @@ export function validityError({ identity }: TlsMaterial, nowMs: number): Error |
 
 /** Rejects unless a client that trusts the certificate can complete a handshake, given the key and the ciphers. */
 export async function checkHandshake(tls: Tls, { server, settings, identity }: TlsMaterial): Promise<void> {
-  await tls.verify({ ...server, clientAuth: 'none' }, { ...settings.protocols, ca: identity.cert })
+  const [own = ''] = pemBlocks(identity.cert, /^CERTIFICATE$/)
+  await tls.verify({ ...server, clientAuth: 'none' }, { ...settings.protocols, ca: own })
 }
 
 /** Rejects unless a node with the trust store of `peer` accepts the certificate of `own`, in both roles. */

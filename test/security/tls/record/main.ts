@@ -70,6 +70,7 @@ const RULES = [
   'RULE:(.*)/<$1>/',
   'RULE:CN=(.*?)/[$1]/',
   'RULE:^CN=(\\w+).*$/$1$2-$12-$0/',
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: Java's syntax for a named group
   'RULE:^CN=(?<name>\\w+).*$/\\$$1-${name}/',
   'RULE:^CN=(a\\/b)\\\\,(c)$/$1\\/$2/,DEFAULT',
   'RULE:^CN=(\\w{1,4}),(x)?.*/$1,$2/U ,,  DEFAULT  ',
