@@ -19,8 +19,8 @@ import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { SaslOptions } from '../security/sasl/sasl-options.ts'
 import { brokerError, ClientError, isLoginRefused } from './client-error.ts'
-import type { BrokerConnection, ConnectionOptions } from './connection.ts'
-import { ConnectionPool } from './connection-pool.ts'
+import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
+import { ConnectionPool } from './network/connection-pool.ts'
 
 export interface ClientWorld {
   readonly clock: Clock

@@ -1,7 +1,7 @@
 /** Response framing, timeouts and closing of a broker connection. */
 import { expect, it } from 'vitest'
 import { Cluster } from '../../src/client/cluster.ts'
-import { BrokerConnection } from '../../src/client/connection.ts'
+import { BrokerConnection } from '../../src/client/network/connection.ts'
 import { encodeResponse } from '../../src/protocol/header.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'

@@ -1,6 +1,6 @@
 /** Fault injection with real brokers: the responses, what is still executed, and what is unaffected. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import type { BrokerConnection } from '../../src/client/connection.ts'
+import type { BrokerConnection } from '../../src/client/network/connection.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { type Fault, type StartedCluster, startCluster } from '../../src/embedded/testing.ts'
 import { errorCode } from '../../src/protocol/errors.ts'

@@ -1,6 +1,6 @@
 /** Sluice's client for an in-process cluster, and a single connection for requests of a specific version. */
 import { Cluster } from '../../src/client/cluster.ts'
-import { BrokerConnection } from '../../src/client/connection.ts'
+import { BrokerConnection } from '../../src/client/network/connection.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'

@@ -22,7 +22,7 @@ import { PartitionRegistry } from '../../../src/broker/partitions/partition-regi
 import { ReplicaFetchers } from '../../../src/broker/replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
 import { Dispatcher } from '../../../src/broker/requests/dispatcher.ts'
-import { BrokerConnection } from '../../../src/client/connection.ts'
+import { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { apply } from '../../../src/coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../../src/coordination/metadata/image/delta.ts'
 import {

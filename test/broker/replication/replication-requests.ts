@@ -1,5 +1,5 @@
 /** Producer, consumer and follower requests for the replication tests. */
-import type { BrokerConnection } from '../../../src/client/connection.ts'
+import type { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { testBatch } from '../../storage/support/batches.ts'

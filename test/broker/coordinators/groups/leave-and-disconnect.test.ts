@@ -1,7 +1,7 @@
 /** A member sends LeaveGroup and disconnects while its JoinGroup is still parked. */
 import { expect, it } from 'vitest'
-import { BrokerConnection } from '../../../../src/client/connection.ts'
 import { GroupMember } from '../../../../src/client/group-member.ts'
+import { BrokerConnection } from '../../../../src/client/network/connection.ts'
 import { startSimulation } from '../../../../src/embedded/start-simulation.ts'
 import { encodeToBuffer } from '../../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../../src/protocol/consumer-protocol.ts'

@@ -1,7 +1,7 @@
 /** Opens the socket of a broker connection, with TLS if configured. */
-import type { Connection, Network } from '../runtime/network.ts'
-import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
-import { ClientError } from './client-error.ts'
+import type { Connection, Network } from '../../runtime/network.ts'
+import type { Tls, TlsClientOptions } from '../../runtime/tls.ts'
+import { ClientError } from '../client-error.ts'
 
 export interface DialOptions {
   readonly connectTimeoutMs: number

@@ -1,7 +1,7 @@
 /** One connection to each address, opened on first use and reopened after it is lost. */
-import type { Clock } from '../runtime/clock.ts'
-import type { Network } from '../runtime/network.ts'
-import { ClientError } from './client-error.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { Network } from '../../runtime/network.ts'
+import { ClientError } from '../client-error.ts'
 import { BrokerConnection, type ConnectionOptions } from './connection.ts'
 
 export class ConnectionPool {

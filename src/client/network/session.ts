@@ -4,12 +4,12 @@
  * A broker closes a connection at the first request after its session has ended (KIP-368). So the first request in
  * the last part of a session logs in again, and requests wait for that in their order. An idle connection needs no timer.
  */
-import type { Clock } from '../runtime/clock.ts'
-import type { Random } from '../runtime/random.ts'
-import { authenticate, type SaslRequest } from '../security/sasl/authenticate.ts'
-import { SaslError } from '../security/sasl/sasl-error.ts'
-import type { SaslOptions } from '../security/sasl/sasl-options.ts'
-import { ClientError } from './client-error.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { Random } from '../../runtime/random.ts'
+import { authenticate, type SaslRequest } from '../../security/sasl/authenticate.ts'
+import { SaslError } from '../../security/sasl/sasl-error.ts'
+import type { SaslOptions } from '../../security/sasl/sasl-options.ts'
+import { ClientError } from '../client-error.ts'
 
 export interface SessionOptions {
   readonly address: string

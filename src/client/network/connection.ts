@@ -4,17 +4,17 @@
  * API versions are negotiated once, after connecting (KIP-35). Every request has a timeout. A timeout closes
  * the connection, because later responses would be queued behind the missing one.
  */
-import { compile } from '../protocol/codec/compile.ts'
-import { decodeResponse, encodeRequest } from '../protocol/header.ts'
-import { apiVersions } from '../protocol/messages/api-versions.ts'
-import type { Fields, StructInput, StructValue } from '../protocol/schema/field.ts'
-import type { Api, VersionRange } from '../protocol/schema/message.ts'
-import type { Clock, Timer } from '../runtime/clock.ts'
-import { limits } from '../runtime/limits.ts'
-import type { Network, Connection as Socket } from '../runtime/network.ts'
-import type { Random } from '../runtime/random.ts'
-import type { SaslOptions } from '../security/sasl/sasl-options.ts'
-import { ClientError } from './client-error.ts'
+import { compile } from '../../protocol/codec/compile.ts'
+import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
+import { apiVersions } from '../../protocol/messages/api-versions.ts'
+import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
+import type { Api, VersionRange } from '../../protocol/schema/message.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { Network, Connection as Socket } from '../../runtime/network.ts'
+import type { Random } from '../../runtime/random.ts'
+import type { SaslOptions } from '../../security/sasl/sasl-options.ts'
+import { ClientError } from '../client-error.ts'
 import { type DialOptions, dial } from './dial.ts'
 import { Session } from './session.ts'
 
