@@ -6,7 +6,7 @@
  * The peer is a warmed-up Kafka with as many nodes. For the same durability, give it `log.flush.interval.messages=1`.
  */
 import { parseArgs } from 'node:util'
-import { createTopic } from '../src/client/admin-topics.ts'
+import { createTopic } from '../src/client/admin/topics.ts'
 import { TransactionalProducer } from '../src/client/transactional-producer.ts'
 import { BrokerCluster } from '../test/cluster/support/broker-cluster.ts'
 import { connectTo } from '../test/faults/support/test-client.ts'

@@ -1,6 +1,6 @@
 /** `sluice acl …`: list, add, remove, check. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { addAcls, listAcls, removeAcls } from '../client/admin-acls.ts'
+import { addAcls, listAcls, removeAcls } from '../client/admin/acls.ts'
 import type { Cluster } from '../client/cluster.ts'
 import {
   type Acl,

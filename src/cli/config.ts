@@ -1,6 +1,6 @@
 /** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
 import { type Command, Option } from 'commander'
-import { type ConfigChange, changeConfigs, type ResourceKind, readConfigs } from '../client/admin-configs.ts'
+import { type ConfigChange, changeConfigs, type ResourceKind, readConfigs } from '../client/admin/configs.ts'
 import {
   type CliContext,
   type ClusterFlags,

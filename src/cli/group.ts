@@ -1,6 +1,6 @@
 /** `sluice group …`: list, describe, reset, delete. */
 import { type Command, Option } from 'commander'
-import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin-groups.ts'
+import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin/groups.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
 import {

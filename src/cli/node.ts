@@ -5,8 +5,8 @@
  * and unregisters it, which also deletes its cordon.
  */
 import type { Command } from 'commander'
-import { describeBrokers } from '../client/admin-cluster.ts'
-import { addNode, cordon, drainPlan, removeNode } from '../client/node-changes.ts'
+import { describeBrokers } from '../client/admin/cluster.ts'
+import { addNode, cordon, drainPlan, removeNode } from '../client/admin/node-changes.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -1,9 +1,9 @@
 /** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
 import type { Command } from 'commander'
-import { elect, listReassignments, reassign } from '../client/admin-cluster.ts'
-import { describeTopics } from '../client/admin-topics.ts'
+import { elect, listReassignments, reassign } from '../client/admin/cluster.ts'
+import { type PartitionMove, placesOf, planMoves } from '../client/admin/reassignment-plan.ts'
+import { describeTopics } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { type PartitionMove, placesOf, planMoves } from '../client/reassignment-plan.ts'
 import { errorName } from '../protocol/errors.ts'
 import {
   type CliContext,

@@ -3,11 +3,11 @@
  * for them.
  */
 import { type Command, InvalidArgumentError } from 'commander'
-import { reassign, unfinished } from '../client/admin-cluster.ts'
-import { type ConfigChange, changeConfigs } from '../client/admin-configs.ts'
+import { reassign, unfinished } from '../client/admin/cluster.ts'
+import { type ConfigChange, changeConfigs } from '../client/admin/configs.ts'
+import type { PartitionMove } from '../client/admin/reassignment-plan.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import type { PartitionMove } from '../client/reassignment-plan.ts'
 import type { CliContext, ClusterFlags } from './context.ts'
 import { countOf, printRows } from './output.ts'
 

@@ -1,6 +1,6 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
 import type { Command } from 'commander'
-import { changeConfigs, readConfigs } from '../client/admin-configs.ts'
+import { changeConfigs, readConfigs } from '../client/admin/configs.ts'
 import {
   addPartitions,
   createTopic,
@@ -10,7 +10,7 @@ import {
   describeTopics,
   type PartitionDescription,
   type TopicLayout,
-} from '../client/admin-topics.ts'
+} from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
 import {

@@ -7,7 +7,7 @@ import {
   describeTransaction,
   findHangingTransactions,
   listAllTransactions,
-} from '../client/admin-transactions.ts'
+} from '../client/admin/transactions.ts'
 import { brokerError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { AssignedPartition } from '../client/group-member.ts'

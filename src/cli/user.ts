@@ -1,6 +1,6 @@
 /** `sluice user …`: manages SCRAM users. No flag takes a password, which would show in the process list and the shell's history. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { deleteCredential, describeUsers, setCredential, type UserCredential } from '../client/admin-users.ts'
+import { deleteCredential, describeUsers, setCredential, type UserCredential } from '../client/admin/users.ts'
 import type { Cluster } from '../client/cluster.ts'
 import {
   SCRAM_ITERATIONS_MAX,

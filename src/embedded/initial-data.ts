@@ -1,5 +1,5 @@
 /** Creates a test cluster's initial topics and records through an ordinary client. */
-import { createTopic } from '../client/admin-topics.ts'
+import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { type OutgoingRecord, Producer } from '../client/producer.ts'
 import {

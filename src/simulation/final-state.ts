@@ -1,6 +1,6 @@
 /** Waits for a healed cluster to converge, and records its final state in the history. */
-import { quorumOf } from '../client/admin-cluster.ts'
-import { describePartitions, type PartitionDescription } from '../client/admin-topics.ts'
+import { quorumOf } from '../client/admin/cluster.ts'
+import { describePartitions, type PartitionDescription } from '../client/admin/topics.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'

@@ -7,7 +7,7 @@
  * caught-up consumers. The run then reads the logs, shuts the nodes down and checks every invariant. If a
  * liveness condition fails, only that failure is reported. The same seed and code give the same result.
  */
-import { createTopic } from '../client/admin-topics.ts'
+import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'

@@ -1,6 +1,6 @@
 /** ACLs in a cluster whose nodes are not super users. */
 import { expect, it } from 'vitest'
-import { addAcls } from '../../src/client/admin-acls.ts'
+import { addAcls } from '../../src/client/admin/acls.ts'
 import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { deleteTopics } from '../../src/protocol/messages/delete-topics.ts'

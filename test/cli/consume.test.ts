@@ -1,6 +1,6 @@
 /** `sluice consume`: start positions, commits and when it exits. */
 import { expect, it } from 'vitest'
-import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
+import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'

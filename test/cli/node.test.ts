@@ -1,6 +1,6 @@
 /** `sluice node drain` with a dead or unknown broker. */
 import { expect, it } from 'vitest'
-import { describePartitions } from '../../src/client/admin-topics.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 

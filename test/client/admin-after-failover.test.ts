@@ -1,7 +1,7 @@
 /** Admin calls from a client whose cached leader or coordinator has died. */
 import { expect, it } from 'vitest'
-import { deleteGroup, describeGroup, resetOffsets } from '../../src/client/admin-groups.ts'
-import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
+import { deleteGroup, describeGroup, resetOffsets } from '../../src/client/admin/groups.ts'
+import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 
 const HEARD = '5s'

@@ -1,7 +1,7 @@
 /** Group administration under network faults. */
 import { expect, it } from 'vitest'
-import { deleteGroup, resetOffsets } from '../../src/client/admin-groups.ts'
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { deleteGroup, resetOffsets } from '../../src/client/admin/groups.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 

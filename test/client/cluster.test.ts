@@ -1,6 +1,6 @@
 /** A client with stale cached metadata. */
 import { expect, it } from 'vitest'
-import { addPartitions } from '../../src/client/admin-topics.ts'
+import { addPartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'

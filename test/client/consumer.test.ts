@@ -1,7 +1,7 @@
 /** Group consumers across generations, rebalances and faults. */
 import { expect, it, vi } from 'vitest'
-import { deleteGroup, resetOffsets } from '../../src/client/admin-groups.ts'
-import { addPartitions, deleteTopic } from '../../src/client/admin-topics.ts'
+import { deleteGroup, resetOffsets } from '../../src/client/admin/groups.ts'
+import { addPartitions, deleteTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Consumer, type ConsumerOptions, committedOffsets } from '../../src/client/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'

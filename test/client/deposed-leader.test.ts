@@ -1,7 +1,7 @@
 /** A deposed leader would keep serving a consumer as a follower, from its own stale log. */
 import { expect, it } from 'vitest'
-import { elect, reassign } from '../../src/client/admin-cluster.ts'
-import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
+import { elect, reassign } from '../../src/client/admin/cluster.ts'
+import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
 import { EARLIEST, Fetcher } from '../../src/client/fetcher.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'

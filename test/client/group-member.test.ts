@@ -1,6 +1,6 @@
 /** A group member against simulated brokers. */
 import { expect, it } from 'vitest'
-import { addPartitions, createTopic } from '../../src/client/admin-topics.ts'
+import { addPartitions, createTopic } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
 import { GroupMember } from '../../src/client/group-member.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'

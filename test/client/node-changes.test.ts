@@ -1,8 +1,8 @@
 /** Planning a drain while reassignments are in progress. */
 import { expect, test } from 'vitest'
-import { listReassignments, reassign } from '../../src/client/admin-cluster.ts'
-import { createTopic, describePartitions } from '../../src/client/admin-topics.ts'
-import { drainPlan } from '../../src/client/node-changes.ts'
+import { listReassignments, reassign } from '../../src/client/admin/cluster.ts'
+import { drainPlan } from '../../src/client/admin/node-changes.ts'
+import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 
 const TOPIC = 'held'

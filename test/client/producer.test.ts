@@ -1,7 +1,7 @@
 /** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
-import { listReassignments, reassign } from '../../src/client/admin-cluster.ts'
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { listReassignments, reassign } from '../../src/client/admin/cluster.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { Consumer } from '../../src/client/consumer.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
 import { Producer } from '../../src/client/producer.ts'

@@ -1,7 +1,7 @@
 /** A client whose first broker is isolated and returns stale metadata. */
 import { expect, it } from 'vitest'
-import { reassign } from '../../src/client/admin-cluster.ts'
-import { addPartitions, createTopic, describePartitions } from '../../src/client/admin-topics.ts'
+import { reassign } from '../../src/client/admin/cluster.ts'
+import { addPartitions, createTopic, describePartitions } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'

@@ -3,7 +3,7 @@
  * dies.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { until } from '../faults/support/script.ts'

@@ -1,7 +1,7 @@
 /** Advancing time expires data and sessions, and leaves the cluster healthy. */
 import { expect, it } from 'vitest'
-import { resetOffsets } from '../../src/client/admin-groups.ts'
-import { describePartitions } from '../../src/client/admin-topics.ts'
+import { resetOffsets } from '../../src/client/admin/groups.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { type StartedCluster, startCluster } from '../../src/embedded/testing.ts'

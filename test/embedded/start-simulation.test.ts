@@ -1,6 +1,6 @@
 /** The simulated cluster has the same controls, and the same seed gives the same history. */
 import { expect, it } from 'vitest'
-import { describePartitions } from '../../src/client/admin-topics.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { startSimulation } from '../../src/embedded/testing.ts'
 

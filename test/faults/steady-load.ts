@@ -3,7 +3,7 @@
  *
  *   node test/faults/steady-load.ts --minutes 10
  */
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { freePort } from '../cluster/support/free-port.ts'

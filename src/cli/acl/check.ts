@@ -1,5 +1,5 @@
 /** `sluice acl check`: runs the broker's authorizer on the cluster's ACLs, and explains each decision. */
-import { listAcls, readAuthorizerConfigs } from '../../client/admin-acls.ts'
+import { listAcls, readAuthorizerConfigs } from '../../client/admin/acls.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import {

@@ -1,5 +1,5 @@
 /** Turns the security options of a test cluster into broker configs, users and ACLs. */
-import { setCredential } from '../../client/admin-users.ts'
+import { setCredential } from '../../client/admin/users.ts'
 import { brokerError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import {

@@ -1,5 +1,5 @@
 /** A group without members that commits increasing offsets and fetches them back at random. */
-import { resetOffsets } from '../../client/admin-groups.ts'
+import { resetOffsets } from '../../client/admin/groups.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { committedOffsets } from '../../client/consumer.ts'

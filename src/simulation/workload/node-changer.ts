@@ -5,12 +5,12 @@
  * then drained, stopped and removed. In some seeds it returns with an empty disk, under its old id or a new
  * one. Reusing a bootstrap voter's id counts as a wiped disk, so the fault atlas must allow it.
  */
-import { describeBrokers, listReassignments, quorumOf, reassign } from '../../client/admin-cluster.ts'
-import { describePartitions, describeTopics } from '../../client/admin-topics.ts'
+import { describeBrokers, listReassignments, quorumOf, reassign } from '../../client/admin/cluster.ts'
+import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
+import { TooFewBrokers } from '../../client/admin/reassignment-plan.ts'
+import { describePartitions, describeTopics } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { addNode, cordon, drainPlan, removeNode } from '../../client/node-changes.ts'
-import { TooFewBrokers } from '../../client/reassignment-plan.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { CONTROLLER_PORT, type SimulatedNode } from '../simulated-node.ts'

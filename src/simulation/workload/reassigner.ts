@@ -4,8 +4,8 @@
  * It reassigns only while the ISR is full, because a single corrupt disk could otherwise lose data. At the
  * end it assigns the partition to all candidate nodes again.
  */
-import { elect, listReassignments, reassign } from '../../client/admin-cluster.ts'
-import { describePartitions } from '../../client/admin-topics.ts'
+import { elect, listReassignments, reassign } from '../../client/admin/cluster.ts'
+import { describePartitions } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { SeededRandom } from '../seeded-random.ts'

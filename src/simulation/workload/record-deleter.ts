@@ -1,5 +1,5 @@
 /** An admin client that sends DeleteRecords at random intervals and records the confirmed deletions. */
-import { deleteRecordsBefore } from '../../client/admin-topics.ts'
+import { deleteRecordsBefore } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../client/fetcher.ts'

@@ -5,7 +5,7 @@
  * The group must receive every acknowledged record of the permanent topic. Temporary topics have unique
  * names, because offsets are committed by topic name.
  */
-import { addPartitions, createTopic, deleteTopic } from '../../client/admin-topics.ts'
+import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
 import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Producer } from '../../client/producer.ts'

@@ -4,8 +4,8 @@
  *
  * Every change is unique, so it can be found in the metadata log.
  */
-import { changeConfigs } from '../../client/admin-configs.ts'
-import { addPartitions, createTopic, deleteTopic } from '../../client/admin-topics.ts'
+import { changeConfigs } from '../../client/admin/configs.ts'
+import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { History, MetadataChange } from '../history.ts'

@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { GroupMember } from '../../../src/client/group-member.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'

@@ -1,8 +1,8 @@
 /** Replicas and voters that lose data, in the simulator, where the order of events can be chosen. */
 import { expect, it } from 'vitest'
 import { recover } from '../../../src/broker/node/recover.ts'
-import { elect } from '../../../src/client/admin-cluster.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
+import { elect } from '../../../src/client/admin/cluster.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/fetcher.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'

@@ -1,6 +1,6 @@
 /** How long writes stall when one of three simulated brokers is paused or partitioned. */
 import { expect, it } from 'vitest'
-import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'

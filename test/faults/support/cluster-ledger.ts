@@ -4,8 +4,8 @@
  * Its loops produce records, create and delete topics, and commit offsets. `compare` pauses them, reads the
  * cluster's state and reports each violation.
  */
-import { resetOffsets } from '../../../src/client/admin-groups.ts'
-import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin-topics.ts'
+import { resetOffsets } from '../../../src/client/admin/groups.ts'
+import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/consumer.ts'
 import { Producer } from '../../../src/client/producer.ts'

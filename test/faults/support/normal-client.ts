@@ -2,7 +2,7 @@
  * A well-behaved client that measures its latency. Each round produces a record, fetches it and requests
  * metadata.
  */
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Fetcher } from '../../../src/client/fetcher.ts'

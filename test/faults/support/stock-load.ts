@@ -6,7 +6,7 @@
  * as duplicates.
  */
 import kafkajs, { type LogEntry, type Producer } from 'kafkajs'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Gate } from './gate.ts'
 import { type NumberedRecord, NumberedWriter } from './numbered-writer.ts'

@@ -1,6 +1,6 @@
 /** Produce requests that reach a broker during its controlled shutdown. */
 import { describe, expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'

@@ -1,7 +1,7 @@
 /** A leader never serves corrupt records. It resigns, fetches the range again and ends with a valid log. */
 import { expect, it } from 'vitest'
-import { elect } from '../../../src/client/admin-cluster.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
+import { elect } from '../../../src/client/admin/cluster.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { EARLIEST, Fetcher } from '../../../src/client/fetcher.ts'

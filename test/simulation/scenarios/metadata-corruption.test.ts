@@ -1,6 +1,6 @@
 /** A node never applies a corrupt metadata log. It halts with the reason, or truncates and fetches again. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts'

@@ -1,6 +1,6 @@
 /** Process pauses below the configured timeouts must not shrink an ISR, move a leader or start an election. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'

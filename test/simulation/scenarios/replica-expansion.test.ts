@@ -1,6 +1,6 @@
 /** Topics that were created on a single node gain replicas as the cluster grows. */
 import { expect, it } from 'vitest'
-import { describePartitions } from '../../../src/client/admin-topics.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'

@@ -2,7 +2,7 @@
  * A node that is stopped while waiting for its cluster has lost no data, so its shutdown must count as clean.
  */
 import { expect, it } from 'vitest'
-import { createTopic, describePartitions } from '../../../src/client/admin-topics.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 

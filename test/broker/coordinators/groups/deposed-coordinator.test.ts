@@ -1,7 +1,7 @@
 /** An isolated coordinator does not know that it was replaced, or what its successor has committed. */
 import { expect, it } from 'vitest'
-import { resetOffsets } from '../../../../src/client/admin-groups.ts'
-import { createTopic } from '../../../../src/client/admin-topics.ts'
+import { resetOffsets } from '../../../../src/client/admin/groups.ts'
+import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../../../src/client/consumer.ts'
 import { hostTurn } from '../../../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'

@@ -1,6 +1,6 @@
 /** A group coordinator that also leads the quorum is paused beyond its session and isolated. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { brokerError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'

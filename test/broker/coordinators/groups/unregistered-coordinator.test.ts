@@ -2,7 +2,7 @@
  * A restarted broker cannot register for longer than the sessions of the groups that it used to coordinate.
  */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../../src/client/consumer.ts'
 import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'

@@ -1,8 +1,8 @@
 /** Admin operations on configs: describe them with their sources, and alter them incrementally. */
-import { describeConfigs } from '../protocol/messages/describe-configs.ts'
-import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { brokerError, ClientError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
+import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
+import { brokerError, ClientError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
 
 export const resourceTypes = { topic: 2, broker: 4, group: 32 } as const
 export type ResourceKind = keyof typeof resourceTypes

@@ -1,8 +1,8 @@
 /** Admin operations on client quotas (KIP-546). */
-import { alterClientQuotas } from '../protocol/messages/alter-client-quotas.ts'
-import { describeClientQuotas } from '../protocol/messages/describe-client-quotas.ts'
-import { brokerError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
+import { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
+import { brokerError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
 
 /** A user, a client id, both, or an address. Null stands for the default entity of that type. */
 export interface QuotaEntity {

@@ -1,18 +1,18 @@
 /** Admin operations on SCRAM users (KIP-554). Passwords are hashed here and never sent. */
-import { errorCode } from '../protocol/errors.ts'
+import { errorCode } from '../../protocol/errors.ts'
 import {
   type AlterUserScramCredentialsRequestInput,
   alterUserScramCredentials,
-} from '../protocol/messages/alter-user-scram-credentials.ts'
-import { describeUserScramCredentials } from '../protocol/messages/describe-user-scram-credentials.ts'
+} from '../../protocol/messages/alter-user-scram-credentials.ts'
+import { describeUserScramCredentials } from '../../protocol/messages/describe-user-scram-credentials.ts'
 import {
   SCRAM_ITERATIONS_MIN,
   type ScramMechanism,
   scramMechanismById,
-} from '../protocol/scram-mechanisms.ts'
-import { randomSalt, saltPassword } from '../security/sasl/scram-keys.ts'
-import { brokerError, isOutcomeUnknown } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+} from '../../protocol/scram-mechanisms.ts'
+import { randomSalt, saltPassword } from '../../security/sasl/scram-keys.ts'
+import { brokerError, isOutcomeUnknown } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
 
 export interface UserCredential {
   readonly user: string

@@ -4,21 +4,21 @@
  * Each call resolves when the controller has applied the change, or throws a `ClientError` with the
  * controller's message. `reassign` only starts reassignments, and `listReassignments` reports their progress.
  */
-import { errorCode } from '../protocol/errors.ts'
-import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
-import { alterPartitionReassignments } from '../protocol/messages/alter-partition-reassignments.ts'
-import { type DescribeClusterResponse, describeCluster } from '../protocol/messages/describe-cluster.ts'
-import { type DescribeLogDirsResponse, describeLogDirs } from '../protocol/messages/describe-log-dirs.ts'
-import { type DescribeQuorumResponse, describeQuorum } from '../protocol/messages/describe-quorum.ts'
-import { electLeaders } from '../protocol/messages/elect-leaders.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
+import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
+import { type DescribeClusterResponse, describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { type DescribeLogDirsResponse, describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
+import { type DescribeQuorumResponse, describeQuorum } from '../../protocol/messages/describe-quorum.ts'
+import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
 import {
   type ListPartitionReassignmentsResponse,
   listPartitionReassignments,
-} from '../protocol/messages/list-partition-reassignments.ts'
-import { removeRaftVoter } from '../protocol/messages/remove-raft-voter.ts'
-import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
-import { brokerError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+} from '../../protocol/messages/list-partition-reassignments.ts'
+import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
+import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
+import { brokerError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
 import type { PartitionMove } from './reassignment-plan.ts'
 
 const TIMEOUT_MS = 30_000

@@ -4,17 +4,17 @@
  * Each call resolves when the cluster has applied the change, or throws a `ClientError` with the broker's
  * message.
  */
-import { errorCode } from '../protocol/errors.ts'
-import { createPartitions } from '../protocol/messages/create-partitions.ts'
-import { createTopics } from '../protocol/messages/create-topics.ts'
-import { deleteRecords } from '../protocol/messages/delete-records.ts'
-import { deleteTopics } from '../protocol/messages/delete-topics.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { createPartitions } from '../../protocol/messages/create-partitions.ts'
+import { createTopics } from '../../protocol/messages/create-topics.ts'
+import { deleteRecords } from '../../protocol/messages/delete-records.ts'
+import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
-} from '../protocol/messages/describe-topic-partitions.ts'
-import { brokerError } from './client-error.ts'
-import type { Cluster, TopicMetadata } from './cluster.ts'
+} from '../../protocol/messages/describe-topic-partitions.ts'
+import { brokerError } from '../client-error.ts'
+import type { Cluster, TopicMetadata } from '../cluster.ts'
 
 export interface NewTopic {
   readonly name: string

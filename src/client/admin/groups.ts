@@ -3,18 +3,18 @@
  *
  * As in Kafka, offsets can be reset only while the group is empty.
  */
-import { compile } from '../protocol/codec/compile.ts'
-import { consumerProtocolAssignment } from '../protocol/consumer-protocol.ts'
-import { errorCode } from '../protocol/errors.ts'
-import { deleteGroups } from '../protocol/messages/delete-groups.ts'
-import { describeGroups } from '../protocol/messages/describe-groups.ts'
-import { listGroups } from '../protocol/messages/list-groups.ts'
-import { offsetCommit } from '../protocol/messages/offset-commit.ts'
-import { brokerError, ClientError, isOutcomeUnknown } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
-import { committedOffsets } from './consumer.ts'
-import { LATEST, lookUpOffset } from './fetcher.ts'
-import type { AssignedPartition } from './group-member.ts'
+import { compile } from '../../protocol/codec/compile.ts'
+import { consumerProtocolAssignment } from '../../protocol/consumer-protocol.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
+import { describeGroups } from '../../protocol/messages/describe-groups.ts'
+import { listGroups } from '../../protocol/messages/list-groups.ts'
+import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
+import { brokerError, ClientError, isOutcomeUnknown } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { committedOffsets } from '../consumer.ts'
+import { LATEST, lookUpOffset } from '../fetcher.ts'
+import type { AssignedPartition } from '../group-member.ts'
 
 export interface GroupListing {
   readonly groupId: string

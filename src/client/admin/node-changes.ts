@@ -4,6 +4,8 @@
  * Each step is safe to repeat when its outcome is unknown. If a node is not ready for a step, the step
  * reports that instead of waiting.
  */
+
+import type { Cluster } from '../cluster.ts'
 import {
   addVoter,
   describeBrokers,
@@ -12,11 +14,10 @@ import {
   quorumOf,
   removeVoter,
   unregister,
-} from './admin-cluster.ts'
-import { type ConfigChange, changeConfigs } from './admin-configs.ts'
-import { describeTopics } from './admin-topics.ts'
-import type { Cluster } from './cluster.ts'
+} from './cluster.ts'
+import { type ConfigChange, changeConfigs } from './configs.ts'
 import { type PartitionMove, type PlacedPartition, placesOf, planMoves } from './reassignment-plan.ts'
+import { describeTopics } from './topics.ts'
 
 const POLL_MS = 50
 

@@ -4,13 +4,13 @@
  * A transaction hangs if a partition has it open but no coordinator will write its marker. It then holds back
  * the last stable offset, and with it every read_committed consumer and compaction.
  */
-import { describeProducers } from '../protocol/messages/describe-producers.ts'
-import { describeTransactions } from '../protocol/messages/describe-transactions.ts'
-import { listTransactions } from '../protocol/messages/list-transactions.ts'
-import { writeTxnMarkers } from '../protocol/messages/write-txn-markers.ts'
-import { brokerError, ClientError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
-import type { AssignedPartition } from './group-member.ts'
+import { describeProducers } from '../../protocol/messages/describe-producers.ts'
+import { describeTransactions } from '../../protocol/messages/describe-transactions.ts'
+import { listTransactions } from '../../protocol/messages/list-transactions.ts'
+import { writeTxnMarkers } from '../../protocol/messages/write-txn-markers.ts'
+import { brokerError, ClientError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { AssignedPartition } from '../group-member.ts'
 
 export interface TransactionFilter {
   readonly states?: readonly string[]

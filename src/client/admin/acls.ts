@@ -1,13 +1,13 @@
 /** Admin operations on ACLs. All parts of an ACL are the protocol's codes. */
 
-import { errorCode } from '../protocol/errors.ts'
-import { type CreateAclsRequest, createAcls } from '../protocol/messages/create-acls.ts'
-import { type DeleteAclsRequestInput, deleteAcls } from '../protocol/messages/delete-acls.ts'
-import { type DescribeAclsRequestInput, describeAcls } from '../protocol/messages/describe-acls.ts'
-import { describeConfigs } from '../protocol/messages/describe-configs.ts'
-import { resourceTypes } from './admin-configs.ts'
-import { brokerError, type ClientError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { type CreateAclsRequest, createAcls } from '../../protocol/messages/create-acls.ts'
+import { type DeleteAclsRequestInput, deleteAcls } from '../../protocol/messages/delete-acls.ts'
+import { type DescribeAclsRequestInput, describeAcls } from '../../protocol/messages/describe-acls.ts'
+import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
+import { brokerError, type ClientError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { resourceTypes } from './configs.ts'
 
 export interface AclBinding extends Omit<CreateAclsRequest['creations'][number], 'resourcePatternType'> {
   readonly patternType: number

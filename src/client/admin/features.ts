@@ -1,8 +1,8 @@
 /** Admin operations on the cluster's feature levels (KIP-584). */
-import { apiVersions } from '../protocol/messages/api-versions.ts'
-import { updateFeatures } from '../protocol/messages/update-features.ts'
-import { brokerError } from './client-error.ts'
-import type { Cluster } from './cluster.ts'
+import { apiVersions } from '../../protocol/messages/api-versions.ts'
+import { updateFeatures } from '../../protocol/messages/update-features.ts'
+import { brokerError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
 
 const TIMEOUT_MS = 30_000
 const UPGRADE = 1
