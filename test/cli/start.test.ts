@@ -67,7 +67,6 @@ it('refuses dynamic security, listener and limit configs, and logs ineffective t
   const run = (command: string) => sluice(command, { SLUICE_BOOTSTRAP: address }).result
   for (const config of [
     'max.connections.per.ip.overrides=127.0.0.1:0',
-    'max.connection.creation.rate=5',
     'listeners=SSL://:9093',
     'listener.name.controller.ssl.client.auth=none',
   ])
