@@ -5,7 +5,7 @@
  * for a third of a second per store: too long for a broker that reloads one under load.
  */
 import { createDecipheriv, createHash, createHmac, pbkdf2Sync } from 'node:crypto'
-import forge, { type asn1 } from 'node-forge'
+import type { asn1, default as nodeForge } from 'node-forge'
 import { decodeObjectId } from './der.ts'
 import { toPem } from './pem.ts'
 
@@ -16,6 +16,8 @@ export interface Pkcs12Content {
   readonly certificates: readonly { readonly pem: string; readonly isEntry: boolean }[]
 }
 
+/** Passed in, because the CommonJS bundle would load a static import at startup. */
+type Forge = typeof nodeForge
 type Value = asn1.Asn1 | undefined
 
 const ITERATIONS_MAX = 1_000_000
@@ -52,17 +54,17 @@ const AES_KEY_BITS: Readonly<Record<string, number>> = {
 
 const purpose = { key: 1, iv: 2, mac: 3 } as const
 
-export function readPkcs12(file: Buffer, password: string): Pkcs12Content {
-  const [, safe, mac] = itemsOf(parse(file))
+export function readPkcs12(forge: Forge, file: Buffer, password: string): Pkcs12Content {
+  const [, safe, mac] = itemsOf(parse(forge, file))
   const content = bytesOf(itemsOf(safe)[1])
   if (mac !== undefined) verifyMac(mac, content, password)
   const keys: string[] = []
   const certificates: Pkcs12Content['certificates'][number][] = []
-  for (const bag of itemsOf(parse(content)).flatMap((part) => bagsOf(part, password))) {
+  for (const bag of itemsOf(parse(forge, content)).flatMap((part) => bagsOf(forge, part, password))) {
     const [type, wrapper, attributes] = itemsOf(bag)
     const [value] = itemsOf(wrapper)
-    if (idOf(type) === id.keyBag) keys.push(toPem('PRIVATE KEY', derOf(value)))
-    if (idOf(type) === id.encryptedKeyBag) keys.push(toPem('ENCRYPTED PRIVATE KEY', derOf(value)))
+    if (idOf(type) === id.keyBag) keys.push(toPem('PRIVATE KEY', derOf(forge, value)))
+    if (idOf(type) === id.encryptedKeyBag) keys.push(toPem('ENCRYPTED PRIVATE KEY', derOf(forge, value)))
     if (idOf(type) !== id.certificateBag) continue
     const names = attributes === undefined ? [] : itemsOf(attributes).map((one) => idOf(itemsOf(one)[0]))
     certificates.push({
@@ -82,14 +84,14 @@ function verifyMac(mac: Value, content: Buffer, password: string): void {
     throw new Error('the password is wrong')
 }
 
-function bagsOf(part: Value, password: string): asn1.Asn1[] {
+function bagsOf(forge: Forge, part: Value, password: string): asn1.Asn1[] {
   const [type, wrapper] = itemsOf(part)
-  if (idOf(type) === id.data) return itemsOf(parse(bytesOf(wrapper)))
+  if (idOf(type) === id.data) return itemsOf(parse(forge, bytesOf(wrapper)))
   const [, algorithm, encrypted] = itemsOf(itemsOf(itemsOf(wrapper)[0])[1])
-  return itemsOf(parse(decrypt(algorithm, bytesOf(encrypted), password)))
+  return itemsOf(parse(forge, decrypt(forge, algorithm, bytesOf(encrypted), password)))
 }
 
-function decrypt(algorithm: Value, encrypted: Buffer, password: string): Buffer {
+function decrypt(forge: Forge, algorithm: Value, encrypted: Buffer, password: string): Buffer {
   const [scheme, parameters] = itemsOf(algorithm)
   const decipher = (cipher: string, key: Buffer, iv: Buffer): Buffer => {
     const stream = createDecipheriv(cipher, key, iv)
@@ -152,7 +154,7 @@ function deriveKey(
   return key
 }
 
-function parse(bytes: Buffer): asn1.Asn1 {
+function parse(forge: Forge, bytes: Buffer): asn1.Asn1 {
   return forge.asn1.fromDer(bytes.toString('binary'))
 }
 
@@ -173,7 +175,7 @@ function bytesOf(value: Value): Buffer {
   return typeof content === 'string' ? Buffer.from(content, 'binary') : Buffer.concat(content.map(bytesOf))
 }
 
-function derOf(value: Value): Buffer {
+function derOf(forge: Forge, value: Value): Buffer {
   return Buffer.from(forge.asn1.toDer(required(value)).getBytes(), 'binary')
 }
 

@@ -3,6 +3,7 @@
  * type JKS and the reverse. The libraries for the binary formats are loaded on first use.
  */
 import { pemBlocks, toPem } from './pem.ts'
+import { readPkcs12 } from './pkcs12.ts'
 
 /** Everything is PEM. */
 export interface StoreContent {
@@ -46,8 +47,8 @@ async function decodeJks(bytes: Buffer, password: string | null): Promise<StoreC
 }
 
 async function decodePkcs12(bytes: Buffer, password: string | null): Promise<StoreContent> {
-  const { readPkcs12 } = await import('./pkcs12.ts')
-  const { keys, certificates } = orFail('PKCS12', () => readPkcs12(bytes, password ?? ''))
+  const { default: forge } = await import('node-forge')
+  const { keys, certificates } = orFail('PKCS12', () => readPkcs12(forge, bytes, password ?? ''))
   // Java trusts only entries. A store from `openssl pkcs12 -nokeys` has none, and can only mean all its certificates.
   const trusted = certificates.filter(({ isEntry }) => isEntry || keys.length === 0)
   return {
