@@ -62,12 +62,13 @@ export function addGroupCommands(program: Command, context: CliContext): void {
   const group = program.command('group').description('manage consumer groups')
   withClusterFlags(group.command('list').description('list groups'), context).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const rows = (await listAllGroups(cluster)).map(({ groupId, state, protocolType }) => ({
+      const rows = (await listAllGroups(cluster)).map(({ groupId, state, protocolType, type }) => ({
         group: groupId,
         state,
         protocolType,
+        type,
       }))
-      await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType'])
+      await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType', 'type'])
     }),
   )
   withClusterFlags(

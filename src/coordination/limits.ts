@@ -23,6 +23,9 @@ export const coordinationLimits = {
   pendingMembersPerGroupMax: 1_000,
   /** How long a new member may wait for its JoinGroup response. It cannot send heartbeats yet. */
   newMemberJoinTimeoutMs: 300_000,
+  /** Bounds on the heartbeats of a consumer group while it rebalances. */
+  fastHeartbeatIntervalMsMin: 200,
+  fastHeartbeatsPerSecondMax: 500,
   /** Clients whose usage is tracked for one kind of quota. Beyond it, the oldest start afresh. */
   quotaBucketsMax: 100_000,
   /** Entities that have quotas. */

@@ -14,6 +14,8 @@ import { alterPartitionReassignments } from '../protocol/messages/alter-partitio
 import { alterReplicaLogDirs } from '../protocol/messages/alter-replica-log-dirs.ts'
 import { alterUserScramCredentials } from '../protocol/messages/alter-user-scram-credentials.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
+import { consumerGroupDescribe } from '../protocol/messages/consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from '../protocol/messages/consumer-group-heartbeat.ts'
 import { createAcls } from '../protocol/messages/create-acls.ts'
 import { createPartitions } from '../protocol/messages/create-partitions.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
@@ -113,6 +115,8 @@ export const errorResponders = {
   Heartbeat: responder(heartbeat, errorResponses.Heartbeat),
   LeaveGroup: responder(leaveGroup, errorResponses.LeaveGroup),
   SyncGroup: responder(syncGroup, errorResponses.SyncGroup),
+  ConsumerGroupHeartbeat: responder(consumerGroupHeartbeat, errorResponses.ConsumerGroupHeartbeat),
+  ConsumerGroupDescribe: responder(consumerGroupDescribe, errorResponses.ConsumerGroupDescribe),
   ApiVersions: responder(apiVersions, errorResponses.ApiVersions),
   CreateTopics: commandResponder(createTopics),
   DeleteTopics: commandResponder(deleteTopics),

@@ -141,7 +141,7 @@ export const limits = {
   /** Above the time for which a coordinator parks a request and then waits for its record. */
   transactionResponseTimeoutMs: 10_000,
   /** Time between warnings that clients need transactions while they are disabled. */
-  transactionsDisabledWarningIntervalMs: 60_000,
+  disabledFeatureWarningIntervalMs: 60_000,
   /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
   /** Back-off of a sync that failed for lack of file descriptors. */
@@ -287,6 +287,10 @@ export const limits = {
   auditEventsPerWindowMax: 100,
   auditWindowMs: 10_000,
   auditFieldCharactersMax: 1_000,
+  /** Size of a consumer group's regex subscription, as text and compiled. */
+  topicPatternCharactersMax: 4_096,
+  topicPatternInstructionsMax: 10_000,
+  topicPatternsCachedMax: 1_000,
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

@@ -114,7 +114,7 @@ describe("Kafka's metadata log", () => {
 })
 
 describe("Kafka's __consumer_offsets log", () => {
-  it('loads the classic group and its offsets, and reports groups of newer protocols', () => {
+  it('loads the classic and consumer groups with their offsets, and reports share groups', () => {
     let state = emptyGroups
     const notices = new Set<string>()
     let inTransaction: CommittedOffset | undefined
@@ -139,12 +139,13 @@ describe("Kafka's __consumer_offsets log", () => {
       protocolName: null,
       leaderId: null,
     })
-    expect(Object.fromEntries(state.foreign)).toMatchObject({ modern: 'consumer', sharing: 'share' })
+    expect(Object.fromEntries(state.foreign)).toMatchObject({ sharing: 'share' })
+    expect(state.consumerGroups.get('modern')?.epoch).toBeGreaterThan(1)
     expect(committedOffset(state, 'modern', 'plain', 0)).toMatchObject({ offset: 120n, leaderEpoch: 0 })
     expect(inTransaction).toMatchObject({ offset: 30n, metadata: 'in a transaction' })
     // The group was deleted afterwards.
     expect([state.offsets.has('tx-group'), state.groups.has('tx-group')]).toEqual([false, false])
     expect(state.transactions.size).toBe(0)
-    expect([...notices]).toContain('ConsumerGroupMetadata')
+    expect([...notices]).toContain('ShareGroupMetadata')
   })
 })

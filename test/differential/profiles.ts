@@ -242,6 +242,9 @@ export const profiles: Readonly<Record<string, Profile>> = {
     fields: { groupId: groupIds('g', 'h') },
   },
   DescribeGroups: {},
+  ConsumerGroupDescribe: {},
+  // Kafka assigns in the background, so no member joins here. `test/consumer-groups` compares whole conversations.
+  ConsumerGroupHeartbeat: { fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]) } },
   ListGroups: {
     fields: {
       'statesFilter[]': keys(['Empty', 'Stable', 'CompletingRebalance'], ['', 'EMPTY', ' stable ', 'other']),

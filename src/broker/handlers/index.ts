@@ -7,6 +7,8 @@ import { alterPartitionReassignmentsHandler } from './alter-partition-reassignme
 import { alterReplicaLogDirsHandler } from './alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './api-versions.ts'
 import type { Handler } from './common/handler.ts'
+import { consumerGroupDescribeHandler } from './consumer-group-describe.ts'
+import { consumerGroupHeartbeatHandler } from './consumer-group-heartbeat.ts'
 import { createPartitionsHandler } from './create-partitions.ts'
 import { createTopicsHandler } from './create-topics.ts'
 import { deleteGroupsHandler } from './delete-groups.ts'
@@ -65,6 +67,8 @@ export const handlers: readonly Handler[] = [
   heartbeatHandler,
   leaveGroupHandler,
   syncGroupHandler,
+  consumerGroupHeartbeatHandler,
+  consumerGroupDescribeHandler,
   apiVersionsHandler,
   createTopicsHandler,
   deleteTopicsHandler,

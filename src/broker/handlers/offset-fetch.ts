@@ -16,7 +16,7 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { topicLookup } from '../coordinators/groups/group-coordinators.ts'
+import { topicLookup } from '../coordinators/groups/groups-context.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'

@@ -35,12 +35,12 @@ const REAUTH_MS = 'connections.max.reauth.ms'
 /** Resolves `connections.max.reauth.ms`, which can be set per listener and per mechanism. */
 function sessionLifetimes(statics: ReadonlyMap<string, string>): SaslEnvironment['lifetimeMsMax'] {
   for (const [name, value] of statics)
-    if (name.endsWith(REAUTH_MS) && !/^\d+$/.test(value.trim()))
+    if (name.endsWith(REAUTH_MS) && !/^-?\d+$/.test(value.trim()))
       throw new Error(`${name}: "${value}" is not a number of milliseconds; 0 means no limit`)
   return (listenerName, mechanism) => {
     const prefix = `listener.name.${listenerName.toLowerCase()}.`
     const ofMechanism = statics.get(`${prefix}${mechanism.toLowerCase()}.${REAUTH_MS}`)
-    return Number(ofMechanism ?? statics.get(prefix + REAUTH_MS) ?? statics.get(REAUTH_MS) ?? 0)
+    return Math.max(0, Number(ofMechanism ?? statics.get(prefix + REAUTH_MS) ?? statics.get(REAUTH_MS) ?? 0))
   }
 }
 

@@ -6,6 +6,7 @@
 import { compile } from '../../protocol/codec/compile.ts'
 import { consumerProtocolAssignment } from '../../protocol/consumer-protocol.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
 import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'
@@ -20,6 +21,8 @@ export interface GroupListing {
   readonly groupId: string
   readonly protocolType: string
   readonly state: string
+  /** `classic` or `consumer`. Brokers before Kafka 3.8 have only classic groups. */
+  readonly type: string
 }
 
 export interface GroupOffset {
@@ -59,6 +62,7 @@ async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
       groupId: group.groupId,
       protocolType: group.protocolType,
       state: group.groupState,
+      type: group.groupType.toLowerCase() || 'classic',
     }))
   })
   return (await Promise.all(perNode)).flat().sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
@@ -105,8 +109,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       throw brokerError(described.errorCode, `group ${groupId}`, described.errorMessage)
     return described
   })
-  if (group.groupState === 'Dead')
-    throw new ClientError('GROUP_ID_NOT_FOUND', `group ${groupId} does not exist`, false)
+  if (group.groupState === 'Dead') return describeConsumerGroup(cluster, groupId)
   const owners = new Map<string, Owner>()
   for (const member of group.members) {
     for (const { topic, partition } of partitionsOf(member.memberAssignment))
@@ -121,6 +124,34 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
     groupId,
     state: group.groupState,
     protocol: group.protocolData,
+    memberCount: group.members.length,
+    offsets,
+  }
+}
+
+/** DescribeGroups does not know the groups with server-side assignment (KIP-848). */
+async function describeConsumerGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+  const group = await atCoordinator(cluster, groupId, async (node) => {
+    const connection = await cluster.connection(node)
+    const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+    const isServed = connection.featureLevel('group.version') > 0
+    const [described] = isServed ? (await connection.request(consumerGroupDescribe, request)).groups : []
+    if (described === undefined || described.errorCode === errorCode.GROUP_ID_NOT_FOUND)
+      throw new ClientError('GROUP_ID_NOT_FOUND', `group ${groupId} does not exist`, false)
+    if (described.errorCode !== 0)
+      throw brokerError(described.errorCode, `group ${groupId}`, described.errorMessage)
+    return described
+  })
+  const owners = new Map<string, Owner>()
+  for (const { memberId, clientId, clientHost: host, assignment } of group.members)
+    for (const { topicName, partitions } of assignment.topicPartitions)
+      for (const partition of partitions)
+        owners.set(`${topicName}\0${partition}`, { memberId, clientId, host })
+  const offsets = await offsetsWithLag(cluster, groupId, owners)
+  return {
+    groupId,
+    state: group.groupState,
+    protocol: group.assignorName,
     memberCount: group.members.length,
     offsets,
   }

@@ -29,6 +29,20 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'delete.topic.enable': 'Allows topics to be deleted.',
   'fetch.max.bytes': 'Upper bound on the record bytes in one Fetch response.',
   'follower.replication.throttled.rate': 'Bytes per second that throttled followers may fetch.',
+  'group.consumer.assignors': 'Server-side assignors, of `uniform` and `range`. The first is the default.',
+  'group.consumer.heartbeat.interval.ms':
+    'Time between the heartbeats of a member with `group.protocol=consumer`.',
+  'group.consumer.max.heartbeat.interval.ms': "Upper bound on a group's `consumer.heartbeat.interval.ms`.",
+  'group.consumer.max.session.timeout.ms': "Upper bound on a group's `consumer.session.timeout.ms`.",
+  'group.consumer.max.size': 'Most members in one group with server-side assignment.',
+  'group.consumer.migration.policy': 'Directions in which a live group may change its protocol.',
+  'group.consumer.min.heartbeat.interval.ms': "Lower bound on a group's `consumer.heartbeat.interval.ms`.",
+  'group.consumer.min.session.timeout.ms': "Lower bound on a group's `consumer.session.timeout.ms`.",
+  'group.consumer.regex.refresh.interval.ms':
+    'Time after which the ACLs of a regex subscription are checked again.',
+  'group.consumer.session.timeout.ms': 'Time without a heartbeat after which such a member is removed.',
+  'group.coordinator.rebalance.protocols':
+    'Leaving out `consumer` refuses clients with `group.protocol=consumer`.',
   'group.initial.rebalance.delay.ms': 'Time an empty group waits for more members before it rebalances.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',

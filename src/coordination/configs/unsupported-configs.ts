@@ -3,6 +3,7 @@
  * refused. Any other is accepted and logged, so that files and tools written for Kafka keep working.
  */
 import { errorCode } from '../../protocol/errors.ts'
+import { isKnownAssignor } from '../groups/consumer/assignors/index.ts'
 import type { Problem } from '../problem.ts'
 import {
   brokerDefinition,
@@ -112,6 +113,8 @@ export function isIrrelevantConfig(name: string): boolean {
 export function brokerConfigWarning(name: string, value: string): string | null {
   if (name === 'replica.selector.class' && !BUILT_IN_SELECTOR.test(value.trim()))
     return `${name} supports only RackAwareReplicaSelector; consumers fetch from leaders`
+  if (name === 'group.consumer.assignors' && !value.split(',').every(isKnownAssignor))
+    return `${name} supports only uniform and range; other assignors are skipped`
   if (isSupportedBrokerConfig(name)) return null
   return `${name} is ${brokerDefinition(name) === undefined ? 'unknown' : 'not supported'} and has no effect`
 }

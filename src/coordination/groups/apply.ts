@@ -3,11 +3,16 @@
  *
  * Replaying the records rebuilds the durable state: the members of the last completed rebalance, generations
  * and offsets. Transactional offsets take effect when the transaction commits. Of two commits for one
- * partition, the one at the higher log offset wins. Records of newer group types are reported and otherwise
+ * partition, the one at the higher log offset wins. Records of share and Streams groups are reported and otherwise
  * ignored.
  */
+
 import { OrderedMap } from '../ordered-map.ts'
+import { isProblem, type Problem } from '../problem.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'
+import { applyToGroup } from './consumer/apply.ts'
+import { newConsumerGroup } from './consumer/consumer-group.ts'
+import { type ConsumerGroupRecord, isConsumerGroupRecord } from './consumer/records.ts'
 import type { GroupsDecision } from './decision.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
 import type { CommittedOffset, ForeignGroupKind, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
@@ -34,6 +39,7 @@ export function applyRecord(
   record: GroupRecord,
   position: RecordPosition,
 ): AppliedRecord {
+  if (isConsumerGroupRecord(record)) return { state: withConsumerRecord(state, record), notice: null }
   switch (record.type) {
     case 'OffsetCommit':
     case 'LegacyOffsetCommit': {
@@ -77,6 +83,24 @@ export function applyDecision(state: GroupsState, decision: GroupsDecision, base
   return next
 }
 
+/** Joins two decisions. `next` sees the state after `first`, which must not write offsets. If it refuses, both are void. */
+export function andThen<Outcome extends GroupsDecision | Problem>(
+  state: GroupsState,
+  first: GroupsDecision,
+  next: (state: GroupsState) => Outcome,
+): Outcome {
+  const second = next(applyDecision(state, first, 0n))
+  if (isProblem(second)) return second
+  const { records, changes, replies, timers } = second as GroupsDecision
+  return {
+    ...second,
+    records: [...first.records, ...records],
+    changes: [...first.changes, ...changes],
+    replies: [...first.replies, ...replies],
+    timers: [...first.timers, ...timers],
+  }
+}
+
 type StoredOffset = Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimestamp'> &
   Partial<Pick<OffsetCommitValue, 'leaderEpoch' | 'expireTimestamp' | 'topicId'>>
 
@@ -102,7 +126,8 @@ function withPending(state: GroupsState, write: PendingOffset, position: RecordP
 
 /** A commit for an unknown group creates a simple group, which has offsets but no members. */
 function withSimpleGroup(state: GroupsState, groupId: string): GroupsState {
-  if (state.groups.has(groupId) || state.foreign.has(groupId)) return state
+  if (state.groups.has(groupId) || state.consumerGroups.has(groupId) || state.foreign.has(groupId))
+    return state
   return { ...state, groups: state.groups.with(groupId, newGroup(groupId)) }
 }
 
@@ -155,7 +180,7 @@ function withStoredGroup(state: GroupsState, groupId: string, value: GroupMetada
   return {
     ...state,
     groups: state.groups.with(groupId, storedGroup(groupId, value)),
-    // The group may have been downgraded from a newer protocol (KIP-848).
+    consumerGroups: state.consumerGroups.without(groupId),
     foreign: state.foreign.without(groupId),
   }
 }
@@ -192,12 +217,28 @@ function storedGroup(groupId: string, value: GroupMetadataValue): ClassicGroup {
   return group
 }
 
+function withConsumerRecord(state: GroupsState, record: ConsumerGroupRecord): GroupsState {
+  const { groupId } = record.key
+  const group = state.consumerGroups.get(groupId)
+  if (group === undefined && record.value === null) return state
+  if (record.type === 'ConsumerGroupMetadata' && record.value === null) {
+    const without = { ...state, consumerGroups: state.consumerGroups.without(groupId) }
+    // The group is making way for a classic one, which has no record before its first rebalance.
+    return state.offsets.has(groupId) ? withSimpleGroup(without, groupId) : without
+  }
+  const consumerGroups = state.consumerGroups.with(
+    groupId,
+    applyToGroup(group ?? newConsumerGroup(groupId), record),
+  )
+  return { ...state, consumerGroups, groups: state.groups.without(groupId) }
+}
+
 type ForeignRecord = Exclude<
   GroupRecord,
-  { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
+  ConsumerGroupRecord | { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
 >
 
-/** Tracks which groups of newer types exist, from their metadata records and tombstones. */
+/** Tracks which share and Streams groups exist, from their metadata records and tombstones. */
 function withForeign(state: GroupsState, record: ForeignRecord): GroupsState {
   const kind = foreignKind(record.type)
   if (kind === null) return state
@@ -212,8 +253,6 @@ function withForeign(state: GroupsState, record: ForeignRecord): GroupsState {
 
 function foreignKind(type: ForeignRecord['type']): ForeignGroupKind | null {
   switch (type) {
-    case 'ConsumerGroupMetadata':
-      return 'consumer'
     case 'ShareGroupMetadata':
       return 'share'
     case 'StreamsGroupMetadata':

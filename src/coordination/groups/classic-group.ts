@@ -188,7 +188,10 @@ export function metadataFor(member: Member, protocolName: string | null): Buffer
 }
 
 /** Compares names, order and metadata bytes. */
-export function hasSameProtocols(member: Member, protocols: readonly MemberProtocol[]): boolean {
+export function hasSameProtocols(
+  member: Pick<Member, 'protocols'>,
+  protocols: readonly MemberProtocol[],
+): boolean {
   if (member.protocols.length !== protocols.length) return false
   return member.protocols.every((own, index) => {
     const other = protocols[index]

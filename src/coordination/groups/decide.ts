@@ -1,5 +1,6 @@
 /** Routes a group command to its decision function. No decision function changes the state. */
 
+import { decideConsumerGroupHeartbeat } from './consumer/heartbeat.ts'
 import { decideDeleteGroups } from './decide/delete-groups.ts'
 import { decideExpireOffsets } from './decide/expire-offsets.ts'
 import { decideHeartbeat } from './decide/heartbeat.ts'
@@ -29,6 +30,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideHeartbeat(state, command, context)
     case 'leave-group':
       return decideLeaveGroup(state, command, context)
+    case 'consumer-group-heartbeat':
+      return decideConsumerGroupHeartbeat(state, command, context)
     case 'offset-commit':
       return decideOffsetCommit(state, command, context)
     case 'txn-offset-commit':

@@ -5,6 +5,10 @@
  * `replies` once everything appended so far has committed. A reply may complete any parked request. An
  * expired timer comes back as its command.
  */
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponseInput,
+} from '../../protocol/messages/consumer-group-heartbeat.ts'
 import type { DeleteGroupsResponseInput } from '../../protocol/messages/delete-groups.ts'
 import type { HeartbeatRequest, HeartbeatResponseInput } from '../../protocol/messages/heartbeat.ts'
 import type { JoinGroupRequest, JoinGroupResponseInput } from '../../protocol/messages/join-group.ts'
@@ -51,6 +55,17 @@ export interface LeaveGroupCommand extends ClientRequest {
   readonly request: LeaveGroupRequest
 }
 
+export interface ConsumerGroupHeartbeatCommand extends ClientRequest {
+  readonly type: 'consumer-group-heartbeat'
+  readonly request: ConsumerGroupHeartbeatRequest
+  readonly clientId: string
+  readonly clientHost: string
+  /** For a member of version 0 that joins without an id. */
+  readonly newMemberId: string
+  /** Whether the client may know a topic that its regex matches. */
+  readonly mayDescribe: (topic: string) => boolean
+}
+
 export interface OffsetCommitCommand extends ClientRequest {
   readonly type: 'offset-commit'
   readonly request: OffsetCommitRequest
@@ -92,6 +107,7 @@ export type GroupCommand =
   | SyncGroupCommand
   | HeartbeatCommand
   | LeaveGroupCommand
+  | ConsumerGroupHeartbeatCommand
   | OffsetCommitCommand
   | TxnOffsetCommitCommand
   | OffsetDeleteCommand
@@ -103,14 +119,25 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'sync-group'; readonly body: SyncGroupResponseInput }
   | { readonly token: number; readonly api: 'heartbeat'; readonly body: HeartbeatResponseInput }
   | { readonly token: number; readonly api: 'leave-group'; readonly body: LeaveGroupResponseInput }
+  | {
+      readonly token: number
+      readonly api: 'consumer-group-heartbeat'
+      readonly body: ConsumerGroupHeartbeatResponseInput
+    }
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
 
-/** Setting a timer replaces the timer with the same key. */
+/** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */
 export type TimerChange =
-  | { readonly type: 'set'; readonly key: string; readonly delayMs: number; readonly command: GroupEvent }
+  | {
+      readonly type: 'set'
+      readonly key: string
+      readonly delayMs: number
+      readonly command: GroupEvent
+      readonly keepsExisting?: true
+    }
   | { readonly type: 'cancel'; readonly key: string }
 
 /** The new in-memory state of a group. Null deletes the group. */
@@ -131,7 +158,9 @@ export interface GroupsDecision {
 export interface GroupsContext {
   readonly nowMs: number
   readonly config: GroupsConfig
+  readonly consumer: ConsumerGroupsConfig
   readonly topics: TopicLookup
+  readonly patterns: PatternLookup
 }
 
 export interface GroupsConfig {
@@ -149,16 +178,37 @@ export interface GroupsConfig {
   readonly offsetsRetentionMs: number
 }
 
+/** The `group.consumer.*` configs. A group's own configs override the two times. */
+export interface ConsumerGroupsConfig {
+  sessionTimeoutMs(groupId: string): number
+  heartbeatIntervalMs(groupId: string): number
+  readonly groupSizeMax: number
+  /** The first is the default. */
+  readonly assignors: readonly string[]
+  readonly allowsUpgrade: boolean
+  readonly allowsDowngrade: boolean
+  readonly regexRefreshMs: number
+}
+
 /** Topic lookups in the metadata image. */
 export interface TopicLookup {
   idOf(topic: string): string | undefined
   nameOf(topicId: string): string | undefined
   hasPartition(topic: string, partition: number): boolean
+  partitionCount(topic: string): number
+}
+
+export interface PatternLookup {
+  /** Null if the regex is valid. */
+  problemOf(regex: string): string | null
+  /** The names of the topics that match as a whole. */
+  matching(regex: string): readonly string[]
 }
 
 /** The session key includes the group id's length, so that different pairs of ids cannot collide. */
 export const timerKey = {
   session: (groupId: string, memberId: string) => `session/${groupId.length}/${groupId}/${memberId}`,
+  rebalance: (groupId: string, memberId: string) => `rebalance/${groupId.length}/${groupId}/${memberId}`,
   join: (groupId: string) => `join/${groupId}`,
   sync: (groupId: string) => `sync/${groupId}`,
 } as const

@@ -3,6 +3,7 @@
  * another broker.
  */
 
+import { consumerHeartbeatError } from './consumer/heartbeat.ts'
 import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
 import { joinGroupError, syncGroupError } from './responses.ts'
@@ -22,6 +23,12 @@ export function errorReply(command: RequestCommand, code: number): GroupReply {
       return { token, api: 'heartbeat', body: { throttleTimeMs: 0, errorCode: code } }
     case 'leave-group':
       return { token, api: 'leave-group', body: { throttleTimeMs: 0, errorCode: code, members: [] } }
+    case 'consumer-group-heartbeat':
+      return {
+        token,
+        api: command.type,
+        body: consumerHeartbeatError({ errorCode: code, errorMessage: null }),
+      }
     case 'offset-commit':
       return { token, api: 'offset-commit', body: offsetCommitError(command.request, code) }
     case 'txn-offset-commit':

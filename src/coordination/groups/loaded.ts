@@ -1,9 +1,10 @@
 /** Derives timers and parked requests from the state, for when a coordinator loads or unloads. */
-import { type TimerChange, timerKey } from './decision.ts'
+import { rebalanceTimer, sessionTimer } from './consumer/draft.ts'
+import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
 import type { GroupsState } from './state.ts'
 
 /** Gives every member a full session timeout, because members could not heartbeat during the load. */
-export function timersAfterLoad(state: GroupsState): TimerChange[] {
+export function timersAfterLoad(state: GroupsState, context: GroupsContext): TimerChange[] {
   const timers: TimerChange[] = []
   for (const group of state.groups.values()) {
     for (const member of group.members.values()) {
@@ -13,6 +14,13 @@ export function timersAfterLoad(state: GroupsState): TimerChange[] {
         delayMs: member.sessionTimeoutMs,
         command: { type: 'session-expired', groupId: group.id, memberId: member.id },
       })
+    }
+  }
+  for (const group of state.consumerGroups.values()) {
+    for (const member of group.members.values()) {
+      timers.push(sessionTimer(group.id, member, context))
+      if (member.state === 'unrevoked' && member.revoking.size > 0)
+        timers.push(rebalanceTimer(group.id, member))
     }
   }
   return timers

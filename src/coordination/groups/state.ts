@@ -5,9 +5,11 @@
  * Parked requests and the progress of a rebalance exist only in memory. Everything else is rebuilt from the
  * log. Only `apply.ts` produces new states.
  */
+
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
+import type { ConsumerGroup } from './consumer/consumer-group.ts'
 
 export interface CommittedOffset {
   readonly offset: bigint
@@ -33,19 +35,22 @@ export interface PendingOffset {
   readonly committed: CommittedOffset | null
 }
 
-export type ForeignGroupKind = 'consumer' | 'share' | 'streams'
+export type ForeignGroupKind = 'share' | 'streams'
 
 export interface GroupsState {
+  /** A group id is in at most one of `groups`, `consumerGroups` and `foreign`. */
   readonly groups: OrderedMap<string, ClassicGroup>
+  readonly consumerGroups: OrderedMap<string, ConsumerGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
   /** The pending offsets of open transactions, by producer id. */
   readonly transactions: OrderedMap<string, readonly PendingOffset[]>
-  /** Groups of newer types found in the log. No command changes them. */
+  /** Share and Streams groups found in the log. No command changes them. */
   readonly foreign: OrderedMap<string, ForeignGroupKind>
 }
 
 export const emptyGroups: GroupsState = {
   groups: OrderedMap.empty(),
+  consumerGroups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
   transactions: OrderedMap.empty(),
   foreign: OrderedMap.empty(),

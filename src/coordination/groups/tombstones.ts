@@ -1,4 +1,5 @@
 /** Builds the tombstones that delete offsets and groups from the log. */
+import { consumerGroupTombstones } from './consumer/records.ts'
 import type { GroupRecord } from './record.ts'
 import type { GroupsState } from './state.ts'
 
@@ -18,5 +19,6 @@ export function* tombstonesOf(state: GroupsState, groupId: string): Generator<Gr
   for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
     for (const partition of partitions.keys()) yield offsetTombstone(groupId, topic, partition)
   }
-  yield groupTombstone(groupId)
+  const consumerGroup = state.consumerGroups.get(groupId)
+  yield* consumerGroup === undefined ? [groupTombstone(groupId)] : consumerGroupTombstones(consumerGroup)
 }

@@ -16,6 +16,9 @@ export const METADATA_VERSION = 30
 /** Replicas that leave an ISR below `min.insync.replicas` remain eligible for leadership (KIP-966). */
 export const ELIGIBLE_LEADERS_FEATURE = 'eligible.leader.replicas.version'
 
+/** 1 enables consumer groups with server-side assignment (KIP-848). */
+export const GROUP_FEATURE = 'group.version'
+
 /** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 
@@ -25,7 +28,7 @@ export const KRAFT_VERSION = 'kraft.version'
 /** Listed in response order. */
 export const supportedFeatures: readonly FeatureRange[] = [
   { name: ELIGIBLE_LEADERS_FEATURE, min: 0, max: 1 },
-  { name: 'group.version', min: 0, max: 0 },
+  { name: GROUP_FEATURE, min: 0, max: 1 },
   { name: KRAFT_VERSION, min: 0, max: 1 },
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: 'share.version', min: 0, max: 0 },

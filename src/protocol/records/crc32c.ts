@@ -4,7 +4,7 @@
  * The native package is faster from about 200 bytes on. Below that, slicing-by-8 in JavaScript wins, because
  * it needs no native call and no subarray. `node:zlib` offers only CRC-32.
  */
-import { loadNativeCrc32 } from './native-modules.ts'
+import { loadNativeCrc32 } from '../lazy-modules.ts'
 
 const native = loadNativeCrc32()
 

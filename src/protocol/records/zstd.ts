@@ -1,7 +1,7 @@
 /** zstd through `node:zlib`, or through a native package where `node:zlib` lacks it (Node.js 20). */
 import zlib from 'node:zlib'
+import { loadZstdFallback } from '../lazy-modules.ts'
 import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
-import { loadZstdFallback } from './native-modules.ts'
 import { splitZstdFrames, type ZstdFrame } from './zstd-frames.ts'
 
 const DEFAULT_LEVEL = 3

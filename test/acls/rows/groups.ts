@@ -1,4 +1,6 @@
 /** The APIs of the group coordinator. */
+import { consumerGroupDescribe } from '../../../src/protocol/messages/consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from '../../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { deleteGroups } from '../../../src/protocol/messages/delete-groups.ts'
 import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
@@ -46,6 +48,14 @@ export const groupRows: readonly Row[] = [
     needs: [onGroup('READ')],
   }),
   row(heartbeat, { request: () => stranger, needs: [onGroup('READ')] }),
+  row(consumerGroupHeartbeat, {
+    request: () => ({ groupId: GROUP, memberId: 'stranger', memberEpoch: 1, subscribedTopicNames: [TOPIC] }),
+    needs: [onGroup('READ'), onTopic('DESCRIBE')],
+  }),
+  row(consumerGroupDescribe, {
+    request: () => ({ groupIds: [GROUP], includeAuthorizedOperations: false }),
+    needs: [onGroup('DESCRIBE')],
+  }),
   row(leaveGroup, {
     request: (version) => ({
       groupId: GROUP,

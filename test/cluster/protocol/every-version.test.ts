@@ -75,6 +75,7 @@ const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   SyncGroup: [25],
   Heartbeat: [25],
   LeaveGroup: [25],
+  ConsumerGroupDescribe: [69],
   DeleteGroups: [69],
   DeleteTopics: [3],
   CreatePartitions: [37],

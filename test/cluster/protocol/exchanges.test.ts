@@ -33,13 +33,7 @@ interface Exchange {
 
 /** The APIs that are not served yet, and the feature that each needs. */
 const NOT_SERVED: Readonly<Record<string, string>> = {
-  ConsumerGroupDescribe: 'consumer groups of KIP-848',
-  ConsumerGroupHeartbeat: 'consumer groups of KIP-848',
   ShareGroupDescribe: 'share groups',
-  DescribeAcls: 'security',
-  SaslHandshake: 'security',
-  DescribeUserScramCredentials: 'security',
-  DescribeClientQuotas: 'quotas',
 }
 
 /** Returns null if the exchange is compared. */
@@ -48,7 +42,10 @@ function skipReason({ api, version, listener, response, closed }: Exchange): str
   if (NOT_SERVED[api] !== undefined) return `not served yet: ${NOT_SERVED[api]}`
   if (response === undefined && closed !== true)
     return 'its response was recorded raw (basics.test.ts covers it)'
-  if (api === 'DescribeGroups' && version >= 6) return 'it describes a KIP-848 group'
+  if (/Acls|Sasl|Scram|Quotas/.test(api))
+    return 'it was recorded on a secured cluster (test/acls compares those)'
+  if (api.startsWith('ConsumerGroup') || (api === 'DescribeGroups' && version >= 6))
+    return 'it needs a live KIP-848 group (test/consumer-groups compares those)'
   return null
 }
 

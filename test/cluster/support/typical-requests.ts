@@ -15,6 +15,8 @@ import { alterPartitionReassignments } from '../../../src/protocol/messages/alte
 import { alterReplicaLogDirs } from '../../../src/protocol/messages/alter-replica-log-dirs.ts'
 import { alterUserScramCredentials } from '../../../src/protocol/messages/alter-user-scram-credentials.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
+import { consumerGroupDescribe } from '../../../src/protocol/messages/consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from '../../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
 import { createPartitions } from '../../../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
@@ -205,6 +207,18 @@ const groupRequests: readonly TypicalRequest[] = [
     const requested = { ...(version >= 10 ? { topicId } : { name: topic }), partitionIndexes: [0] }
     return { groups: [{ groupId: group, topics: [requested] }] }
   }),
+  typical(consumerGroupHeartbeat, (_, { topic }, unique) => ({
+    groupId: unique,
+    memberId: unique,
+    memberEpoch: 0,
+    rebalanceTimeoutMs: 10_000,
+    subscribedTopicNames: [topic],
+    topicPartitions: [],
+  })),
+  typical(consumerGroupDescribe, (_, { group }) => ({
+    groupIds: [group],
+    includeAuthorizedOperations: true,
+  })),
   typical(describeGroups, (version, { group }) => ({
     groups: [group],
     ...(version >= 3 ? { includeAuthorizedOperations: true } : {}),

@@ -164,16 +164,16 @@ describe('transactional offsets', () => {
   })
 })
 
-describe('groups of newer protocols', () => {
+describe('share groups', () => {
   const metadata: GroupRecord = {
-    type: 'ConsumerGroupMetadata',
+    type: 'ShareGroupMetadata',
     key: { groupId: 'modern' },
     value: { epoch: 2, metadataHash: 1n },
   }
 
   it('are reported and ignored, but their offsets are served', () => {
     const outcome = applyRecord(emptyGroups, metadata, { offset: 0n, producerId: -1n })
-    expect(outcome.notice).toEqual({ kind: 'foreign-group', recordType: 'ConsumerGroupMetadata' })
+    expect(outcome.notice).toEqual({ kind: 'foreign-group', recordType: 'ShareGroupMetadata' })
     const state = replay([[offset(5n, 'modern'), -1n]], outcome.state)
     expect(state.groups.size).toBe(0)
     expect(committedOffset(state, 'modern', 'orders', 0)?.offset).toBe(5n)

@@ -1,51 +1,58 @@
 /** The group coordinators of this broker: one for each `__consumer_offsets` partition that it leads. */
-import type { GroupReply, GroupsContext, TopicLookup } from '../../../coordination/groups/decision.ts'
-import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
-import { CoordinatorRegistry, type CoordinatorServices } from '../runtime/coordinator-registry.ts'
+import type { GroupReply, GroupsContext } from '../../../coordination/groups/decision.ts'
+import { GROUP_FEATURE } from '../../../coordination/metadata/features.ts'
+import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { limits } from '../../../runtime/limits.ts'
+import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
+import { type GroupServices, groupsContext } from './groups-context.ts'
+import { TopicPatterns } from './topic-patterns.ts'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
+const PROTOCOLS = 'group.coordinator.rebalance.protocols'
 
 export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
-  constructor(services: () => CoordinatorServices) {
+  readonly context: () => GroupsContext
+  readonly #services: () => GroupServices
+  #refusalWarningMs = Number.NEGATIVE_INFINITY
+
+  constructor(services: () => GroupServices) {
+    const patterns = new TopicPatterns()
+    const context = (): GroupsContext => groupsContext(services(), patterns)
     super(services, {
       topic: OFFSETS_TOPIC,
-      machine: groupStateMachine(() => groupsContext(services())),
+      machine: groupStateMachine(context),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {
         event: { type: 'expire-offsets' },
         intervalMs: () => services().settings.number('offsets.retention.check.interval.ms'),
       },
     })
+    this.context = context
+    this.#services = services
+  }
+
+  /** Why clients cannot use `group.protocol=consumer`, or null if they can. Clients do not show the reason, so it is logged. */
+  refuseConsumerProtocol(): string | null {
+    const { quorum, settings, world } = this.#services()
+    let reason: string
+    if (!quorum.image.features.has(GROUP_FEATURE))
+      reason = `${GROUP_FEATURE} is 0. Once all nodes run this version, enable it with \`sluice cluster upgrade\``
+    else if (!settings.list(PROTOCOLS).includes('consumer')) reason = `${PROTOCOLS} does not list it`
+    else return null
+    const message = `The consumer group protocol is disabled because ${reason}.`
+    const nowMs = world.clock.monotonicMs()
+    if (nowMs - this.#refusalWarningMs >= limits.disabledFeatureWarningIntervalMs) {
+      this.#refusalWarningMs = nowMs
+      world.log.warn(`Rejected a consumer. ${message}`)
+    }
+    return message
   }
 
   /** Also deletes the committed offsets of `deletedTopics`. */
   override follow(image: MetadataImage, deletedTopics: readonly string[] = []): void {
     super.follow(image)
     if (deletedTopics.length > 0) this.broadcast({ type: 'topics-deleted', topics: deletedTopics })
-  }
-}
-
-function groupsContext({ world, settings, quorum }: CoordinatorServices): GroupsContext {
-  return {
-    nowMs: world.clock.wallMs(),
-    config: {
-      sessionTimeoutMsMin: settings.number('group.min.session.timeout.ms'),
-      sessionTimeoutMsMax: settings.number('group.max.session.timeout.ms'),
-      groupSizeMax: settings.number('group.max.size'),
-      initialRebalanceDelayMs: settings.number('group.initial.rebalance.delay.ms'),
-      offsetMetadataBytesMax: settings.number('offset.metadata.max.bytes'),
-      offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
-    },
-    topics: topicLookup(quorum.image),
-  }
-}
-
-export function topicLookup(image: MetadataImage): TopicLookup {
-  return {
-    idOf: (topic) => image.topicIds.get(topic),
-    nameOf: (topicId) => image.topics.get(topicId)?.name,
-    hasPartition: (topic, partition) => topicByName(image, topic)?.partitions.has(partition) ?? false,
   }
 }
 

@@ -56,7 +56,7 @@ export function groupStateMachine(context: () => GroupsContext): StateMachine<Gr
     encode: (record) => encodeGroupRecord(record, storedValueVersion(record)),
     replay,
     replayTransactionEnd: applyTransactionEnd,
-    timersAfterLoad,
+    timersAfterLoad: (state) => timersAfterLoad(state, context()),
     errorReply: errorReply,
     repliesImmediately: assignsMemberId,
   }

@@ -278,6 +278,7 @@ export class Coordinator<T extends CoordinatorTypes> {
 
   #updateTimers(changes: readonly TimerChange<T['event']>[], delayMsMin = 0): void {
     for (const change of changes) {
+      if (change.type === 'set' && change.keepsExisting && this.#timers.has(change.key)) continue
       this.#timers.get(change.key)?.cancel()
       this.#timers.delete(change.key)
       if (change.type === 'set')

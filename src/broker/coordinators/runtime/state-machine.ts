@@ -25,9 +25,15 @@ export interface Decision<Record, Reply, Event> {
   readonly timers: readonly TimerChange<Event>[]
 }
 
-/** Setting a timer replaces the timer with the same key. */
+/** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */
 export type TimerChange<Event> =
-  | { readonly type: 'set'; readonly key: string; readonly delayMs: number; readonly command: Event }
+  | {
+      readonly type: 'set'
+      readonly key: string
+      readonly delayMs: number
+      readonly command: Event
+      readonly keepsExisting?: true
+    }
   | { readonly type: 'cancel'; readonly key: string }
 
 export interface EncodedRecord {

@@ -83,7 +83,7 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
     const { quorum, world } = this.#services()
     if (featureLevel(quorum.image) > 0) return true
     const nowMs = world.clock.monotonicMs()
-    if (nowMs - this.#disabledWarningMs >= limits.transactionsDisabledWarningIntervalMs) {
+    if (nowMs - this.#disabledWarningMs >= limits.disabledFeatureWarningIntervalMs) {
       this.#disabledWarningMs = nowMs
       world.log.warn(`Rejected a transactional client. ${TRANSACTIONS_DISABLED}`)
     }

@@ -4,7 +4,9 @@
  * The code goes where Kafka puts it: into every partition, or else into every requested item, or else at the top level.
  */
 
+import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
 import { offsetCommitError } from '../../../coordination/groups/decide/offset-commit.ts'
+import { describeConsumerGroupError } from '../../../coordination/groups/describe/describe-consumer-group.ts'
 import { describeGroupError } from '../../../coordination/groups/describe/describe-groups.ts'
 import { findCoordinatorError } from '../../../coordination/groups/describe/find-coordinator.ts'
 import {
@@ -22,6 +24,8 @@ import { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to
 import { alterConfigs } from '../../../protocol/messages/alter-configs.ts'
 import { alterReplicaLogDirs } from '../../../protocol/messages/alter-replica-log-dirs.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
+import { consumerGroupDescribe } from '../../../protocol/messages/consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { deleteGroups } from '../../../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../../../protocol/messages/delete-records.ts'
 import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
@@ -123,6 +127,13 @@ export const errorResponses = {
   DescribeGroups: forApi(describeGroups, ({ groups }, code) => ({
     throttleTimeMs: 0,
     groups: groups.map((groupId) => describeGroupError(groupId, code)),
+  })),
+  ConsumerGroupHeartbeat: forApi(consumerGroupHeartbeat, (_request, errorCode) =>
+    consumerHeartbeatError({ errorCode, errorMessage: null }),
+  ),
+  ConsumerGroupDescribe: forApi(consumerGroupDescribe, ({ groupIds }, code) => ({
+    throttleTimeMs: 0,
+    groups: groupIds.map((groupId) => describeConsumerGroupError(groupId, code)),
   })),
   FindCoordinator: forApi(findCoordinator, (request, code, message, apiVersion) =>
     findCoordinatorError(request, apiVersion, code, message),

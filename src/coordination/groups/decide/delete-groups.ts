@@ -13,10 +13,10 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
   const results = [...new Set(command.groupIds)].map((groupId) => {
     const code = validateDelete(state, groupId)
     const group = state.groups.get(groupId)
-    if (code === 0 && group !== undefined) {
+    if (code === 0) {
       for (const tombstone of tombstonesOf(state, groupId)) records.push(tombstone)
       changes.push({ groupId, group: null })
-      for (const memberId of group.pendingMembers.keys()) {
+      for (const memberId of group?.pendingMembers.keys() ?? []) {
         timers.push({ type: 'cancel', key: timerKey.session(groupId, memberId) })
       }
     }
@@ -28,8 +28,10 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
 
 function validateDelete(state: GroupsState, groupId: string): number {
   const group = state.groups.get(groupId)
-  if (group === undefined) return errorCode.GROUP_ID_NOT_FOUND
+  const consumerGroup = state.consumerGroups.get(groupId)
+  if (group === undefined && consumerGroup === undefined) return errorCode.GROUP_ID_NOT_FOUND
+  const isEmpty = group?.phase === 'Empty' || consumerGroup?.members.size === 0
   // An open transaction could still commit offsets, which would recreate the group.
-  if (group.phase !== 'Empty' || hasPendingOffsets(state, groupId)) return errorCode.NON_EMPTY_GROUP
+  if (!isEmpty || hasPendingOffsets(state, groupId)) return errorCode.NON_EMPTY_GROUP
   return 0
 }

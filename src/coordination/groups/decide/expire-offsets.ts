@@ -6,75 +6,74 @@
  * consumer group, only offsets of unsubscribed topics expire. A commit's own retention time overrides the
  * broker's.
  */
-import { type ClassicGroup, isConsumerGroup, subscribedTopics } from '../classic-group.ts'
+
+import { type ClassicGroup, subscribedTopics } from '../classic-group.ts'
+import { type ConsumerGroup, subscribedTopicsOf } from '../consumer/consumer-group.ts'
+import { consumerGroupTombstones } from '../consumer/records.ts'
 import type { GroupChange, GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { type CommittedOffset, type GroupsState, hasPendingOffset, hasPendingOffsets } from '../state.ts'
 import { groupTombstone, offsetTombstone } from '../tombstones.ts'
 
+/** When the retention time of an offset started, or null while the group still uses it. */
+type RetentionStart = (topic: string, committed: CommittedOffset) => number | null
+
 export function decideExpireOffsets(state: GroupsState, context: GroupsContext): GroupsDecision {
   const records: GroupRecord[] = []
   const changes: GroupChange[] = []
-  for (const group of state.groups.values()) {
-    const expired = expiredOffsets(state, group, context)
-    for (const { topic, partition } of expired.toDelete) {
-      records.push(offsetTombstone(group.id, topic, partition))
+  /** Returns whether the group has no offsets left. */
+  const expire = (groupId: string, retentionStart: RetentionStart): boolean => {
+    let kept = 0
+    for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
+      for (const [partition, committed] of partitions) {
+        const isExpired = hasExpired(committed, retentionStart(topic, committed), context)
+        if (isExpired && !hasPendingOffset(state, groupId, topic, partition))
+          records.push(offsetTombstone(groupId, topic, partition))
+        else kept++
+      }
     }
-    const isUnused = group.phase === 'Empty' && group.pendingMembers.size === 0
-    if (isUnused && expired.kept === 0 && !hasPendingOffsets(state, group.id)) {
+    return kept === 0 && !hasPendingOffsets(state, groupId)
+  }
+  for (const group of state.groups.values()) {
+    if (
+      expire(group.id, classicRetentionStart(group)) &&
+      group.phase === 'Empty' &&
+      group.pendingMembers.size === 0
+    ) {
       records.push(groupTombstone(group.id))
       changes.push({ groupId: group.id, group: null })
     }
   }
+  for (const group of state.consumerGroups.values())
+    if (expire(group.id, consumerRetentionStart(group)) && group.members.size === 0)
+      records.push(...consumerGroupTombstones(group))
   return { records, changes, replies: [], timers: [] }
 }
 
-interface Expired {
-  readonly toDelete: readonly { readonly topic: string; readonly partition: number }[]
-  readonly kept: number
+function hasExpired(
+  { expireTimestampMs }: CommittedOffset,
+  sinceMs: number | null,
+  { nowMs, config }: GroupsContext,
+): boolean {
+  if (sinceMs === null) return false
+  return (expireTimestampMs >= 0 ? expireTimestampMs : sinceMs + config.offsetsRetentionMs) <= nowMs
 }
 
-function expiredOffsets(state: GroupsState, group: ClassicGroup, context: GroupsContext): Expired {
-  const toDelete: { topic: string; partition: number }[] = []
-  let kept = 0
+function classicRetentionStart(group: ClassicGroup): RetentionStart {
   const subscribed = group.phase === 'Stable' ? subscribedTopics(group) : null
-  for (const [topic, partitions] of state.offsets.get(group.id) ?? []) {
-    for (const [partition, committed] of partitions) {
-      const expiresMs = expiryMs(group, committed, context, subscribed, topic)
-      const isExpired = expiresMs !== null && expiresMs <= context.nowMs
-      if (isExpired && !hasPendingOffset(state, group.id, topic, partition))
-        toDelete.push({ topic, partition })
-      else kept++
-    }
-  }
-  return { toDelete, kept }
-}
-
-/** Returns null while the group still uses the offset. */
-function expiryMs(
-  group: ClassicGroup,
-  committed: CommittedOffset,
-  context: GroupsContext,
-  subscribed: ReadonlySet<string> | null,
-  topic: string,
-): number | null {
-  const since = retentionStartMs(group, committed, subscribed, topic)
-  if (since === null) return null
-  if (committed.expireTimestampMs >= 0) return committed.expireTimestampMs
-  return since + context.config.offsetsRetentionMs
-}
-
-function retentionStartMs(
-  group: ClassicGroup,
-  committed: CommittedOffset,
-  subscribed: ReadonlySet<string> | null,
-  topic: string,
-): number | null {
-  if (group.protocolType === null) return committed.commitTimestampMs
-  if (group.phase === 'Empty') {
+  return (topic, { commitTimestampMs }) => {
+    if (group.protocolType === null) return commitTimestampMs
     // A commit made after the group became empty counts from its own timestamp.
-    return Math.max(group.stateChangedMs ?? committed.commitTimestampMs, committed.commitTimestampMs)
+    if (group.phase === 'Empty') return Math.max(group.stateChangedMs ?? commitTimestampMs, commitTimestampMs)
+    return subscribed === null || subscribed.has(topic) ? null : commitTimestampMs
   }
-  if (!isConsumerGroup(group) || subscribed === null || subscribed.has(topic)) return null
-  return committed.commitTimestampMs
+}
+
+/** Kafka counts from the commit even in an empty group, which can expire the offsets of a quiet topic during a restart. */
+function consumerRetentionStart(group: ConsumerGroup): RetentionStart {
+  const subscribed = subscribedTopicsOf(group)
+  return (topic, { commitTimestampMs }) => {
+    if (group.members.size === 0) return Math.max(group.assignedMs, commitTimestampMs)
+    return subscribed.has(topic) ? null : commitTimestampMs
+  }
 }

@@ -1,5 +1,7 @@
 /** Heartbeat, versions 0–4: renews the member's session and reports whether it must rejoin. */
+
 import { errorCode } from '../../../protocol/errors.ts'
+import { classicHeartbeat } from '../consumer/classic-members.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
 import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
 import { memberOf } from '../membership.ts'
@@ -14,6 +16,8 @@ export function decideHeartbeat(
   const { request, token } = command
   const reject = (code: number) => replyOnly({ token, api: 'heartbeat', body: heartbeatResponse(code) })
   if (request.groupId === '') return reject(errorCode.INVALID_GROUP_ID)
+  const consumerGroup = state.consumerGroups.get(request.groupId)
+  if (consumerGroup !== undefined) return classicHeartbeat(consumerGroup, command, context)
   const group = state.groups.get(request.groupId)
   const member = memberOf(group, request.memberId, request.groupInstanceId)
   if (group === undefined || typeof member === 'number') {

@@ -5,9 +5,11 @@
  * member replaces its old member without a rebalance if the selected protocol stays the same (KIP-345,
  * KIP-814). A member that rejoins with unchanged metadata gets the current generation.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import { protocolLimits } from '../../../protocol/limits.ts'
 import { coordinationLimits } from '../../limits.ts'
+import { andThen } from '../apply.ts'
 import {
   type ClassicGroup,
   hasSameProtocols,
@@ -19,6 +21,10 @@ import {
   withMember,
   withoutMember,
 } from '../classic-group.ts'
+import { acceptsProtocols, classicJoin } from '../consumer/classic-members.ts'
+import { type ConsumerGroup, staticMember } from '../consumer/consumer-group.ts'
+import { dissolve } from '../consumer/migration.ts'
+import { removeMembers } from '../consumer/remove-members.ts'
 import { type GroupsContext, type GroupsDecision, type JoinGroupCommand, timerKey } from '../decision.ts'
 import {
   draftOf,
@@ -57,7 +63,8 @@ export function decideJoinGroup(
   ) {
     return reject(command, errorCode.INVALID_SESSION_TIMEOUT)
   }
-  // Classic members cannot join a group of a newer type.
+  const consumerGroup = state.consumerGroups.get(request.groupId)
+  if (consumerGroup !== undefined) return joinConsumerGroup(state, consumerGroup, command, context)
   if (state.foreign.has(request.groupId)) return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return reject(command, errorCode.UNKNOWN_MEMBER_ID)
@@ -68,6 +75,30 @@ export function decideJoinGroup(
   const code = request.memberId === '' ? joinNew(draft, command) : joinKnown(draft, command)
   if (code !== 0) return reject(command, code)
   return toDecision(draft, existing)
+}
+
+/** The group becomes classic again unless a member with the new protocol remains. */
+function joinConsumerGroup(
+  state: GroupsState,
+  group: ConsumerGroup,
+  command: JoinGroupCommand,
+  context: GroupsContext,
+): GroupsDecision {
+  const { request } = command
+  const joinAfter = (first: GroupsDecision): GroupsDecision =>
+    andThen(state, first, (next) => decideJoinGroup(next, command, context))
+  if (group.members.size === 0)
+    return request.memberId === '' ? joinAfter(dissolve(group)) : reject(command, errorCode.UNKNOWN_MEMBER_ID)
+  const former =
+    request.memberId === '' && request.groupInstanceId !== null
+      ? staticMember(group, request.groupInstanceId)
+      : undefined
+  const replacesLast =
+    former?.classic === null &&
+    [...group.members.values()].every((member) => member === former || member.classic !== null)
+  if (replacesLast && context.consumer.allowsDowngrade && acceptsProtocols(group, request))
+    return joinAfter(removeMembers(group, new Set([former.id]), context))
+  return classicJoin(group, command, context)
 }
 
 function reject(command: JoinGroupCommand, code: number): GroupsDecision {

@@ -4,8 +4,11 @@
  * From version 3, a request can remove several members, each with its own error code, and can name a static
  * member by instance id alone (KIP-345). Older versions use the top-level error code.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type { LeaveGroupResponseInput } from '../../../protocol/messages/leave-group.ts'
+import { leavingMember } from '../consumer/classic-members.ts'
+import { removeMembers } from '../consumer/remove-members.ts'
 import type { GroupsContext, GroupsDecision, LeaveGroupCommand } from '../decision.ts'
 import { draftOf, type GroupDraft, removePendingMember, replyOnly, toDecision } from '../draft.ts'
 import { memberOf } from '../membership.ts'
@@ -32,6 +35,17 @@ export function decideLeaveGroup(
   }
   const leaving: readonly Leaving[] =
     apiVersion < ERRORS_BY_MEMBER ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members
+  const consumerGroup = state.consumerGroups.get(request.groupId)
+  if (consumerGroup !== undefined) {
+    const found = leaving.map(({ memberId, groupInstanceId }) =>
+      leavingMember(consumerGroup, memberId, groupInstanceId),
+    )
+    const memberIds = new Set(found.flatMap((member) => (typeof member === 'number' ? [] : member.id)))
+    const codes = found.map((member) => (typeof member === 'number' ? member : 0))
+    const body = leaveGroupResponse(leaving, codes, apiVersion)
+    const removal = removeMembers(consumerGroup, memberIds, context)
+    return { ...removal, replies: [...removal.replies, { token, api: 'leave-group', body }] }
+  }
   const group = state.groups.get(request.groupId)
   if (group === undefined) {
     const codes = leaving.map(() => errorCode.UNKNOWN_MEMBER_ID)

@@ -5,6 +5,7 @@
  * topics and oversized metadata fail per partition. As in Kafka, the leader epoch is stored without
  * validation.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   OffsetCommitRequest,
@@ -12,6 +13,7 @@ import type {
 } from '../../../protocol/messages/offset-commit.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { ClassicGroup } from '../classic-group.ts'
+import { consumerCommitCode } from '../consumer/offset-validation.ts'
 import type {
   GroupsContext,
   GroupsDecision,
@@ -38,7 +40,9 @@ export function decideOffsetCommit(
 ): GroupsDecision {
   const { request, token } = command
   const group = state.groups.get(request.groupId)
-  const groupError = validateCommit(state, group, command)
+  const groupError =
+    validateConsumerCommit(state, request, command.apiVersion, context) ??
+    validateCommit(state, group, command)
   const records: GroupRecord[] = []
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   const draft = group === undefined || groupError !== 0 ? undefined : draftOf(group, context)
@@ -61,7 +65,8 @@ export function decideTxnOffsetCommit(
   { request, token, apiVersion }: TxnOffsetCommitCommand,
   context: GroupsContext,
 ): GroupsDecision {
-  const groupError = validateTxnCommit(state, request)
+  const groupError =
+    validateConsumerCommit(state, request, null, context) ?? validateTxnCommit(state, request)
   const records: GroupRecord[] = []
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
@@ -72,6 +77,24 @@ export function decideTxnOffsetCommit(
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
     timers: [],
   }
+}
+
+/** Null unless the group has server-side assignment. `apiVersion` is null for a transactional commit. */
+function validateConsumerCommit(
+  state: GroupsState,
+  request: Omit<OffsetCommitRequest, 'retentionTimeMs'>,
+  apiVersion: number | null,
+  { topics }: GroupsContext,
+): number | null {
+  const group = state.consumerGroups.get(request.groupId)
+  if (group === undefined) return null
+  const partitions = request.topics.flatMap(({ name, topicId, partitions }) =>
+    partitions.map(({ partitionIndex }) => ({
+      topicId: topics.idOf(name) ?? topicId,
+      partition: partitionIndex,
+    })),
+  )
+  return consumerCommitCode(group, request, partitions, apiVersion)
 }
 
 /** Fences a consumer that has lost its partitions, if the producer sends that consumer's identity (KIP-447). */

@@ -4,8 +4,10 @@
  * The assignment is committed to the log before any member receives it. In a stable group, a member gets its
  * current assignment again.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import { type ClassicGroup, type Member, noBytes, withMember } from '../classic-group.ts'
+import { classicSync } from '../consumer/classic-members.ts'
 import { type GroupsContext, type GroupsDecision, type SyncGroupCommand, timerKey } from '../decision.ts'
 import {
   cancelTimer,
@@ -37,6 +39,8 @@ export function decideSyncGroup(
   ) {
     return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
+  const consumerGroup = state.consumerGroups.get(request.groupId)
+  if (consumerGroup !== undefined) return classicSync(consumerGroup, command, context)
   const group = state.groups.get(request.groupId)
   const member = memberOf(group, request.memberId, request.groupInstanceId)
   if (group === undefined || typeof member === 'number') {

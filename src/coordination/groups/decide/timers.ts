@@ -3,7 +3,9 @@
  *
  * A timer for a group, member or generation that no longer exists is ignored.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
+import { removeMembers } from '../consumer/remove-members.ts'
 import type { GroupEvent, GroupsContext, GroupsDecision } from '../decision.ts'
 import { draftOf, noChange, toDecision } from '../draft.ts'
 import {
@@ -24,6 +26,9 @@ export function decideSessionExpired(
   command: Timed<'session-expired'>,
   context: GroupsContext,
 ): GroupsDecision {
+  const consumerGroup = state.consumerGroups.get(command.groupId)
+  if (consumerGroup?.members.has(command.memberId))
+    return removeMembers(consumerGroup, new Set([command.memberId]), context)
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
   if (group === undefined || member === undefined) return noChange

@@ -23,7 +23,7 @@ export function describeGroup(
   operations: number | null,
 ): DescribedGroup {
   const group = state.groups.get(groupId)
-  if (group === undefined) return missingGroup(groupId, apiVersion, operations)
+  if (group === undefined) return missingGroup(state, groupId, apiVersion, operations)
   const isStable = group.phase === 'Stable'
   return {
     errorCode: 0,
@@ -48,12 +48,18 @@ function members(group: ClassicGroup, isStable: boolean): DescribedGroup['member
   }))
 }
 
-function missingGroup(groupId: string, apiVersion: number, operations: number | null): DescribedGroup {
+function missingGroup(
+  state: GroupsState,
+  groupId: string,
+  apiVersion: number,
+  operations: number | null,
+): DescribedGroup {
   const isError = apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND
+  const reason = state.consumerGroups.has(groupId) ? 'is not a classic group' : 'not found'
   return {
     ...emptyDescription(groupId),
     errorCode: isError ? errorCode.GROUP_ID_NOT_FOUND : 0,
-    errorMessage: isError ? `Group ${groupId} not found.` : null,
+    errorMessage: isError ? `Group ${groupId} ${reason}.` : null,
     groupState: 'Dead',
     authorizedOperations: isError ? authorizedOperationsOmitted : (operations ?? authorizedOperationsOmitted),
   }

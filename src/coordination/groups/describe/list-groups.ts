@@ -4,28 +4,31 @@
  *
  * As in Kafka, filters ignore case, and an unknown filter value matches no group.
  */
+
 import type { ListGroupsRequest, ListGroupsResponseInput } from '../../../protocol/messages/list-groups.ts'
+import { groupState } from '../consumer/consumer-group.ts'
 import type { GroupsState } from '../state.ts'
 
 export type ListedGroup = ListGroupsResponseInput['groups'][number]
 
-const CLASSIC = 'classic'
-
 export function listGroups(state: GroupsState, request: ListGroupsRequest): ListedGroup[] {
   const states = lowered(request.statesFilter)
   const types = lowered(request.typesFilter)
-  if (types !== null && !types.has(CLASSIC)) return []
-  const groups: ListedGroup[] = []
-  for (const group of state.groups.values()) {
-    if (states !== null && !states.has(group.phase.toLowerCase())) continue
-    groups.push({
-      groupId: group.id,
-      protocolType: group.protocolType ?? '',
-      groupState: group.phase,
-      groupType: CLASSIC,
-    })
-  }
-  return groups
+  const classic = [...state.groups.values()].map((group) => ({
+    groupId: group.id,
+    protocolType: group.protocolType ?? '',
+    groupState: group.phase,
+    groupType: 'classic',
+  }))
+  const consumer = [...state.consumerGroups.values()].map((group) => ({
+    groupId: group.id,
+    protocolType: 'consumer',
+    groupState: groupState(group),
+    groupType: 'consumer',
+  }))
+  return [...classic, ...consumer].filter(
+    (group) => (types?.has(group.groupType) ?? true) && (states?.has(group.groupState.toLowerCase()) ?? true),
+  )
 }
 
 function lowered(filter: readonly string[]): ReadonlySet<string> | null {

@@ -4,9 +4,11 @@
  * A partition without a commit, or of an unknown group, has offset -1 and no error. A client that requires
  * stable offsets gets UNSTABLE_OFFSET_COMMIT for a partition with an open transaction (KIP-447).
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import { consumerFetchCode } from '../consumer/offset-validation.ts'
 import type { TopicLookup } from '../decision.ts'
 import { committedOffset, type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
 
@@ -20,6 +22,9 @@ const HAS_GROUP_ERROR = 2
 /** One group of a request, in a form common to all versions. Null `topics` requests all topics. */
 export interface RequestedGroup {
   readonly groupId: string
+  /** Sent by the members of a group with server-side assignment. */
+  readonly memberId?: string | null
+  readonly memberEpoch?: number
   readonly topics:
     | readonly {
         readonly name: string
@@ -47,8 +52,9 @@ export function requestedGroups(request: OffsetFetchRequest, apiVersion: number)
 function deduplicate(groups: readonly RequestedGroup[]): RequestedGroup[] {
   const requested = new Set<string>()
   const isNew = (key: string): boolean => requested.size < requested.add(key).size
-  return groups.flatMap(({ groupId, topics }): RequestedGroup[] => {
-    if (topics === null) return isNew(groupId) ? [{ groupId, topics }] : []
+  return groups.flatMap((group): RequestedGroup[] => {
+    const { groupId, topics } = group
+    if (topics === null) return isNew(groupId) ? [group] : []
     const once = topics.map(({ name, topicId, partitionIndexes }) => ({
       name,
       topicId,
@@ -56,7 +62,7 @@ function deduplicate(groups: readonly RequestedGroup[]): RequestedGroup[] {
         isNew(`${groupId}\0${name}\0${topicId}\0${index}`),
       ),
     }))
-    return [{ groupId, topics: once }]
+    return [{ ...group, topics: once }]
   })
 }
 
@@ -67,6 +73,12 @@ export function fetchOffsets(
   apiVersion: number,
   lookup: TopicLookup,
 ): GroupBody {
+  const group = state.consumerGroups.get(requested.groupId)
+  const code =
+    group === undefined
+      ? 0
+      : consumerFetchCode(group, requested.memberId ?? null, requested.memberEpoch ?? -1)
+  if (code !== 0) return fetchOffsetsError(requested, code, apiVersion)
   const byId = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics =
     requested.topics === null

@@ -263,6 +263,7 @@ describe('bootstrapRecords', () => {
   it('finalizes only implemented features', () => {
     expect([...applied(emptyImage, bootstrapRecords(node)).features]).toEqual([
       ['eligible.leader.replicas.version', 1],
+      ['group.version', 1],
       ['metadata.version', 30],
       ['transaction.version', 2],
     ])

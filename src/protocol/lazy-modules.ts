@@ -1,4 +1,4 @@
-/** Loads optional native packages synchronously: a top-level `await import()` would make `require` of Sluice fail. */
+/** Loads packages on first use, and synchronously: a top-level `await import()` would make `require` of Sluice fail. */
 import { createRequire } from 'node:module'
 
 const load = createRequire(import.meta.url)
@@ -15,4 +15,8 @@ export function loadNativeCrc32(): typeof import('@node-rs/crc32') | null {
 /** The zstd codec for Node.js 20, whose `node:zlib` has none. */
 export function loadZstdFallback(): typeof import('@toondepauw/node-zstd') {
   return load('@toondepauw/node-zstd')
+}
+
+export function loadRe2(): typeof import('re2js') {
+  return load('re2js')
 }

@@ -1,0 +1,108 @@
+/** Adds, updates and replaces the members of a consumer group, whichever protocol they use. */
+import { errorCode } from '../../../protocol/errors.ts'
+import type { Problem } from '../../problem.ts'
+import { hasSameProtocols } from '../classic-group.ts'
+import {
+  type ConsumerGroup,
+  type ConsumerMember,
+  JOIN_EPOCH,
+  type MemberMetadata,
+  staticMember,
+} from './consumer-group.ts'
+import { type ConsumerDraft, cancelTimers, write } from './draft.ts'
+import { noPartitions, type PartitionSet } from './partitions.ts'
+import { reconcile } from './reconcile.ts'
+import { currentAssignmentRecord, memberMetadataRecord, memberTombstones, targetRecord } from './records.ts'
+import { resolveRegex, updateGroupEpoch, updateTargetAssignment } from './target-assignment.ts'
+
+/** Finds a member. If the request has an instance id, the member must be that instance's current one. */
+export function findMember(
+  group: ConsumerGroup,
+  memberId: string,
+  instanceId: string | null,
+): ConsumerMember | Problem {
+  const unknown = (errorMessage: string): Problem => ({
+    errorCode: errorCode.UNKNOWN_MEMBER_ID,
+    errorMessage,
+  })
+  if (instanceId === null)
+    return group.members.get(memberId) ?? unknown(`Member ${memberId} is not a member of group ${group.id}.`)
+  const member = staticMember(group, instanceId)
+  if (member === undefined) return unknown(`Instance id ${instanceId} is unknown.`)
+  if (member.id === memberId) return member
+  return {
+    errorCode: errorCode.FENCED_INSTANCE_ID,
+    errorMessage: `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.id}.`,
+  }
+}
+
+export function deleteMember(draft: ConsumerDraft, memberId: string): void {
+  write(draft, ...memberTombstones(draft.group.id, memberId))
+  cancelTimers(draft, memberId)
+}
+
+/** Gives the partitions of a static member to its new incarnation, without a new group epoch. */
+export function replaceStaticMember(
+  draft: ConsumerDraft,
+  former: ConsumerMember,
+  memberId: string,
+): ConsumerMember {
+  const { id: groupId, targets } = draft.group
+  // Epoch 0 lets the successor commit for these partitions at any of its epochs.
+  const member = {
+    ...former,
+    id: memberId,
+    epoch: JOIN_EPOCH,
+    previousEpoch: JOIN_EPOCH,
+    assignmentEpochs: new Map(),
+  }
+  deleteMember(draft, former.id)
+  write(
+    draft,
+    memberMetadataRecord(groupId, member),
+    targetRecord(groupId, memberId, targets.get(former.id) ?? noPartitions),
+    currentAssignmentRecord(groupId, member),
+  )
+  return member
+}
+
+export interface MemberUpdate {
+  readonly metadata: MemberMetadata
+  /** Null if the member did not report its partitions. */
+  readonly owned: PartitionSet | null
+  readonly mayDescribe: (topic: string) => boolean
+}
+
+/** Stores what a heartbeat or a join reports, updates the target assignment, and reconciles the member with it. */
+export function updateMember(
+  draft: ConsumerDraft,
+  before: ConsumerMember,
+  { metadata, owned, mayDescribe }: MemberUpdate,
+): ConsumerMember {
+  const groupId = draft.group.id
+  const member = { ...before, ...metadata }
+  const isChanged = !draft.group.members.has(member.id) || !hasSameSubscription(before, member)
+  if (isChanged || !hasSameDetails(before, member)) write(draft, memberMetadataRecord(groupId, member))
+  const hasOtherTopics = member.regex !== '' && resolveRegex(draft, member.regex, mayDescribe)
+  updateGroupEpoch(draft, isChanged || hasOtherTopics)
+  updateTargetAssignment(draft)
+  const reconciled = reconcile(draft.group, member, owned)
+  if (reconciled !== member) write(draft, currentAssignmentRecord(groupId, reconciled))
+  return reconciled
+}
+
+function hasSameSubscription(a: MemberMetadata, b: MemberMetadata): boolean {
+  const hasSameNames =
+    a.topicNames.length === b.topicNames.length && a.topicNames.every((name, at) => name === b.topicNames[at])
+  return hasSameNames && a.regex === b.regex && a.serverAssignor === b.serverAssignor
+}
+
+function hasSameDetails(a: MemberMetadata, b: MemberMetadata): boolean {
+  const fields = ['instanceId', 'rackId', 'clientId', 'clientHost', 'rebalanceTimeoutMs'] as const
+  if (fields.some((field) => a[field] !== b[field])) return false
+  if (a.classic === null || b.classic === null) return a.classic === b.classic
+  return (
+    a.classic.sessionTimeoutMs === b.classic.sessionTimeoutMs &&
+    hasSameProtocols(a.classic, b.classic.protocols)
+  )
+}

@@ -1,0 +1,204 @@
+/**
+ * Converts a live group between the two types, so that an application changes its protocol by a rolling restart.
+ *
+ * The first member with the new protocol upgrades a classic group. When the last one has gone, it is downgraded.
+ */
+import { errorCode } from '../../../protocol/errors.ts'
+import type { Problem } from '../../problem.ts'
+import {
+  type ClassicGroup,
+  isConsumerGroup,
+  type Member,
+  newGroup,
+  selectProtocol,
+  withMember,
+  withoutMember,
+} from '../classic-group.ts'
+import { type GroupsContext, type GroupsDecision, timerKey } from '../decision.ts'
+import { draftOf, noChange, persistGroup, renewSession, toDecision } from '../draft.ts'
+import { failParkedRequests, prepareRebalance } from '../rebalance.ts'
+import { groupTombstone } from '../tombstones.ts'
+import {
+  byTopicId,
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+} from './classic-protocol.ts'
+import {
+  type ConsumerGroup,
+  type ConsumerMember,
+  newConsumerGroup,
+  newMember,
+  topicsOfMember,
+} from './consumer-group.ts'
+import { cancelTimers, consumerDraft, sessionTimer, write } from './draft.ts'
+import { eachPartition, filter, type PartitionSet, partitionKey, union } from './partitions.ts'
+import {
+  assignmentEpochRecord,
+  consumerGroupTombstones,
+  currentAssignmentRecord,
+  groupEpochRecord,
+  memberMetadataRecord,
+  targetRecord,
+} from './records.ts'
+
+/** Replaces a classic group with a consumer group that has the same members and partitions. */
+export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDecision | Problem {
+  const refusal = (reason: string): Problem => ({
+    errorCode: errorCode.GROUP_ID_NOT_FOUND,
+    errorMessage: `Cannot upgrade classic group ${group.id} to consumer group because ${reason}.`,
+  })
+  if (group.members.size > 0) {
+    if (!context.consumer.allowsUpgrade) return refusal('online upgrade is disabled')
+    if (!isConsumerGroup(group)) return refusal('the group does not use the consumer embedded protocol')
+    if (group.members.size > context.consumer.groupSizeMax)
+      return refusal('the group size exceeds the consumer group maximum size')
+  }
+  const classic = draftOf(group, context)
+  const draft = consumerDraft(newConsumerGroup(group.id), context)
+  const epoch = Math.max(group.generation, draft.group.epoch)
+  const ordered = [...group.members.values()]
+  const members = ordered.map((member) => upgradedMember(group, member, context))
+  for (const [index, converted] of members.entries()) {
+    if (converted === null)
+      return refusal(
+        'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade',
+      )
+    // A member that missed a rebalance may claim partitions that another has been given since.
+    const assigned = filter(
+      converted.assigned,
+      (partition) => !draft.group.owners.has(partitionKey(partition)),
+    )
+    const assignmentEpochs = new Map(
+      [...eachPartition(assigned)].map((partition) => [partitionKey(partition), group.generation]),
+    )
+    const member = { ...converted, assigned, assignmentEpochs }
+    write(
+      draft,
+      memberMetadataRecord(group.id, member),
+      targetRecord(group.id, member.id, assigned),
+      currentAssignmentRecord(group.id, member),
+    )
+    failParkedRequests(classic, ordered[index] as Member, errorCode.REBALANCE_IN_PROGRESS)
+    draft.timers.push(sessionTimer(group.id, member, context))
+  }
+  // The classic assignment may be incomplete. Without a metadata hash, the next heartbeat computes a new one.
+  write(draft, groupEpochRecord(group.id, epoch, 0n), assignmentEpochRecord(group.id, epoch, context.nowMs))
+  const staleTimers = [
+    timerKey.join(group.id),
+    timerKey.sync(group.id),
+    ...[...group.pendingMembers.keys()].map((id) => timerKey.session(group.id, id)),
+  ]
+  return {
+    records: [groupTombstone(group.id), ...draft.records],
+    changes: [],
+    replies: classic.replies,
+    timers: [...staleTimers.map((key) => ({ type: 'cancel', key }) as const), ...draft.timers],
+  }
+}
+
+function upgradedMember(
+  group: ClassicGroup,
+  member: Member,
+  { topics }: GroupsContext,
+): ConsumerMember | null {
+  const protocol = member.protocols.find(({ name }) => name === group.protocolName) ?? member.protocols[0]
+  const subscription = protocol === undefined ? null : decodeSubscription(protocol.metadata)
+  const assignment = decodeAssignment(member.assignment, topics)
+  if (subscription === null || assignment === null) return null
+  // During a rebalance the assignment may be cleared, while a cooperative member keeps what it reported.
+  const assigned: PartitionSet =
+    group.phase === 'Stable' ? assignment : union(assignment, byTopicId(subscription.ownedPartitions, topics))
+  return {
+    ...newMember(member.id),
+    instanceId: member.instanceId,
+    rackId: subscription.rackId,
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    topicNames: [...new Set(subscription.topics)].sort(),
+    rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+    classic: { sessionTimeoutMs: member.sessionTimeoutMs, protocols: member.protocols },
+    epoch: group.generation,
+    previousEpoch: group.generation,
+    assigned,
+  }
+}
+
+/** Whether only classic members, and at least one, remain without `leaving`. */
+export function mayDowngrade(
+  group: ConsumerGroup,
+  leaving: ReadonlySet<string>,
+  context: GroupsContext,
+): boolean {
+  const staying = [...group.members.values()].filter(({ id }) => !leaving.has(id))
+  const fits = staying.length > 0 && staying.length <= context.config.groupSizeMax
+  return context.consumer.allowsDowngrade && fits && staying.every(({ classic }) => classic !== null)
+}
+
+/**
+ * Replaces a consumer group with a classic group, which rebalances without `leaving`.
+ *
+ * The stored group still includes the leaving members, as after any departure from a classic group. If the coordinator
+ * reloads before the rebalance ends, their sessions expire and start it again. Otherwise the group would look stable,
+ * and their partitions would have no owner.
+ */
+export function downgrade(
+  group: ConsumerGroup,
+  leaving: ReadonlySet<string>,
+  context: GroupsContext,
+): GroupsDecision {
+  const timers = consumerDraft(group, context)
+  for (const memberId of group.members.keys()) cancelTimers(timers, memberId)
+  const members = [...group.members.values()]
+  const join = (classic: ClassicGroup, member: ConsumerMember): ClassicGroup =>
+    withMember(classic, downgradedMember(group, member, classic.protocolName, context))
+  const staying = members
+    .filter(({ id }) => !leaving.has(id))
+    .reduce(join, {
+      ...newGroup(group.id),
+      phase: 'Stable',
+      generation: group.epoch,
+      protocolType: 'consumer',
+    })
+  const selected = { ...staying, protocolName: selectProtocol(staying) }
+  const draft = draftOf(members.filter(({ id }) => leaving.has(id)).reduce(join, selected), context)
+  draft.timers.push(...timers.timers)
+  draft.records.push(...consumerGroupTombstones(group))
+  persistGroup(draft)
+  for (const member of draft.group.members.values()) {
+    if (leaving.has(member.id)) draft.group = withoutMember(draft.group, member)
+    else renewSession(draft, member)
+  }
+  prepareRebalance(draft)
+  return toDecision(draft, undefined)
+}
+
+function downgradedMember(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  protocolName: string | null,
+  context: GroupsContext,
+): Member {
+  return {
+    id: member.id,
+    instanceId: member.instanceId,
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    sessionTimeoutMs: member.classic?.sessionTimeoutMs ?? context.consumer.sessionTimeoutMs(group.id),
+    rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+    protocols: member.classic?.protocols ?? [
+      { name: protocolName ?? '', metadata: encodeSubscription(topicsOfMember(group, member)) },
+    ],
+    assignment: encodeAssignment(union(member.assigned, member.revoking), context.topics),
+    joining: null,
+    syncing: null,
+    hasSynced: true,
+    isNew: false,
+  }
+}
+
+/** An empty consumer group makes way for a classic one. Its offsets stay. */
+export function dissolve(group: ConsumerGroup): GroupsDecision {
+  return { ...noChange, records: consumerGroupTombstones(group) }
+}

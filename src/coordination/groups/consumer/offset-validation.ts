@@ -1,0 +1,50 @@
+/** Fences the offset commits and fetches of a member whose epoch is out of date. */
+import { errorCode } from '../../../protocol/errors.ts'
+import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts'
+import { partitionKey, type TopicIdPartition } from './partitions.ts'
+
+/** The first version of OffsetCommit that can carry a member epoch. */
+const FIRST_VERSION_WITH_MEMBER_EPOCH = 9
+
+export interface Committer {
+  readonly memberId: string
+  readonly groupInstanceId: string | null
+  readonly generationIdOrMemberEpoch: number
+}
+
+function staleCode(member: ConsumerMember): number {
+  return member.classic === null ? errorCode.STALE_MEMBER_EPOCH : errorCode.ILLEGAL_GENERATION
+}
+
+/** `apiVersion` is null for a transactional commit. Returns 0 if the client may commit. */
+export function consumerCommitCode(
+  group: ConsumerGroup,
+  { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch }: Committer,
+  partitions: readonly TopicIdPartition[],
+  apiVersion: number | null,
+): number {
+  const isAnonymous = memberId === '' && groupInstanceId === null
+  if (epoch < 0 && (group.members.size === 0 || (apiVersion === null && isAnonymous))) return 0
+  const member = group.members.get(memberId)
+  if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID
+  if (member.classic === null && apiVersion !== null && apiVersion < FIRST_VERSION_WITH_MEMBER_EPOCH)
+    return errorCode.UNSUPPORTED_VERSION
+  if (epoch === member.epoch) return 0
+  // A commit may cross a heartbeat that raises the epoch. It is safe if the member has owned the partitions since (KIP-1251).
+  const hasOwnedSince = (partition: TopicIdPartition): boolean =>
+    (member.assignmentEpochs.get(partitionKey(partition)) ?? Number.POSITIVE_INFINITY) <= epoch
+  if (epoch < member.epoch && partitions.every(hasOwnedSince)) return 0
+  return apiVersion === null ? errorCode.ILLEGAL_GENERATION : staleCode(member)
+}
+
+/** A client that names no member may always fetch. */
+export function consumerFetchCode(
+  group: ConsumerGroup,
+  memberId: string | null,
+  memberEpoch: number,
+): number {
+  if (memberId === null && memberEpoch < 0) return 0
+  const member = group.members.get(memberId ?? '')
+  if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID
+  return memberEpoch === member.epoch ? 0 : staleCode(member)
+}

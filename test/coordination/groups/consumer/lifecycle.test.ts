@@ -1,0 +1,175 @@
+/** What the recorded conversations with Kafka cannot show: timeouts, reloads, regexes and retention. */
+import { describe, expect, it } from 'vitest'
+import {
+  encodeAssignment,
+  encodeSubscription,
+} from '../../../../src/coordination/groups/consumer/classic-protocol.ts'
+import { errorCode } from '../../../../src/protocol/errors.ts'
+import { idOf, TestCoordinator } from './coordinator.ts'
+
+const onOrders = { subscribedTopicNames: ['orders'] }
+const DAY_MS = 86_400_000
+const countOf = ({ assignment }) => assignment.topicPartitions.flatMap(({ partitions }) => partitions).length
+
+function classicJoin(coordinator, memberId = '', groupInstanceId = null) {
+  const protocols = [{ name: 'range', metadata: encodeSubscription(['orders']) }]
+  const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 20_000 }
+  return coordinator.request('join-group', 3, {
+    memberId,
+    groupInstanceId,
+    protocolType: 'consumer',
+    protocols,
+    ...timeouts,
+  })
+}
+
+function classic(coordinator, type, { memberId, generationId }, assignments = []) {
+  return coordinator.request(type, 3, {
+    memberId,
+    generationId,
+    groupInstanceId: null,
+    protocolType: null,
+    protocolName: null,
+    assignments,
+  })
+}
+
+it.each([false, true])(
+  'removes a member that heartbeats but does not revoke in time (after a reload: %s)',
+  (reloads) => {
+    const coordinator = new TestCoordinator({ orders: 2 })
+    coordinator.heartbeat('a', 0, onOrders)
+    coordinator.heartbeat('b', 0, onOrders)
+    coordinator.heartbeat('a', 2)
+    if (reloads) coordinator.reload()
+    coordinator.advance(9_000)
+    expect(coordinator.heartbeat('a', 2).errorCode).toBe(0)
+    coordinator.advance(1_000)
+    expect(coordinator.heartbeat('a', 2).errorCode).toBe(errorCode.UNKNOWN_MEMBER_ID)
+    expect(countOf(coordinator.heartbeat('b', 3))).toBe(2)
+  },
+)
+
+it('asks for fast heartbeats only around a rebalance', () => {
+  const coordinator = new TestCoordinator({ orders: 2 })
+  expect(coordinator.heartbeat('a', 0, onOrders).heartbeatIntervalMs).toBe(200)
+  coordinator.advance(5_000)
+  expect(coordinator.heartbeat('a', 2).heartbeatIntervalMs).toBe(5_000)
+})
+
+it('keeps offsets for the retention time after the last member has left', () => {
+  const coordinator = new TestCoordinator({ orders: 1 })
+  coordinator.heartbeat('a', 0, onOrders)
+  const topics = [
+    { name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 5n, committedLeaderEpoch: -1 }] },
+  ]
+  coordinator.request('offset-commit', 9, {
+    memberId: 'a',
+    generationIdOrMemberEpoch: 2,
+    retentionTimeMs: -1n,
+    topics,
+  })
+  const remainsAfter = (days) => {
+    coordinator.nowMs += days * DAY_MS
+    coordinator.execute({ type: 'expire-offsets' })
+    coordinator.reload()
+    return [
+      coordinator.state.offsets.size,
+      coordinator.state.consumerGroups.size + coordinator.state.groups.size,
+    ]
+  }
+  expect(remainsAfter(30)).toEqual([1, 1])
+  coordinator.heartbeat('a', -1)
+  expect([remainsAfter(6), remainsAfter(1)]).toEqual([
+    [1, 1],
+    [0, 0],
+  ])
+})
+
+describe('a regex', () => {
+  it('matches whole names, finds new topics, and hides those that the member may not describe', () => {
+    const coordinator = new TestCoordinator({ 'log-a': 1, 'log-secret': 2, 'old-log-a': 4 })
+    const rights = { mayDescribe: (topic) => topic !== 'log-secret' }
+    expect(countOf(coordinator.heartbeat('a', 0, { subscribedTopicRegex: 'log-.*' }, rights))).toBe(1)
+    coordinator.setTopic('log-b', 8)
+    expect(countOf(coordinator.heartbeat('a', 2, {}, rights))).toBe(9)
+  })
+
+  it('does not rebalance back and forth between members with different rights', () => {
+    const coordinator = new TestCoordinator({ x: 1, y: 1 })
+    const rights = { a: { mayDescribe: () => true }, b: { mayDescribe: (topic) => topic === 'x' } }
+    for (const id of 'abab') coordinator.heartbeat(id, 0, { subscribedTopicRegex: '.' }, rights[id])
+    expect(coordinator.group.epoch).toBe(3)
+  })
+
+  it.each(['x'.repeat(5_000), '(.{100}){100}', 'x{1000}'.repeat(20)])(
+    'is refused if it is too large (%#)',
+    (subscribedTopicRegex) => {
+      expect(new TestCoordinator({}).heartbeat('a', 0, { subscribedTopicRegex }).errorCode).toBe(
+        errorCode.INVALID_REGULAR_EXPRESSION,
+      )
+    },
+  )
+})
+
+describe('a migrating group', () => {
+  /** A classic member and the new member `b`, with one partition each. */
+  function mixedGroup(fields = {}) {
+    const coordinator = new TestCoordinator({ orders: 2 })
+    const first = classicJoin(coordinator)
+    const assignment = encodeAssignment(new Map([[idOf('orders'), new Set([0, 1])]]), {
+      nameOf: () => 'orders',
+    })
+    classic(coordinator, 'sync-group', first, [{ memberId: first.memberId, assignment }])
+    const { memberEpoch } = coordinator.heartbeat('b', 0, { ...onOrders, ...fields })
+    const member = classicJoin(coordinator, first.memberId)
+    classic(coordinator, 'sync-group', member)
+    expect(countOf(coordinator.heartbeat('b', memberEpoch, fields))).toBe(1)
+    return { coordinator, member }
+  }
+
+  it('still rebalances if the coordinator reloads right after the downgrade', () => {
+    const { coordinator, member } = mixedGroup()
+    coordinator.heartbeat('b', -1)
+    coordinator.reload()
+    const codes = [25_000, 25_000].map((ms) => {
+      coordinator.advance(ms)
+      return classic(coordinator, 'heartbeat', member).errorCode
+    })
+    expect(codes).toEqual([0, errorCode.REBALANCE_IN_PROGRESS])
+  })
+
+  it('becomes classic when a classic member takes over the last static one', () => {
+    const { coordinator, member } = mixedGroup({ instanceId: 'i' })
+    coordinator.heartbeat('b', -2, { instanceId: 'i' })
+    expect(classicJoin(coordinator, '', 'i')).toBeUndefined()
+    expect(classicJoin(coordinator, member.memberId).members).toHaveLength(2)
+    expect(coordinator.group).toBeUndefined()
+  })
+
+  it('removes a classic member that keeps heartbeating instead of rejoining', () => {
+    const { coordinator, member } = mixedGroup()
+    coordinator.heartbeat('c', 0, onOrders)
+    const codes = [0, 15_000, 5_000].map((ms) => {
+      coordinator.advance(ms)
+      return classic(coordinator, 'heartbeat', member).errorCode
+    })
+    expect(codes).toEqual([
+      errorCode.REBALANCE_IN_PROGRESS,
+      errorCode.REBALANCE_IN_PROGRESS,
+      errorCode.UNKNOWN_MEMBER_ID,
+    ])
+  })
+
+  it('stays classic if the policy forbids the upgrade, or if the new member does not fit', () => {
+    for (const statics of [
+      { 'group.consumer.migration.policy': 'downgrade' },
+      { 'group.consumer.max.size': '1' },
+    ]) {
+      const coordinator = new TestCoordinator({ orders: 2 }, statics)
+      classicJoin(coordinator)
+      expect(coordinator.heartbeat('b', 0, onOrders).errorCode).not.toBe(0)
+      expect([coordinator.state.groups.has('g'), coordinator.group]).toEqual([true, undefined])
+    }
+  })
+})
