@@ -17,7 +17,8 @@ export interface ListenerTls {
 }
 
 export type SaslStep =
-  | { readonly kind: 'challenge'; readonly token: Buffer }
+  /** `refusal` is the reason if the challenge reports an error. Some clients never acknowledge such a challenge. */
+  | { readonly kind: 'challenge'; readonly token: Buffer; readonly refusal?: string }
   | {
       readonly kind: 'success'
       readonly token: Buffer

@@ -67,6 +67,7 @@ export class SaslSession {
   #attempt: Attempt | null = null
   #lastReauthenticationMs = Number.NEGATIVE_INFINITY
   #hasFailed = false
+  #isAudited = false
 
   constructor(
     environment: SaslEnvironment,
@@ -150,7 +151,10 @@ export class SaslSession {
       }
     }
     const response = { errorCode: errorCode.NONE, errorMessage: null, authBytes: step.token }
-    if (step.kind === 'challenge') return response
+    if (step.kind === 'challenge') {
+      if (step.refusal !== undefined) this.#audit(mechanism, null, step.refusal)
+      return response
+    }
     const lifetimeMs = Math.min(
       // To a client, 0 means that the session does not expire.
       Math.max(1, Math.floor(step.lifetimeMs ?? Number.POSITIVE_INFINITY)),
@@ -192,6 +196,13 @@ export class SaslSession {
   #recordFailure(mechanism: string, user: string | null, reason: string): void {
     this.#hasFailed = true
     this.#attempt = null
+    this.#audit(mechanism, user, reason)
+  }
+
+  /** Records only a connection's first failure, from which the others follow. */
+  #audit(mechanism: string, user: string | null, reason: string): void {
+    if (this.#isAudited) return
+    this.#isAudited = true
     const [listener, address] = [this.#listenerName, this.#address]
     this.#environment.audit.loginFailed({ listener, address, mechanism, user, reason })
   }

@@ -29,7 +29,7 @@ const IRRELEVANT =
 
 /** Kafka reconfigures these at run time (KIP-226). Sluice reads them from the static configuration or not at all. */
 const NOT_RECONFIGURABLE =
-  /(^|\.)(ssl|sasl)\.|^(listeners$|listener\.security\.|principal\.builder\.|config\.providers)/
+  /(^|\.)(ssl|sasl)\.|^(listeners$|listener\.security\.|principal\.builder\.|config\.providers|java\.security\.)/
 
 const BUILT_IN_SELECTOR = /^$|(^|\.)RackAwareReplicaSelector$/
 

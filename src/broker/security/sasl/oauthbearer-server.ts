@@ -26,8 +26,9 @@ export class OAuthBearerServer implements SaslServer {
     try {
       token = await this.#validator.validate(message.token)
     } catch (error) {
-      this.#refusal = failure(INVALID_TOKEN, `invalid token: ${(error as Error).message}`, null)
-      return { kind: 'challenge', token: Buffer.from(INVALID_TOKEN) }
+      const refusal = `invalid token: ${(error as Error).message}`
+      this.#refusal = failure(INVALID_TOKEN, refusal, null)
+      return { kind: 'challenge', token: Buffer.from(INVALID_TOKEN), refusal }
     }
     const { subject, lifetimeMs } = token
     const { authorizationId } = message
