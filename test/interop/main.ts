@@ -5,6 +5,7 @@
  *   npm run interop -- --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
  *
  * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
+ * Four clients move a live group to KIP-848 and back (`--only migration`).
  * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
  */
 import { execFile, spawn } from 'node:child_process'
@@ -15,6 +16,7 @@ import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../faults/support/committed-reader.ts'
 import { conclude, pause, textArgument, until } from '../faults/support/script.ts'
 import { connectTo } from '../faults/support/test-client.ts'
+import { runMigration } from './migration.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 import { runSaslClients } from './sasl.ts'
 
@@ -100,6 +102,7 @@ try {
     if ((only ?? name) === name) await runClient(name, build(), fencedWith)
   for (const name of FRAMEWORKS)
     if (cluster !== null && (only ?? name) === name) await runFramework(name, cluster)
+  if ((only ?? 'migration') === 'migration') violations.push(...(await runMigration(bootstrap)))
 } finally {
   await cluster?.close()
 }

@@ -56,7 +56,9 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
       ...prefix,
       options.program ?? PROGRAM,
       'start',
-      ...(options.isController === true ? [] : ['--listen', `${host}:${options.port ?? 0}`]),
+      ...(options.isController === true || 'listeners' in settings
+        ? []
+        : ['--listen', `${host}:${options.port ?? 0}`]),
       ...['--data-dir', dataDirectory],
       ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
       ...(options.arguments ?? []),

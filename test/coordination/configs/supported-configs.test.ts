@@ -90,7 +90,8 @@ it('lists only configs that the source refers to', () => {
     .filter((path) => path.endsWith('.ts') && !path.endsWith('supported-configs.ts'))
     .map((path) => readFileSync(join(ROOT, 'src', path), 'utf8'))
     .join('')
-  const builtFromParts = /^(compression\.\w+\.level|ssl\.\w+\.type)$/
+  const builtFromParts =
+    /^(group\.consumer\.(m..\.)?(heartbeat|session)\..*|compression\.\w+\.level|ssl\.\w+\.type)$/
   const names = Object.keys({ ...supportedBrokerConfigs, ...supportedTopicConfigs })
   expect(names.filter((name) => !builtFromParts.test(name) && !source.includes(`'${name}'`))).toEqual([])
 })

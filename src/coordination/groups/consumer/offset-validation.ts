@@ -37,13 +37,13 @@ export function consumerCommitCode(
   return apiVersion === null ? errorCode.ILLEGAL_GENERATION : staleCode(member)
 }
 
-/** A client that names no member may always fetch. */
+/** A client that names no epoch may always fetch. The classic members of @platformatic/kafka send an id without one. */
 export function consumerFetchCode(
   group: ConsumerGroup,
   memberId: string | null,
   memberEpoch: number,
 ): number {
-  if (memberId === null && memberEpoch < 0) return 0
+  if (memberEpoch < 0) return 0
   const member = group.members.get(memberId ?? '')
   if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID
   return memberEpoch === member.epoch ? 0 : staleCode(member)
