@@ -1,5 +1,6 @@
 /** Writes the administrative requests that changed something, or may have, to the audit log. */
 
+import { formatAcl } from '../../coordination/acls/acl.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
@@ -72,11 +73,11 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
   audited(updateFeatures, ({ featureUpdates }) =>
     featureUpdates.map((to) => `${to.feature}=${to.maxVersionLevel}`),
   ),
-  audited(createAcls, ({ creations }) => creations.map((acl) => `${acl.principal} on ${acl.resourceName}`)),
+  audited(createAcls, ({ creations }) =>
+    creations.map((acl) => formatAcl({ ...acl, patternType: acl.resourcePatternType })),
+  ),
   audited(deleteAcls, (_, { filterResults }) =>
-    filterResults.flatMap(({ matchingAcls }) =>
-      matchingAcls.map((acl) => `${acl.principal} on ${acl.resourceName}`),
-    ),
+    filterResults.flatMap(({ matchingAcls }) => matchingAcls.map(formatAcl)),
   ),
   audited(alterUserScramCredentials, ({ upsertions, deletions }) => [
     ...upsertions.map(({ name }) => `set user ${name}`),
