@@ -19,9 +19,15 @@ export type ClientErrorCode =
 
 export class ClientError extends Error {
   readonly code: ClientErrorCode
+  /** The same call may succeed later. The client has already retried it for as long as its options allow. */
   readonly retriable: boolean
-  constructor(code: ClientErrorCode, message: string, retriable: boolean) {
-    super(message)
+  constructor(
+    code: ClientErrorCode,
+    message: string,
+    retriable: boolean,
+    options?: { readonly cause?: unknown },
+  ) {
+    super(message, options)
     this.name = 'ClientError'
     this.code = code
     this.retriable = retriable
@@ -30,16 +36,16 @@ export class ClientError extends Error {
 
 /** A newer producer has taken over the transactional id, or the transaction timed out. Create a new producer. */
 export class ProducerFencedError extends ClientError {
-  constructor({ code, message }: ClientError) {
-    super(code, message, false)
+  constructor(cause: ClientError) {
+    super(cause.code, cause.message, false, { cause })
     this.name = 'ProducerFencedError'
   }
 }
 
 /** The transaction cannot commit. After `abort`, the producer can begin another one. */
 export class AbortableTransactionError extends ClientError {
-  constructor({ code, message }: ClientError) {
-    super(code, message, false)
+  constructor(cause: ClientError) {
+    super(cause.code, cause.message, false, { cause })
     this.name = 'AbortableTransactionError'
   }
 }

@@ -5,6 +5,8 @@
  * client switches to another broker, because an isolated broker keeps returning its old view. A leader with
  * an older leader epoch than one already seen is ignored (KIP-320). Retriable errors are retried with
  * exponential back-off until the call's deadline. Other errors are thrown immediately.
+ *
+ * The bootstrap addresses always stay candidates, so the client finds a cluster whose brokers have all moved (KIP-899).
  */
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
@@ -19,8 +21,10 @@ import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { SaslOptions } from '../security/sasl/sasl-options.ts'
 import { brokerError, ClientError, isLoginRefused } from './client-error.ts'
+import { type Address, parseAddress } from './network/address.ts'
 import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
 import { ConnectionPool } from './network/connection-pool.ts'
+import type { Remedies } from './network/remedies.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
@@ -87,12 +91,6 @@ const HANDSHAKE_WAIT_MS = 1_000
 const ANY_NODE = -1
 const NO_LEADER = -1
 
-function parseAddress(text: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text.trim())
-  if (match === null) throw new ClientError('UNSUPPORTED', `"${text}" is not host:port`, false)
-  return { host: match[1] ?? match[2] ?? '', port: Number(match[3] ?? 9092) }
-}
-
 function tlsOf({ tls }: ClientWorld, { ssl }: ClusterOptions): ConnectionOptions['tls'] {
   if (!ssl) return undefined
   if (tls === undefined) throw new ClientError('UNSUPPORTED', 'TLS is not available in a simulation', false)
@@ -101,11 +99,13 @@ function tlsOf({ tls }: ClientWorld, { ssl }: ClusterOptions): ConnectionOptions
 
 export class Cluster {
   readonly world: ClientWorld
-  readonly #bootstrap: readonly { host: string; port: number }[]
+  readonly #bootstrap: readonly Address[]
   readonly #connectionOptions: ConnectionOptions
   readonly #retryMs: number
   readonly #pool: ConnectionPool
   readonly #lanePools = new Set<ConnectionPool>()
+  /** Each function ends a `pause`. */
+  readonly #pauses = new Set<() => void>()
   readonly #coordinators = new Map<string, number>()
   readonly #topics = new Map<string, TopicMetadata>()
   /** The highest leader epoch seen, by topic id and partition. */
@@ -120,7 +120,7 @@ export class Cluster {
   #clusterId: string | null = null
   #closed = false
 
-  constructor(world: ClientWorld, options: ClusterOptions) {
+  constructor(world: ClientWorld, options: ClusterOptions, remedies?: Remedies) {
     this.world = world
     this.#bootstrap = options.bootstrap.map(parseAddress)
     this.#connectionOptions = {
@@ -129,6 +129,8 @@ export class Cluster {
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
       tls: tlsOf(world, options),
       sasl: options.sasl && { options: options.sasl, random: world.random },
+      publish: world.publish,
+      remedies,
     }
     this.#retryMs = options.retryMs ?? 15_000
     this.#pool = this.#newPool()
@@ -150,10 +152,11 @@ export class Cluster {
    * Retries `attempt` on retriable errors, with exponential back-off, for `retryMs`. Unless `retryMs` is 0 it
    * retries at least once, because a frozen broker may have used up the whole time.
    */
-  async retrying<T>(attempt: () => Promise<T>, retryMs = this.#retryMs): Promise<T> {
+  async retrying<T>(attempt: () => Promise<T>, retryMs = this.#retryMs, signal?: AbortSignal): Promise<T> {
     const deadlineMs = this.world.clock.monotonicMs() + retryMs
     let mayRetry = retryMs > 0
     for (let backoffMs = BACKOFF_MS_INITIAL; ; backoffMs = Math.min(BACKOFF_MS_MAX, 2 * backoffMs)) {
+      signal?.throwIfAborted()
       try {
         return await attempt()
       } catch (error) {
@@ -166,9 +169,16 @@ export class Cluster {
     }
   }
 
+  /** Ends early if the cluster closes meanwhile. */
   pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      this.world.clock.schedule(delayMs, resolve)
+      const end = (): void => {
+        timer.cancel()
+        this.#pauses.delete(end)
+        resolve()
+      }
+      const timer = this.world.clock.schedule(delayMs, end)
+      this.#pauses.add(end)
     })
   }
 
@@ -235,6 +245,17 @@ export class Cluster {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: create,
     })
+    // After a broker has left, its address may belong to another cluster.
+    const isForeign = this.#clusterId !== null && (response.clusterId ?? this.#clusterId) !== this.#clusterId
+    if (isForeign || response.errorCode === errorCode.REBOOTSTRAP_REQUIRED) {
+      this.#rebootstrap()
+      if (isForeign) return this.refresh(topics, create)
+      throw new ClientError(
+        'REBOOTSTRAP_REQUIRED',
+        'the broker refers the client to its bootstrap addresses',
+        true,
+      )
+    }
     this.#nodes = new Map(response.brokers.map((broker) => [broker.nodeId, broker]))
     this.#controllerId = response.controllerId
     this.#clusterId = response.clusterId
@@ -244,6 +265,13 @@ export class Cluster {
       else this.#topics.delete(topic.name)
     }
     return response
+  }
+
+  /** Forgets the cluster, so that the next request goes to a bootstrap address (KIP-1102). */
+  #rebootstrap(): void {
+    this.#clusterId = null
+    for (const known of [this.#nodes, this.#topics, this.#coordinators, this.#leaderEpochs]) known.clear()
+    this.#pool.disconnect(new ClientError('CONNECTION_LOST', 'the client is bootstrapping again', true))
   }
 
   /** Marks a partition as leaderless if its leader epoch is older than one already seen. */
@@ -404,6 +432,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.#closed = true
+    for (const end of this.#pauses) end()
     await Promise.all([this.#pool, ...this.#lanePools].map((pool) => pool.close()))
   }
 

@@ -19,6 +19,10 @@ export const rule = {
   function: { expected: 'a function', accepts: (value: unknown) => typeof value === 'function' },
   object: { expected: 'an object', accepts: (value: unknown) => typeof value === 'object' && value !== null },
   array: { expected: 'an array', accepts: (value: unknown) => Array.isArray(value) },
+  signal: {
+    expected: 'an AbortSignal',
+    accepts: (value: unknown) => typeof (value as Partial<AbortSignal> | null)?.aborted === 'boolean',
+  },
   integer: (min: number, max = 2 ** 31 - 1): OptionRule => ({
     expected: `an integer from ${min} to ${max}`,
     accepts: (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,
@@ -26,6 +30,10 @@ export const rule = {
   oneOf: (...values: readonly unknown[]): OptionRule => ({
     expected: values.map((value) => JSON.stringify(value)).join(' or '),
     accepts: (value) => values.includes(value),
+  }),
+  arrayOf: (element: OptionRule): OptionRule => ({
+    expected: `an array in which each element is ${element.expected}`,
+    accepts: (value) => Array.isArray(value) && value.every((one) => element.accepts(one)),
   }),
   anyOf: (...rules: readonly OptionRule[]): OptionRule => ({
     expected: rules.map(({ expected }) => expected).join(', or '),
@@ -59,6 +67,16 @@ export function checkOptions<Options extends object>(
     if (value !== undefined && !found.accepts(value))
       throw invalidOption(`${name} of ${subject} must be ${found.expected}`)
   }
+}
+
+/** Throws INVALID_OPTION if one of the named options is absent. */
+export function requireOptions<Options extends object>(
+  subject: string,
+  options: Options,
+  ...names: readonly (keyof Options & string)[]
+): void {
+  const missing = names.find((name) => options[name] === undefined)
+  if (missing !== undefined) throw invalidOption(`${subject} needs ${missing}`)
 }
 
 /** Recognizes typing errors, Java's dotted names and a missing unit. */

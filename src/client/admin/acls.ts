@@ -7,6 +7,7 @@ import { type DescribeAclsRequestInput, describeAcls } from '../../protocol/mess
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { brokerError, type ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { type BatchOptions, checked, ONCE, runBatch } from './batch.ts'
 import { resourceTypes } from './configs.ts'
 
 export interface AclBinding extends Omit<CreateAclsRequest['creations'][number], 'resourcePatternType'> {
@@ -36,24 +37,66 @@ export async function listAcls(cluster: Cluster, filter: DescribeAclsRequestInpu
   )
 }
 
-/** If one ACL is refused, the others may still have been created. */
-export async function addAcls(cluster: Cluster, acls: readonly AclBinding[]): Promise<void> {
-  const creations = acls.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
-  const { results } = await cluster.request(null, createAcls, { creations })
-  const failed = results.find((result) => result.errorCode !== 0)
-  if (failed !== undefined) throw aclError(failed, 'add', 'ALTER')
+export async function createBindings<Item>(
+  cluster: Cluster,
+  acls: readonly Item[],
+  bindingOf: (acl: Item) => AclBinding,
+  options: BatchOptions,
+): Promise<void> {
+  await runBatch(cluster, acls, options, {
+    async send(node, items) {
+      const creations = items.map(bindingOf).map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
+      const { results } = await cluster.request(node, createAcls, { creations })
+      return (_, index) => {
+        const result = results[index]
+        if (result !== undefined && result.errorCode !== 0) throw aclError(result, 'add', 'ALTER')
+        checked(result, 'an ACL')
+      }
+    },
+  })
 }
 
-/** Returns the ACLs that were removed. */
+/** Returns the ACLs that each filter removed, converted by `convert`. */
+export function deleteBindings<Item, Removed>(
+  cluster: Cluster,
+  filters: readonly Item[],
+  filterOf: (filter: Item) => DeleteAclsRequestInput['filters'][number],
+  convert: (acl: AclBinding) => Removed,
+  options: BatchOptions,
+): Promise<Removed[][]> {
+  return runBatch(cluster, filters, options, {
+    async send(node, items) {
+      const { filterResults } = await cluster.request(node, deleteAcls, { filters: items.map(filterOf) })
+      return (_, index) => {
+        const result = filterResults[index]
+        const failed = result && [result, ...result.matchingAcls].find(({ errorCode: code }) => code !== 0)
+        if (failed !== undefined) throw aclError(failed, 'remove', 'ALTER')
+        const { matchingAcls } = checked(result, 'an ACL filter')
+        return matchingAcls.map(({ errorCode: _code, errorMessage: _message, ...acl }) => convert(acl))
+      }
+    },
+  })
+}
+
+/** One attempt. If one ACL is refused, the others may still have been created. */
+export function addAcls(cluster: Cluster, acls: readonly AclBinding[]): Promise<void> {
+  return createBindings(cluster, acls, (acl) => acl, ONCE)
+}
+
+/** One attempt. Returns the ACLs that were removed. */
 export async function removeAcls(
   cluster: Cluster,
   filters: DeleteAclsRequestInput['filters'],
 ): Promise<AclBinding[]> {
-  const { filterResults } = await cluster.request(null, deleteAcls, { filters })
-  const matches = filterResults.flatMap(({ matchingAcls }) => matchingAcls)
-  const failed = [...filterResults, ...matches].find((result) => result.errorCode !== 0)
-  if (failed !== undefined) throw aclError(failed, 'remove', 'ALTER')
-  return matches.map(({ errorCode: _code, errorMessage: _message, ...acl }) => acl)
+  return (
+    await deleteBindings(
+      cluster,
+      filters,
+      (filter) => filter,
+      (acl) => acl,
+      ONCE,
+    )
+  ).flat()
 }
 
 /**

@@ -10,18 +10,34 @@ import { alterPartitionReassignments } from '../../protocol/messages/alter-parti
 import { type DescribeClusterResponse, describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { type DescribeLogDirsResponse, describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { type DescribeQuorumResponse, describeQuorum } from '../../protocol/messages/describe-quorum.ts'
-import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
+import { electLeaders as electLeadersApi } from '../../protocol/messages/elect-leaders.ts'
 import {
   type ListPartitionReassignmentsResponse,
   listPartitionReassignments,
 } from '../../protocol/messages/list-partition-reassignments.ts'
 import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
-import { brokerError } from '../client-error.ts'
+import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import type { TopicPartition } from '../types.ts'
+import {
+  type BatchOptions,
+  checked,
+  nestByTopic,
+  ONCE,
+  partitionName,
+  resultsByPartition,
+  runBatch,
+  TIMEOUT_MS,
+} from './batch.ts'
 import type { PartitionMove } from './reassignment-plan.ts'
 
-const TIMEOUT_MS = 30_000
+/** KIP-1073. */
+const FENCED_BROKERS_VERSION = 2
+const NO_CANDIDATE: readonly number[] = [
+  errorCode.PREFERRED_LEADER_NOT_AVAILABLE,
+  errorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
+]
 const METADATA_TOPIC = '__cluster_metadata'
 
 export type QuorumDescription = DescribeQuorumResponse['topics'][number]['partitions'][number]
@@ -31,9 +47,10 @@ export type OngoingReassignments = ListPartitionReassignmentsResponse['topics']
 /** Includes fenced brokers. */
 export async function describeBrokers(cluster: Cluster): Promise<DescribeClusterResponse['brokers']> {
   return cluster.retrying(async () => {
+    const connection = await cluster.connection(null)
     const response = await cluster.request(null, describeCluster, {
       includeClusterAuthorizedOperations: false,
-      includeFencedBrokers: true,
+      includeFencedBrokers: (connection.versionOf(describeCluster) ?? 0) >= FENCED_BROKERS_VERSION,
     })
     if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
     return response.brokers
@@ -55,34 +72,47 @@ export async function quorumOf(
   })
 }
 
-/**
- * Starts reassignments. Null `replicas` cancels one. With `ignoreDeleted`, a partition that no longer exists
- * is not an error.
- */
-export async function reassign(
+export interface Reassignment extends TopicPartition {
+  /** The new replicas, with the preferred leader first. Null cancels the reassignment in progress. */
+  readonly replicas: readonly number[] | null
+}
+
+/** Starts reassignments. With `ignoreDeleted`, a partition that no longer exists is not an error. */
+export async function alterReassignments(
   cluster: Cluster,
-  moves: readonly {
-    readonly topic: string
-    readonly partition: number
-    readonly replicas: readonly number[] | null
-  }[],
+  reassignments: readonly Reassignment[],
+  options: BatchOptions & { readonly ignoreDeleted?: boolean } = {},
+): Promise<void> {
+  await runBatch(cluster, reassignments, options, {
+    async send(node, items) {
+      const topics = nestByTopic(items, ({ partition, replicas }) => ({
+        partitionIndex: partition,
+        replicas,
+      }))
+      const response = await cluster.request(node, alterPartitionReassignments, {
+        timeoutMs: TIMEOUT_MS,
+        topics,
+      })
+      const resultOf = resultsByPartition(checked(response, 'the reassignments').responses)
+      return (item) => {
+        try {
+          resultOf(item)
+        } catch (error) {
+          if (!options.ignoreDeleted || (error as ClientError).code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+            throw error
+        }
+      }
+    },
+  })
+}
+
+/** One attempt. */
+export function reassign(
+  cluster: Cluster,
+  moves: readonly Reassignment[],
   ignoreDeleted = false,
 ): Promise<void> {
-  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) => ({
-    name,
-    partitions: ofTopic.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
-  }))
-  const response = await cluster.request(null, alterPartitionReassignments, {
-    timeoutMs: TIMEOUT_MS,
-    topics,
-  })
-  if (response.errorCode !== 0)
-    throw brokerError(response.errorCode, 'the reassignments', response.errorMessage)
-  for (const { name, partitions } of response.responses)
-    for (const { partitionIndex, errorCode: code, errorMessage } of partitions) {
-      if (ignoreDeleted && code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
-      if (code !== 0) throw brokerError(code, `${name}-${partitionIndex}`, errorMessage)
-    }
+  return alterReassignments(cluster, moves, { ...ONCE, ignoreDeleted })
 }
 
 export async function listReassignments(cluster: Cluster): Promise<OngoingReassignments> {
@@ -120,8 +150,9 @@ export async function elect(
   cluster: Cluster,
   partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
   unclean: boolean,
+  node: number | null = null,
 ): Promise<ElectionResult[]> {
-  const response = await cluster.request(null, electLeaders, {
+  const response = await cluster.request(node, electLeadersApi, {
     electionType: unclean ? 1 : 0,
     topicPartitions: partitions,
     timeoutMs: TIMEOUT_MS,
@@ -132,17 +163,58 @@ export async function elect(
   )
 }
 
-/** Promotes an observer of the quorum to voter. */
-export async function addVoter(
+export interface Election extends TopicPartition {
+  /** False if the partition needed no election. */
+  readonly elected: boolean
+}
+
+export function electLeaders(
   cluster: Cluster,
-  voter: { readonly id: number; readonly directoryId: string; readonly host: string; readonly port: number },
-): Promise<void> {
+  partitions: readonly TopicPartition[],
+  options: BatchOptions & { readonly unclean?: boolean | undefined } = {},
+): Promise<Election[]> {
+  return runBatch(cluster, partitions, options, {
+    async send(node, items) {
+      const topics = nestByTopic(items, ({ partition }) => partition).map(({ name, ...rest }) => ({
+        topic: name,
+        ...rest,
+      }))
+      const results = await elect(cluster, topics, options.unclean ?? false, node)
+      const byName = new Map(results.map((result) => [partitionName(result), result]))
+      return ({ topic, partition }) => {
+        const name = partitionName({ topic, partition })
+        const result = byName.get(name)
+        if (result?.errorCode === errorCode.ELECTION_NOT_NEEDED) return { topic, partition, elected: false }
+        // Kafka calls these retriable, but the replica may be down for hours.
+        if (result !== undefined && NO_CANDIDATE.includes(result.errorCode)) {
+          const { code, message } = brokerError(result.errorCode, name, result.errorMessage)
+          throw new ClientError(code, message, false)
+        }
+        checked(result, name)
+        return { topic, partition, elected: true }
+      }
+    },
+  })
+}
+
+export interface NewVoter {
+  readonly id: number
+  /** As `describeQuorum` reports it for the observer. */
+  readonly directoryId: string
+  readonly host: string
+  readonly port: number
+  /** The name of the controller listener. Default: `CONTROLLER`. */
+  readonly listener?: string
+}
+
+/** Promotes an observer of the quorum to voter. */
+export async function addVoter(cluster: Cluster, voter: NewVoter): Promise<void> {
   const response = await cluster.request(null, addRaftVoter, {
     clusterId: null,
     timeoutMs: TIMEOUT_MS,
     voterId: voter.id,
     voterDirectoryId: voter.directoryId,
-    listeners: [{ name: 'CONTROLLER', host: voter.host, port: voter.port }],
+    listeners: [{ name: voter.listener ?? 'CONTROLLER', host: voter.host, port: voter.port }],
   })
   if (response.errorCode !== 0)
     throw brokerError(response.errorCode, `node ${voter.id}`, response.errorMessage)
@@ -178,5 +250,5 @@ export async function logDirectories(
   brokerId: number,
 ): Promise<DescribeLogDirsResponse['results']> {
   const response = await cluster.request(brokerId, describeLogDirs, { topics: null })
-  return response.results
+  return checked(response, `broker ${brokerId}`).results
 }

@@ -1,11 +1,12 @@
 /** Admin operations on the cluster's feature levels (KIP-584). */
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
-import { updateFeatures } from '../../protocol/messages/update-features.ts'
+import { updateFeatures as updateFeaturesApi } from '../../protocol/messages/update-features.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { type ChangeOptions, checked, TIMEOUT_MS } from './batch.ts'
 
-const TIMEOUT_MS = 30_000
 const UPGRADE = 1
+const SAFE_DOWNGRADE = 2
 const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: '0.1.0' }
 
 export interface FeatureDescription {
@@ -41,24 +42,42 @@ export async function describeFeatures(cluster: Cluster): Promise<FeatureDescrip
   }))
 }
 
-/** Raises all of the levels or none. With `validateOnly`, the controller only checks that it could. */
-export async function upgradeFeatures(
+export interface FeatureUpdate {
+  readonly name: string
+  readonly level: number
+  /** Permits a lower level if no metadata is lost. */
+  readonly allowDowngrade?: boolean
+}
+
+/** Applies all of the updates or none. */
+export async function updateFeatures(
+  cluster: Cluster,
+  updates: readonly FeatureUpdate[],
+  { validateOnly, retryMs, signal }: ChangeOptions = {},
+): Promise<void> {
+  const featureUpdates = updates.map(({ name, level, allowDowngrade }) => ({
+    feature: name,
+    maxVersionLevel: level,
+    upgradeType: allowDowngrade ? SAFE_DOWNGRADE : UPGRADE,
+  }))
+  // A repeated request is harmless, because finalizing the current level changes nothing.
+  const send = async (): Promise<void> => {
+    const body = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly }
+    const { results } = checked(await cluster.request(null, updateFeaturesApi, body), 'the upgrade')
+    // Before version 2, each update has its own result.
+    for (const result of results) checked(result, `feature ${result.feature}`)
+  }
+  await cluster.retrying(send, retryMs, signal)
+}
+
+export function upgradeFeatures(
   cluster: Cluster,
   levels: readonly { readonly feature: string; readonly target: number }[],
   validateOnly: boolean,
 ): Promise<void> {
-  const featureUpdates = levels.map(({ feature, target }) => ({
-    feature,
-    maxVersionLevel: target,
-    upgradeType: UPGRADE,
-  }))
-  // A repeated request is harmless, because finalizing the current level changes nothing.
-  await cluster.retrying(async () => {
-    const response = await cluster.request(null, updateFeatures, {
-      timeoutMs: TIMEOUT_MS,
-      featureUpdates,
-      validateOnly,
-    })
-    if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the upgrade', response.errorMessage)
-  })
+  return updateFeatures(
+    cluster,
+    levels.map(({ feature, target }) => ({ name: feature, level: target })),
+    { validateOnly },
+  )
 }

@@ -1,21 +1,31 @@
-/**
- * Admin operations on consumer groups: list, describe with lag, reset offsets, and delete.
- *
- * As in Kafka, offsets can be reset only while the group is empty.
- */
+/** Admin operations on classic groups and on consumer groups with server-side assignment (KIP-848). */
 import { compile } from '../../protocol/codec/compile.ts'
 import { consumerProtocolAssignment } from '../../protocol/consumer-protocol.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
-import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
-import { describeGroups } from '../../protocol/messages/describe-groups.ts'
+import {
+  type ConsumerGroupDescribeResponse,
+  consumerGroupDescribe,
+} from '../../protocol/messages/consumer-group-describe.ts'
+import { deleteGroups as deleteGroupsApi } from '../../protocol/messages/delete-groups.ts'
+import {
+  type DescribeGroupsResponse,
+  describeGroups as describeGroupsApi,
+} from '../../protocol/messages/describe-groups.ts'
+import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'
-import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
-import { brokerError, ClientError, isOutcomeUnknown } from '../client-error.ts'
+import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { committedOffsets } from '../consumer.ts'
-import { LATEST, lookUpOffset } from '../fetcher.ts'
-import type { AssignedPartition } from '../group-member.ts'
+import type { PartitionOffset, TopicPartition } from '../types.ts'
+import {
+  type BatchOptions,
+  byTopicAndPartition,
+  checked,
+  partitionName,
+  resultsByName,
+  runBatch,
+} from './batch.ts'
+import { alterGroupOffsets, endOffsets, listGroupOffsets } from './group-offsets.ts'
+import { toCoordinator } from './routes.ts'
 
 export interface GroupListing {
   readonly groupId: string
@@ -45,12 +55,40 @@ export interface GroupDescription {
   readonly offsets: readonly GroupOffset[]
 }
 
-const COMMIT_VERSION_BY_NAME = 9
+export interface GroupMember {
+  readonly memberId: string
+  /** Null unless the member is static (KIP-345). */
+  readonly instanceId: string | null
+  readonly clientId: string
+  readonly host: string
+  /** Empty if the group's protocol type is not `consumer`. */
+  readonly assignment: readonly TopicPartition[]
+  /** What the member is converging to. Null in a classic group. */
+  readonly targetAssignment: readonly TopicPartition[] | null
+}
+
+export interface GroupDetails extends GroupListing {
+  readonly coordinator: number
+  /** The assignor, or the chosen protocol of another protocol type. */
+  readonly assignor: string
+  /** Null for a classic group. */
+  readonly groupEpoch: number | null
+  readonly members: readonly GroupMember[]
+}
+
+/** A static member by its instance id, or any member by its member id. */
+export type MemberIdentity = { readonly memberId: string } | { readonly instanceId: string }
+
+const toGroupCoordinator = toCoordinator('group', (groupId: string) => groupId)
+/** Up to this version, DescribeGroups reports every group that is not classic as Dead. */
 const DESCRIBE_VERSION_CLASSIC = 5
 
 /** Retries, so that a broker that has just died or is loading its groups does not fail the listing. */
-export function listAllGroups(cluster: Cluster): Promise<GroupListing[]> {
-  return cluster.retrying(() => listOnce(cluster))
+export function listAllGroups(
+  cluster: Cluster,
+  { retryMs, signal }: BatchOptions = {},
+): Promise<GroupListing[]> {
+  return cluster.retrying(() => listOnce(cluster), retryMs, signal)
 }
 
 async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
@@ -68,13 +106,7 @@ async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
   return (await Promise.all(perNode)).flat().sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
 }
 
-interface Owner {
-  readonly memberId: string
-  readonly clientId: string
-  readonly host: string
-}
-
-function partitionsOf(assignment: Buffer): AssignedPartition[] {
+function partitionsOf(assignment: Buffer): TopicPartition[] {
   if (assignment.length < 2) return []
   const decoded = compile(
     consumerProtocolAssignment,
@@ -86,141 +118,164 @@ function partitionsOf(assignment: Buffer): AssignedPartition[] {
   )
 }
 
-/**
- * Runs `send` against the group's current coordinator, with retries. `send` must throw the response's error.
- */
-function atCoordinator<T>(cluster: Cluster, groupId: string, send: (node: number) => Promise<T>): Promise<T> {
-  return cluster.retrying(() => cluster.atCoordinator(groupId, send))
+function fromClassic(group: DescribeGroupsResponse['groups'][number], coordinator: number): GroupDetails {
+  return {
+    groupId: group.groupId,
+    type: 'classic',
+    protocolType: group.protocolType,
+    state: group.groupState,
+    coordinator,
+    assignor: group.protocolData,
+    groupEpoch: null,
+    members: group.members.map((member) => ({
+      memberId: member.memberId,
+      instanceId: member.groupInstanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      assignment: group.protocolType === 'consumer' ? partitionsOf(member.memberAssignment) : [],
+      targetAssignment: null,
+    })),
+  }
 }
 
-/** Throws GROUP_ID_NOT_FOUND for an unknown group. */
-export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  const group = await atCoordinator(cluster, groupId, async (node) => {
-    const response = await cluster.request(
-      node,
-      describeGroups,
-      { groups: [groupId], includeAuthorizedOperations: false },
-      { versionMax: DESCRIBE_VERSION_CLASSIC },
+type ConsumerGroup = ConsumerGroupDescribeResponse['groups'][number]
+
+function fromConsumerGroup(group: ConsumerGroup, coordinator: number): GroupDetails {
+  const flatten = ({ topicPartitions }: ConsumerGroup['members'][number]['assignment']): TopicPartition[] =>
+    topicPartitions.flatMap(({ topicName: topic, partitions }) =>
+      partitions.map((partition) => ({ topic, partition })),
     )
-    const [described] = response.groups
-    if (described === undefined)
-      throw new ClientError('BAD_ANSWER', 'the DescribeGroups response contains no group', false)
-    if (described.errorCode !== 0)
-      throw brokerError(described.errorCode, `group ${groupId}`, described.errorMessage)
-    return described
-  })
-  if (group.groupState === 'Dead') return describeConsumerGroup(cluster, groupId)
-  const owners = new Map<string, Owner>()
-  for (const member of group.members) {
-    for (const { topic, partition } of partitionsOf(member.memberAssignment))
-      owners.set(`${topic}\0${partition}`, {
-        memberId: member.memberId,
-        clientId: member.clientId,
-        host: member.clientHost,
-      })
-  }
-  const offsets = await offsetsWithLag(cluster, groupId, owners)
   return {
-    groupId,
+    groupId: group.groupId,
+    type: 'consumer',
+    protocolType: 'consumer',
     state: group.groupState,
-    protocol: group.protocolData,
-    memberCount: group.members.length,
-    offsets,
+    coordinator,
+    assignor: group.assignorName,
+    groupEpoch: group.groupEpoch,
+    members: group.members.map((member) => ({
+      memberId: member.memberId,
+      instanceId: member.instanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      assignment: flatten(member.assignment),
+      targetAssignment: flatten(member.targetAssignment),
+    })),
   }
 }
 
-/** DescribeGroups does not know the groups with server-side assignment (KIP-848). */
-async function describeConsumerGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  const group = await atCoordinator(cluster, groupId, async (node) => {
-    const connection = await cluster.connection(node)
-    const request = { groupIds: [groupId], includeAuthorizedOperations: false }
-    const isServed = connection.featureLevel('group.version') > 0
-    const [described] = isServed ? (await connection.request(consumerGroupDescribe, request)).groups : []
-    if (described === undefined || described.errorCode === errorCode.GROUP_ID_NOT_FOUND)
-      throw new ClientError('GROUP_ID_NOT_FOUND', `group ${groupId} does not exist`, false)
-    if (described.errorCode !== 0)
-      throw brokerError(described.errorCode, `group ${groupId}`, described.errorMessage)
-    return described
-  })
-  const owners = new Map<string, Owner>()
-  for (const { memberId, clientId, clientHost: host, assignment } of group.members)
-    for (const { topicName, partitions } of assignment.topicPartitions)
-      for (const partition of partitions)
-        owners.set(`${topicName}\0${partition}`, { memberId, clientId, host })
-  const offsets = await offsetsWithLag(cluster, groupId, owners)
-  return {
-    groupId,
-    state: group.groupState,
-    protocol: group.assignorName,
-    memberCount: group.members.length,
-    offsets,
-  }
-}
-
-async function offsetsWithLag(
+/** An unknown group fails with GROUP_ID_NOT_FOUND. */
+export function describeGroups(
   cluster: Cluster,
-  groupId: string,
-  owners: ReadonlyMap<string, Owner>,
-): Promise<GroupOffset[]> {
-  const committed = new Map(
-    (await committedOffsets(cluster, groupId, null)).map((one) => [
-      `${one.topic}\0${one.partition}`,
-      one.offset,
-    ]),
-  )
-  const keys = [...new Set([...committed.keys(), ...owners.keys()])].sort()
-  return Promise.all(
-    keys.map(async (key) => {
-      const [topic = '', index = '0'] = key.split('\0')
-      const partition = Number(index)
-      const offset = committed.get(key) ?? -1
-      const logEndOffset = await lookUpOffset(cluster, topic, partition, LATEST).catch(() => -1)
-      const owner = owners.get(key)
-      return {
-        topic,
-        partition,
-        committedOffset: offset < 0 ? null : offset,
-        logEndOffset,
-        lag: offset < 0 || logEndOffset < 0 ? null : Math.max(0, logEndOffset - offset),
-        memberId: owner?.memberId ?? '',
-        clientId: owner?.clientId ?? '',
-        host: owner?.host ?? '',
+  groupIds: readonly string[],
+  options: BatchOptions = {},
+): Promise<GroupDetails[]> {
+  return runBatch(cluster, groupIds, options, {
+    route: toGroupCoordinator,
+    async send(node, items) {
+      const coordinator = node ?? -1
+      const connection = await cluster.connection(node)
+      const body = { groups: items, includeAuthorizedOperations: false }
+      const { groups } = await connection.request(describeGroupsApi, body, {
+        versionMax: DESCRIBE_VERSION_CLASSIC,
+      })
+      const others = groups.filter(({ groupState }) => groupState === 'Dead').map(({ groupId }) => groupId)
+      const isServed = others.length > 0 && connection.versionOf(consumerGroupDescribe) !== null
+      const request = { groupIds: others, includeAuthorizedOperations: false }
+      const described = isServed ? (await connection.request(consumerGroupDescribe, request)).groups : []
+      const classicOf = resultsByName('group', groups, ({ groupId }) => groupId)
+      // A broker serves the API, but refuses it, while the feature `group.version` is 0.
+      const absent: readonly number[] = [errorCode.GROUP_ID_NOT_FOUND, errorCode.UNSUPPORTED_VERSION]
+      const found = new Map(
+        described.filter((one) => !absent.includes(one.errorCode)).map((one) => [one.groupId, one]),
+      )
+      return (groupId) => {
+        const classic = classicOf(groupId)
+        if (classic.groupState !== 'Dead') return fromClassic(classic, coordinator)
+        if (!found.has(groupId))
+          throw new ClientError('GROUP_ID_NOT_FOUND', `group ${groupId} does not exist`, false)
+        return fromConsumerGroup(checked(found.get(groupId), `group ${groupId}`), coordinator)
       }
-    }),
+    },
+  })
+}
+
+/** One group with the owner and the lag of each partition. Throws GROUP_ID_NOT_FOUND for an unknown group. */
+export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+  const [{ state, assignor, members }] = (await describeGroups(cluster, [groupId])) as [GroupDetails]
+  const owners = new Map(
+    members.flatMap((member) => member.assignment.map((one) => [partitionName(one), member])),
   )
+  const committed = new Map(
+    (await listGroupOffsets(cluster, groupId)).map((one) => [partitionName(one), one]),
+  )
+  const owned = members.flatMap(({ assignment }) => assignment)
+  const partitions = [
+    ...new Map([...committed.values(), ...owned].map((one) => [partitionName(one), one])).values(),
+  ]
+  const ends = await endOffsets(cluster, partitions)
+  const offsets = partitions.sort(byTopicAndPartition).map(({ topic, partition }) => {
+    const name = partitionName({ topic, partition })
+    const committedOffset = committed.get(name)?.offset ?? null
+    const logEndOffset = ends.get(name) ?? -1
+    const lag =
+      committedOffset === null || logEndOffset < 0 ? null : Math.max(0, logEndOffset - committedOffset)
+    const { memberId = '', clientId = '', host = '' } = owners.get(name) ?? {}
+    return { topic, partition, committedOffset, logEndOffset, lag, memberId, clientId, host }
+  })
+  return { groupId, state, protocol: assignor, memberCount: members.length, offsets }
 }
 
 /** Commits offsets for a group without members. */
-export async function resetOffsets(
+export function resetOffsets(
   cluster: Cluster,
   groupId: string,
-  offsets: readonly { topic: string; partition: number; offset: number }[],
+  offsets: readonly PartitionOffset[],
 ): Promise<void> {
-  const topics = offsets.map(({ topic, partition, offset }) => ({
-    name: topic,
-    partitions: [{ partitionIndex: partition, committedOffset: BigInt(offset), committedMetadata: '' }],
-  }))
-  await atCoordinator(cluster, groupId, async (node) => {
-    const body = { groupId, memberId: '', topics }
-    const response = await cluster.request(node, offsetCommit, body, { versionMax: COMMIT_VERSION_BY_NAME })
-    const failed = response.topics
-      .flatMap((topic) => topic.partitions)
-      .find((partition) => partition.errorCode !== 0)
-    if (failed !== undefined) throw brokerError(failed.errorCode, `group ${groupId}`)
+  return alterGroupOffsets(cluster, groupId, offsets)
+}
+
+export async function deleteGroups(
+  cluster: Cluster,
+  groupIds: readonly string[],
+  options: BatchOptions = {},
+): Promise<void> {
+  await runBatch(cluster, groupIds, options, {
+    route: toGroupCoordinator,
+    doneIfRepeated: 'GROUP_ID_NOT_FOUND',
+    async send(node, groupsNames) {
+      const { results } = await cluster.request(node, deleteGroupsApi, { groupsNames })
+      const resultOf = resultsByName('group', results, ({ groupId }) => groupId)
+      return (groupId) => void resultOf(groupId)
+    },
   })
 }
 
-export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
-  let mayBeDone = false
-  await atCoordinator(cluster, groupId, async (node) => {
-    const { results } = await cluster
-      .request(node, deleteGroups, { groupsNames: [groupId] })
-      .catch((error: unknown) => {
-        if (isOutcomeUnknown(error)) mayBeDone = true
-        throw error
-      })
-    const code = results[0]?.errorCode ?? 0
-    if (code === 0 || (mayBeDone && code === errorCode.GROUP_ID_NOT_FOUND)) return
-    throw brokerError(code, `group ${groupId}`, results[0]?.errorMessage)
+export function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
+  return deleteGroups(cluster, [groupId])
+}
+
+export async function removeGroupMembers(
+  cluster: Cluster,
+  groupId: string,
+  members: readonly MemberIdentity[],
+  options: BatchOptions = {},
+): Promise<void> {
+  await runBatch(cluster, members, options, {
+    route: toCoordinator('group', () => groupId),
+    doneIfRepeated: 'UNKNOWN_MEMBER_ID',
+    async send(node, items) {
+      const leaving = items.map((member) => ({
+        memberId: 'memberId' in member ? member.memberId : '',
+        groupInstanceId: 'instanceId' in member ? member.instanceId : null,
+        reason: 'removed by an administrator',
+      }))
+      const response = await cluster.request(node, leaveGroup, { groupId, members: leaving })
+      checked(response, `group ${groupId}`)
+      return (_, index) => {
+        const name = leaving[index]?.groupInstanceId ?? leaving[index]?.memberId
+        checked(response.members[index], `member ${name} of group ${groupId}`)
+      }
+    },
   })
 }

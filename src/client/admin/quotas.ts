@@ -3,6 +3,7 @@ import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.t
 import { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { type ChangeOptions, checked, ONCE, runBatch } from './batch.ts'
 
 /** A user, a client id, both, or an address. Null stands for the default entity of that type. */
 export interface QuotaEntity {
@@ -15,6 +16,12 @@ export interface EntityQuotas {
   readonly entity: QuotaEntity
   /** By Kafka's key, such as `producer_byte_rate`. */
   readonly values: Readonly<Record<string, number>>
+}
+
+export interface QuotaAlteration {
+  readonly entity: QuotaEntity
+  /** A null value removes that quota. */
+  readonly values: Readonly<Record<string, number | null>>
 }
 
 const ENTITY_TYPES = [
@@ -51,21 +58,41 @@ export async function listQuotas(cluster: Cluster, filter: QuotaEntity = {}): Pr
   }))
 }
 
-/** A null value removes that quota. */
-export async function alterQuotas(
+function keyOf(
+  parts: readonly { readonly entityType: string; readonly entityName: string | null }[],
+): string {
+  return JSON.stringify(parts.map(({ entityType, entityName }) => [entityType, entityName]).sort())
+}
+
+export async function alterEntityQuotas(
+  cluster: Cluster,
+  alterations: readonly QuotaAlteration[],
+  options: ChangeOptions = {},
+): Promise<void> {
+  await runBatch(cluster, alterations, options, {
+    async send(node, items) {
+      const { entries } = await cluster.request(node, alterClientQuotas, {
+        entries: items.map(({ entity, values }) => ({
+          entity: partsOf(entity),
+          ops: Object.entries(values).map(([key, value]) => ({
+            key,
+            value: value ?? 0,
+            remove: value === null,
+          })),
+        })),
+        validateOnly: options.validateOnly ?? false,
+      })
+      const results = new Map(entries.map((entry) => [keyOf(entry.entity), entry]))
+      return ({ entity }) => void checked(results.get(keyOf(partsOf(entity))), 'quotas')
+    },
+  })
+}
+
+/** One attempt. */
+export function alterQuotas(
   cluster: Cluster,
   entity: QuotaEntity,
-  values: Readonly<Record<string, number | null>>,
+  values: QuotaAlteration['values'],
 ): Promise<void> {
-  const ops = Object.entries(values).map(([key, value]) => ({
-    key,
-    value: value ?? 0,
-    remove: value === null,
-  }))
-  const { entries } = await cluster.request(null, alterClientQuotas, {
-    entries: [{ entity: partsOf(entity), ops }],
-    validateOnly: false,
-  })
-  for (const { errorCode, errorMessage } of entries)
-    if (errorCode !== 0) throw brokerError(errorCode, 'quotas', errorMessage)
+  return alterEntityQuotas(cluster, [{ entity, values }], ONCE)
 }

@@ -1,30 +1,89 @@
 /**
- * Admin operations on topics: describe, create, delete, add partitions, and delete records.
+ * Admin operations on topics: describe, create, delete, and add partitions.
  *
  * Each call resolves when the cluster has applied the change, or throws a `ClientError` with the broker's
  * message.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import { createPartitions } from '../../protocol/messages/create-partitions.ts'
-import { createTopics } from '../../protocol/messages/create-topics.ts'
-import { deleteRecords } from '../../protocol/messages/delete-records.ts'
-import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
+import { createPartitions as createPartitionsApi } from '../../protocol/messages/create-partitions.ts'
+import { createTopics as createTopicsApi } from '../../protocol/messages/create-topics.ts'
+import { deleteTopics as deleteTopicsApi } from '../../protocol/messages/delete-topics.ts'
 import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
 } from '../../protocol/messages/describe-topic-partitions.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster, TopicMetadata } from '../cluster.ts'
+import type { PartitionOffset } from '../types.ts'
+import {
+  type BatchOptions,
+  type ChangeOptions,
+  numberOrNull,
+  ONCE,
+  resultsByName,
+  runBatch,
+  TIMEOUT_MS,
+} from './batch.ts'
+import { deleteRecords } from './offsets.ts'
 
 export interface NewTopic {
   readonly name: string
-  /** -1 selects the broker's default. */
-  readonly partitions: number
-  readonly replicationFactor: number
-  readonly configs: Readonly<Record<string, string>>
+  /** Default: the broker's `num.partitions`. */
+  readonly partitions?: number
+  /** Default: the broker's `default.replication.factor`. */
+  readonly replicationFactor?: number
+  /** The brokers of each partition, with the preferred leader first. Replaces the two counts. */
+  readonly replicas?: readonly (readonly number[])[]
+  readonly configs?: Readonly<Record<string, string | number | boolean>>
 }
 
-const TIMEOUT_MS = 30_000
+export interface CreateTopicsOptions extends ChangeOptions {
+  /** An existing topic is not an error, whatever its partitions and configs. */
+  readonly ifNotExists?: boolean | undefined
+}
+
+export interface TopicLayout {
+  readonly partitions: number
+  readonly replicationFactor: number
+}
+
+/** The counts are -1 if the topic already existed, or if the client may not describe its configs. */
+export interface CreatedTopic extends TopicLayout {
+  readonly name: string
+  /** False if the topic already existed. */
+  readonly created: boolean
+}
+
+export interface NewPartitions {
+  readonly topic: string
+  /** The new total. */
+  readonly count: number
+  /** The brokers of each added partition. */
+  readonly replicas?: readonly (readonly number[])[]
+}
+
+export interface PartitionDetails {
+  readonly partition: number
+  /** Null while the partition is offline. */
+  readonly leader: number | null
+  readonly leaderEpoch: number
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  readonly offlineReplicas: readonly number[]
+  /** The eligible leader replicas (KIP-966). Only with `includeElr`. */
+  readonly elr?: readonly number[]
+}
+
+export interface TopicDetails {
+  readonly name: string
+  readonly topicId: string
+  readonly isInternal: boolean
+  readonly partitions: readonly PartitionDetails[]
+}
+
+/** The last version that names its topics. */
+const DELETE_VERSION_MAX = 5
+const PROPAGATION_MS_MAX = 5_000
 
 /** Null `names` means all topics. Throws if a named topic does not exist. */
 export async function describeTopics(
@@ -62,60 +121,154 @@ export async function describePartitions(cluster: Cluster, name: string): Promis
   return found
 }
 
-export type TopicLayout = Pick<NewTopic, 'partitions' | 'replicationFactor'>
+export function topicDetails(
+  cluster: Cluster,
+  names: readonly string[],
+  options: BatchOptions & { readonly includeElr?: boolean | undefined } = {},
+): Promise<TopicDetails[]> {
+  return runBatch(cluster, names, options, {
+    async send(_, items) {
+      const { topics } = await cluster.refresh(items)
+      const withElr = new Map<string | null, PartitionDescription[]>()
+      for (const { name, errorCode: code } of options.includeElr ? topics : [])
+        if (code === 0 && name !== null) withElr.set(name, await describePartitions(cluster, name))
+      const resultOf = resultsByName('topic', topics, ({ name }) => name)
+      return (name) => {
+        const { topicId, isInternal, partitions } = resultOf(name)
+        const details = (withElr.get(name) ?? partitions).map(partitionDetails)
+        return { name, topicId, isInternal, partitions: details.sort((a, b) => a.partition - b.partition) }
+      }
+    },
+  })
+}
 
-/** Returns the layout with the broker's defaults filled in. */
+function partitionDetails(
+  found: TopicMetadata['partitions'][number] | PartitionDescription,
+): PartitionDetails {
+  return {
+    partition: found.partitionIndex,
+    leader: numberOrNull(found.leaderId),
+    leaderEpoch: found.leaderEpoch,
+    replicas: found.replicaNodes,
+    isr: found.isrNodes,
+    offlineReplicas: found.offlineReplicas,
+    ...('eligibleLeaderReplicas' in found ? { elr: found.eligibleLeaderReplicas ?? [] } : {}),
+  }
+}
+
+export function createTopics(
+  cluster: Cluster,
+  topics: readonly NewTopic[],
+  options: CreateTopicsOptions = {},
+): Promise<CreatedTopic[]> {
+  return runBatch(cluster, topics, options, {
+    async send(node, items) {
+      const response = await cluster.request(node, createTopicsApi, {
+        topics: items.map(
+          ({ name, partitions = -1, replicationFactor = -1, replicas = [], configs = {} }) => ({
+            name,
+            numPartitions: partitions,
+            replicationFactor,
+            assignments: replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
+            configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
+          }),
+        ),
+        timeoutMs: TIMEOUT_MS,
+        validateOnly: options.validateOnly,
+      })
+      const existing = response.topics.filter((result) => result.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
+      const tolerated = new Set(options.ifNotExists ? existing.map(({ name }) => name) : [])
+      const resultOf = resultsByName('topic', response.topics, ({ name }) => name)
+      return ({ name }) => {
+        if (tolerated.has(name)) return { name, created: false, partitions: -1, replicationFactor: -1 }
+        const { numPartitions, replicationFactor } = resultOf(name)
+        return { name, created: true, partitions: numPartitions, replicationFactor }
+      }
+    },
+  })
+}
+
+export async function deleteTopics(
+  cluster: Cluster,
+  names: readonly string[],
+  options: BatchOptions = {},
+): Promise<void> {
+  await runBatch(cluster, names, options, {
+    doneIfRepeated: 'UNKNOWN_TOPIC_OR_PARTITION',
+    async send(node, topicNames) {
+      const body = { topicNames, timeoutMs: TIMEOUT_MS }
+      const { responses } = await cluster.request(node, deleteTopicsApi, body, {
+        versionMax: DELETE_VERSION_MAX,
+      })
+      for (const name of topicNames) cluster.forget(name)
+      const resultOf = resultsByName('topic', responses, ({ name }) => name)
+      return (name) => void resultOf(name)
+    },
+  })
+}
+
+export async function createPartitions(
+  cluster: Cluster,
+  topics: readonly NewPartitions[],
+  options: ChangeOptions = {},
+): Promise<void> {
+  await runBatch(cluster, topics, options, {
+    async send(node, items) {
+      const { results } = await cluster.request(node, createPartitionsApi, {
+        topics: items.map(({ topic, count, replicas }) => ({
+          name: topic,
+          count,
+          assignments: replicas?.map((brokerIds) => ({ brokerIds })) ?? null,
+        })),
+        timeoutMs: TIMEOUT_MS,
+        validateOnly: options.validateOnly ?? false,
+      })
+      for (const { topic } of items) cluster.forget(topic)
+      const resultOf = resultsByName('topic', results, ({ name }) => name)
+      return ({ topic }) => void resultOf(topic)
+    },
+  })
+}
+
+/**
+ * Waits briefly until the metadata shows at least the given number of partitions of each topic, or for 0, no topic.
+ * Kafka's controller responds before the brokers have applied a change, so the caller's next call could miss it.
+ */
+export async function awaitPartitionCounts(
+  cluster: Cluster,
+  counts: ReadonlyMap<string, number>,
+): Promise<void> {
+  const isStale = ({ name, errorCode: code, partitions }: TopicMetadata): boolean => {
+    const count = counts.get(name ?? '') ?? 0
+    if (code === errorCode.TOPIC_AUTHORIZATION_FAILED) return false
+    return count === 0 ? code === 0 : partitions.length < count
+  }
+  const check = async (): Promise<void> => {
+    const stale = (await cluster.refresh([...counts.keys()])).topics.find(isStale)
+    if (stale !== undefined) throw brokerError(errorCode.LEADER_NOT_AVAILABLE, `topic ${stale.name}`)
+  }
+  // The change itself has succeeded, so a failure here is not the caller's.
+  if (counts.size > 0) await cluster.retrying(check, PROPAGATION_MS_MAX).catch(() => {})
+}
+
+/** One attempt. Returns the layout with the broker's defaults filled in. */
 export async function createTopic(
   cluster: Cluster,
   topic: NewTopic,
   validateOnly = false,
 ): Promise<TopicLayout> {
-  const response = await cluster.request(null, createTopics, {
-    topics: [
-      {
-        name: topic.name,
-        numPartitions: topic.partitions,
-        replicationFactor: topic.replicationFactor,
-        assignments: [],
-        configs: Object.entries(topic.configs).map(([name, value]) => ({ name, value })),
-      },
-    ],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly,
-  })
-  const [result] = response.topics
-  if (result !== undefined && result.errorCode !== 0)
-    throw brokerError(result.errorCode, `topic ${topic.name}`, result.errorMessage)
-  return { partitions: result?.numPartitions ?? -1, replicationFactor: result?.replicationFactor ?? -1 }
+  const [created] = (await createTopics(cluster, [topic], { ...ONCE, validateOnly })) as [CreatedTopic]
+  return { partitions: created.partitions, replicationFactor: created.replicationFactor }
 }
 
-export async function deleteTopic(cluster: Cluster, name: string): Promise<void> {
-  const response = await cluster.request(
-    null,
-    deleteTopics,
-    {
-      topicNames: [name],
-      timeoutMs: TIMEOUT_MS,
-    },
-    { versionMax: 5 },
-  )
-  const [result] = response.responses
-  cluster.forget(name)
-  if (result !== undefined && result.errorCode !== 0)
-    throw brokerError(result.errorCode, `topic ${name}`, result.errorMessage)
+/** One attempt. */
+export function deleteTopic(cluster: Cluster, name: string): Promise<void> {
+  return deleteTopics(cluster, [name], ONCE)
 }
 
-/** `count` is the new total. */
-export async function addPartitions(cluster: Cluster, name: string, count: number): Promise<void> {
-  const response = await cluster.request(null, createPartitions, {
-    topics: [{ name, count, assignments: null }],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly: false,
-  })
-  const [result] = response.results
-  cluster.forget(name)
-  if (result !== undefined && result.errorCode !== 0)
-    throw brokerError(result.errorCode, `topic ${name}`, result.errorMessage)
+/** One attempt. `count` is the new total. */
+export function addPartitions(cluster: Cluster, topic: string, count: number): Promise<void> {
+  return createPartitions(cluster, [{ topic, count }], ONCE)
 }
 
 /** Returns the partition's new low watermark. */
@@ -125,15 +278,6 @@ export async function deleteRecordsBefore(
   partition: number,
   offset: number,
 ): Promise<number> {
-  const send = async (leader: number): Promise<number> => {
-    const response = await cluster.request(leader, deleteRecords, {
-      topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset: BigInt(offset) }] }],
-      timeoutMs: TIMEOUT_MS,
-    })
-    const result = response.topics[0]?.partitions[0]
-    if (result !== undefined && result.errorCode !== 0)
-      throw brokerError(result.errorCode, `${topic}-${partition}`)
-    return Number(result?.lowWatermark ?? -1)
-  }
-  return cluster.retrying(() => cluster.atLeader(topic, partition, send))
+  const [first] = (await deleteRecords(cluster, [{ topic, partition, offset }])) as [PartitionOffset]
+  return first.offset
 }

@@ -4,13 +4,25 @@
  * A transaction hangs if a partition has it open but no coordinator will write its marker. It then holds back
  * the last stable offset, and with it every read_committed consumer and compaction.
  */
-import { describeProducers } from '../../protocol/messages/describe-producers.ts'
-import { describeTransactions } from '../../protocol/messages/describe-transactions.ts'
+import { describeProducers as describeProducersApi } from '../../protocol/messages/describe-producers.ts'
+import { describeTransactions as describeTransactionsApi } from '../../protocol/messages/describe-transactions.ts'
+import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { listTransactions } from '../../protocol/messages/list-transactions.ts'
 import { writeTxnMarkers } from '../../protocol/messages/write-txn-markers.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import type { AssignedPartition } from '../group-member.ts'
+import type { TopicPartition } from '../types.ts'
+import {
+  type BatchOptions,
+  checked,
+  nestByTopic,
+  numberOrNull,
+  resultsByName,
+  resultsByPartition,
+  runBatch,
+  TIMEOUT_MS,
+} from './batch.ts'
+import { toBroker, toCoordinator, toLeader } from './routes.ts'
 
 export interface TransactionFilter {
   readonly states?: readonly string[]
@@ -34,11 +46,11 @@ export interface TransactionDescription extends TransactionListing {
   /** Null if no transaction has started. */
   readonly startTimeMs: number | null
   /** While the transaction is ending, only the partitions that have no marker yet. */
-  readonly partitions: readonly AssignedPartition[]
+  readonly partitions: readonly TopicPartition[]
 }
 
 /** A producer's state in one partition. */
-export interface ActiveProducer extends AssignedPartition {
+export interface ActiveProducer extends TopicPartition {
   readonly producerId: bigint
   readonly producerEpoch: number
   /** -1 before the producer's first marker. */
@@ -49,10 +61,13 @@ export interface ActiveProducer extends AssignedPartition {
   readonly startOffset: number | null
 }
 
+const toTransactionCoordinator = toCoordinator('transaction', (transactionalId: string) => transactionalId)
+
 /** Lists the transactional ids of all coordinators, sorted. */
 export function listAllTransactions(
   cluster: Cluster,
   filter: TransactionFilter = {},
+  { retryMs, signal }: BatchOptions = {},
 ): Promise<TransactionListing[]> {
   const body = {
     stateFilters: filter.states ?? [],
@@ -74,65 +89,110 @@ export function listAllTransactions(
       state: transactionState,
     }))
   }
-  return cluster.retrying(async () => {
-    await cluster.refresh([])
-    const listings = await Promise.all(cluster.nodes.map(({ nodeId }) => listAt(nodeId)))
-    return listings.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
+  return cluster.retrying(
+    async () => {
+      await cluster.refresh([])
+      const listings = await Promise.all(cluster.nodes.map(({ nodeId }) => listAt(nodeId)))
+      return listings.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
+    },
+    retryMs,
+    signal,
+  )
+}
+
+/** An unknown id fails with TRANSACTIONAL_ID_NOT_FOUND. */
+export function describeTransactions(
+  cluster: Cluster,
+  ids: readonly string[],
+  options: BatchOptions = {},
+): Promise<TransactionDescription[]> {
+  return runBatch(cluster, ids, options, {
+    route: toTransactionCoordinator,
+    async send(coordinator, transactionalIds) {
+      const response = await cluster.request(coordinator, describeTransactionsApi, { transactionalIds })
+      const resultOf = resultsByName('transaction', response.transactionStates, (one) => one.transactionalId)
+      return (transactionalId) => {
+        const found = resultOf(transactionalId)
+        return {
+          transactionalId,
+          coordinator: coordinator ?? -1,
+          producerId: found.producerId,
+          producerEpoch: found.producerEpoch,
+          state: found.transactionState,
+          timeoutMs: found.transactionTimeoutMs,
+          startTimeMs: numberOrNull(found.transactionStartTimeMs),
+          partitions: found.topics.flatMap(({ topic, partitions }) =>
+            partitions.map((partition) => ({ topic, partition })),
+          ),
+        }
+      }
+    },
   })
 }
 
-/** Throws TRANSACTIONAL_ID_NOT_FOUND for an unknown id. */
-export function describeTransaction(
+export async function describeTransaction(
   cluster: Cluster,
   transactionalId: string,
 ): Promise<TransactionDescription> {
-  const send = async (coordinator: number): Promise<TransactionDescription> => {
-    const response = await cluster.request(coordinator, describeTransactions, {
-      transactionalIds: [transactionalId],
-    })
-    const [found] = response.transactionStates
-    if (found === undefined)
-      throw new ClientError('BAD_ANSWER', 'the DescribeTransactions response contains no transaction', false)
-    if (found.errorCode !== 0) throw brokerError(found.errorCode, `transaction ${transactionalId}`)
-    return {
-      transactionalId,
-      coordinator,
-      producerId: found.producerId,
-      producerEpoch: found.producerEpoch,
-      state: found.transactionState,
-      timeoutMs: found.transactionTimeoutMs,
-      startTimeMs: found.transactionStartTimeMs < 0n ? null : Number(found.transactionStartTimeMs),
-      partitions: found.topics.flatMap(({ topic, partitions }) =>
-        partitions.map((partition) => ({ topic, partition })),
-      ),
-    }
-  }
-  return cluster.retrying(() => cluster.atCoordinator(transactionalId, send, 'transaction'))
+  return (await describeTransactions(cluster, [transactionalId]))[0] as TransactionDescription
 }
 
-/** Describes the producers of a partition on its leader, or on the replica on `brokerId`. */
+/** Describes the producers of partitions on their leaders, or on the replicas on `brokerId`. */
+export async function describeProducers(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  options: BatchOptions & { readonly brokerId?: number | undefined } = {},
+): Promise<ActiveProducer[]> {
+  const { brokerId } = options
+  const perPartition = await runBatch(cluster, partitions, options, {
+    route: brokerId === undefined ? toLeader : toBroker(() => brokerId),
+    async send(node, items) {
+      const topics = nestByTopic(items, ({ partition }) => partition).map(
+        ({ name, partitions: partitionIndexes }) => ({ name, partitionIndexes }),
+      )
+      const resultOf = resultsByPartition(
+        (await cluster.request(node, describeProducersApi, { topics })).topics,
+      )
+      return ({ topic, partition }) =>
+        resultOf({ topic, partition }).activeProducers.map(
+          ({ lastTimestamp, currentTxnStartOffset, ...producer }) => ({
+            topic,
+            partition,
+            ...producer,
+            lastTimestampMs: Number(lastTimestamp),
+            startOffset: numberOrNull(currentTxnStartOffset),
+          }),
+        )
+    },
+  })
+  return perPartition.flat()
+}
+
 export function activeProducers(
   cluster: Cluster,
-  { topic, partition }: AssignedPartition,
+  partition: TopicPartition,
   brokerId?: number,
 ): Promise<ActiveProducer[]> {
-  const send = async (node: number): Promise<ActiveProducer[]> => {
-    const body = { topics: [{ name: topic, partitionIndexes: [partition] }] }
-    const found = (await cluster.request(node, describeProducers, body)).topics[0]?.partitions[0]
-    if (found === undefined)
-      throw new ClientError('BAD_ANSWER', 'the DescribeProducers response contains no partition', false)
-    if (found.errorCode !== 0) throw brokerError(found.errorCode, `${topic}-${partition}`, found.errorMessage)
-    return found.activeProducers.map(({ lastTimestamp, currentTxnStartOffset, ...producer }) => ({
-      topic,
-      partition,
-      ...producer,
-      lastTimestampMs: Number(lastTimestamp),
-      startOffset: currentTxnStartOffset < 0n ? null : Number(currentTxnStartOffset),
-    }))
-  }
-  return cluster.retrying(() =>
-    brokerId === undefined ? cluster.atLeader(topic, partition, send) : send(brokerId),
-  )
+  return describeProducers(cluster, [partition], { brokerId })
+}
+
+/** Bumps the epoch of each id, which aborts its open transaction and fences its producer. */
+export async function fenceProducers(
+  cluster: Cluster,
+  ids: readonly string[],
+  options: BatchOptions = {},
+): Promise<void> {
+  await runBatch(cluster, ids, options, {
+    route: toTransactionCoordinator,
+    async send(coordinator, items) {
+      const responses = await Promise.all(
+        items.map((transactionalId) =>
+          cluster.request(coordinator, initProducerId, { transactionalId, transactionTimeoutMs: TIMEOUT_MS }),
+        ),
+      )
+      return (transactionalId, index) => void checked(responses[index], `transaction ${transactionalId}`)
+    },
+  })
 }
 
 /**
@@ -141,14 +201,13 @@ export function activeProducers(
  */
 export async function findHangingTransactions(
   cluster: Cluster,
-  partitions: readonly AssignedPartition[],
+  partitions: readonly TopicPartition[],
   { idleMs, brokerId }: { readonly idleMs: number; readonly brokerId?: number | undefined },
 ): Promise<ActiveProducer[]> {
-  const candidates: ActiveProducer[] = []
-  for (const partition of partitions)
-    for (const producer of await activeProducers(cluster, partition, brokerId))
-      if (producer.startOffset !== null && cluster.world.clock.wallMs() - producer.lastTimestampMs > idleMs)
-        candidates.push(producer)
+  const candidates = (await describeProducers(cluster, partitions, { brokerId })).filter(
+    ({ startOffset, lastTimestampMs }) =>
+      startOffset !== null && cluster.world.clock.wallMs() - lastTimestampMs > idleMs,
+  )
   if (candidates.length === 0) return []
   const producerIds = [...new Set(candidates.map(({ producerId }) => producerId))]
   const tracked = new Set<string>()
@@ -161,10 +220,7 @@ export async function findHangingTransactions(
 }
 
 /** Returns no partitions if the id has expired since it was listed. */
-async function partitionsOf(
-  cluster: Cluster,
-  transactionalId: string,
-): Promise<readonly AssignedPartition[]> {
+async function partitionsOf(cluster: Cluster, transactionalId: string): Promise<readonly TopicPartition[]> {
   try {
     return (await describeTransaction(cluster, transactionalId)).partitions
   } catch (error) {
@@ -180,6 +236,7 @@ async function partitionsOf(
 export function abortTransaction(
   cluster: Cluster,
   producer: Pick<ActiveProducer, 'topic' | 'partition' | 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>,
+  { retryMs, signal }: BatchOptions = {},
 ): Promise<void> {
   const { topic, partition, producerId, producerEpoch } = producer
   const marker = {
@@ -197,5 +254,5 @@ export function abortTransaction(
       throw new ClientError('BAD_ANSWER', 'the WriteTxnMarkers response contains no partition', false)
     if (result.errorCode !== 0) throw brokerError(result.errorCode, `${topic}-${partition}`)
   }
-  return cluster.retrying(() => cluster.atLeader(topic, partition, send))
+  return cluster.retrying(() => cluster.atLeader(topic, partition, send), retryMs, signal)
 }

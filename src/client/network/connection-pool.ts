@@ -51,6 +51,13 @@ export class ConnectionPool {
     return opening
   }
 
+  /** Drops every connection. The next ones resolve their host names again. */
+  disconnect(reason: ClientError): void {
+    for (const opening of this.#connections.values())
+      opening.then((connection) => connection.destroy(reason)).catch(() => {})
+    this.#connections.clear()
+  }
+
   /** Pending requests fail with CLOSED. */
   async close(): Promise<void> {
     this.#closed = true

@@ -16,12 +16,15 @@ import type { Random } from '../../runtime/random.ts'
 import type { SaslOptions } from '../../security/sasl/sasl-options.ts'
 import { ClientError } from '../client-error.ts'
 import { type DialOptions, dial } from './dial.ts'
+import { propertyRemedies, type Remedies } from './remedies.ts'
 import { Session } from './session.ts'
+import { Throttle } from './throttle.ts'
 
 export interface ConnectionOptions extends DialOptions {
   readonly clientId: string
   readonly requestTimeoutMs: number
   readonly sasl?: { readonly options: SaslOptions; readonly random: Random } | undefined
+  readonly publish?: ((event: string, message: () => object) => void) | undefined
 }
 
 interface PendingRequest {
@@ -36,7 +39,6 @@ const HANDSHAKE_VERSION = 3
 const CLOSE_TIMEOUT_MS = 1_000
 /** The first two bytes of a TLS alert, which a TLS listener sends in response to a plaintext request. */
 const TLS_ALERT = 0x1503
-const TLS_HINT = 'set security.protocol to SSL or SASL_SSL'
 const SOFTWARE_NAME = 'sluice'
 const SOFTWARE_VERSION = '0.1.0'
 
@@ -46,6 +48,8 @@ export class BrokerConnection {
   readonly #socket: Socket
   readonly #clock: Clock
   readonly #options: ConnectionOptions
+  readonly #remedies: Remedies
+  readonly #throttle: Throttle
   readonly #pending = new Map<number, PendingRequest>()
   readonly #brokerVersions = new Map<number, VersionRange>()
   readonly #featureLevels = new Map<string, number>()
@@ -60,6 +64,7 @@ export class BrokerConnection {
   #closeTimer: Timer | null = null
   #session: Session | null = null
   #responseCount = 0
+  #isEstablished = false
   readonly #onLost: () => void
 
   private constructor(
@@ -75,18 +80,21 @@ export class BrokerConnection {
     this.#socket = socket
     this.#clock = clock
     this.#options = options
+    this.#remedies = options.remedies ?? propertyRemedies
+    this.#throttle = new Throttle(clock)
     this.#onLost = onLost
     socket.start({
       nextBuffer: () => this.#buffer.subarray(this.#filled),
       received: (bytesRead) => this.#onReceived(bytesRead),
       drained() {},
-      closed: () => {
+      closed: (cause) => {
         this.#closeTimer?.cancel()
         this.#fail(
           new ClientError(
             'CONNECTION_LOST',
             `${host}:${port} closed the connection${this.#closeHint()}`,
             true,
+            cause === null ? undefined : { cause },
           ),
         )
       },
@@ -103,17 +111,23 @@ export class BrokerConnection {
     onLost: () => void = () => {},
     onConnected: (connection: BrokerConnection) => void = () => {},
   ): Promise<BrokerConnection> {
-    const socket = await dial(network, host, port, options)
-    const connection = new BrokerConnection(socket, host, port, clock, options, onLost)
-    onConnected(connection)
+    const { clientId, publish } = options
+    const startMs = clock.monotonicMs()
+    let connection: BrokerConnection | undefined
     try {
+      const socket = await dial(network, host, port, options)
+      connection = new BrokerConnection(socket, host, port, clock, options, onLost)
+      onConnected(connection)
       await connection.#negotiateVersions()
       if (options.sasl !== undefined) await connection.#logIn(options.sasl.options, options.sasl.random)
     } catch (error) {
       // The caller never receives this connection, and an open socket would keep the process alive.
-      if (connection.isOpen) connection.close()
+      connection?.close()
+      publish?.('connection:error', () => ({ clientId, host, port, error }))
       throw error
     }
+    connection.#isEstablished = true
+    publish?.('connection:open', () => ({ clientId, host, port, durationMs: clock.monotonicMs() - startMs }))
     return connection
   }
 
@@ -143,7 +157,7 @@ export class BrokerConnection {
   ): Promise<StructValue<R>> {
     const version = this.#requireVersion(api as unknown as Api, options.versionMax)
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs
-    return this.#inSession(() => this.#exchange(api, version, body, timeoutMs))
+    return this.#whenReady(() => this.#exchange(api, version, body, timeoutMs))
   }
 
   /** Sends a request that gets no response (Produce with acks=0). Resolves when it is written. */
@@ -153,7 +167,7 @@ export class BrokerConnection {
     options: { readonly versionMax?: number } = {},
   ): Promise<void> {
     const version = this.#requireVersion(api as unknown as Api, options.versionMax)
-    return this.#inSession(() => this.#post(api, version, body))
+    return this.#whenReady(() => this.#post(api, version, body))
   }
 
   async #post<Q extends Fields, R extends Fields>(
@@ -178,14 +192,22 @@ export class BrokerConnection {
     this.#closeTimer = this.#clock.schedule(CLOSE_TIMEOUT_MS, () => this.#socket.destroy())
   }
 
+  /** Drops the connection. Pending requests fail with `error`. */
+  destroy(error: ClientError): void {
+    this.#fail(error)
+    this.#socket.destroy()
+  }
+
   #requireVersion(api: Api, versionMax?: number): number {
     const version = this.versionOf(api, versionMax)
     if (version !== null) return version
     throw new ClientError('UNSUPPORTED', `${this.host}:${this.port} does not support ${api.name}`, false)
   }
 
-  #inSession<T>(send: () => Promise<T>): Promise<T> {
-    return this.#session === null ? send() : this.#session.run(send)
+  /** Calls `send` when neither a throttle nor a re-authentication holds requests back. */
+  #whenReady<T>(send: () => Promise<T>): Promise<T> {
+    const session = this.#session
+    return this.#throttle.run(session === null ? send : () => session.run(send))
   }
 
   #logIn(sasl: SaslOptions, random: Random): Promise<void> {
@@ -200,10 +222,7 @@ export class BrokerConnection {
           body,
           this.#options.requestTimeoutMs,
         ),
-      onFailed: (error) => {
-        this.#fail(error)
-        this.#socket.destroy()
-      },
+      onFailed: (error) => this.destroy(error),
     })
     return this.#session.logIn()
   }
@@ -213,10 +232,10 @@ export class BrokerConnection {
     const { tls, sasl } = this.#options
     if (this.#responseCount === 0)
       return tls === undefined
-        ? `; if the listener uses TLS, ${TLS_HINT}`
-        : '; if the listener requires a client certificate, check ssl.keystore.location'
+        ? `; if the listener uses TLS, ${this.#remedies.enableTls}`
+        : `; if the listener requires a client certificate, ${this.#remedies.supplyCertificate}`
     if (this.#responseCount > 1 || sasl !== undefined || this.#pending.size === 0) return ''
-    return `; if the listener uses SASL, set security.protocol to ${tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} and supply credentials`
+    return `; if the listener uses SASL, ${this.#remedies.enableSasl(tls !== undefined)}`
   }
 
   async #negotiateVersions(): Promise<void> {
@@ -242,17 +261,41 @@ export class BrokerConnection {
       // Encode first, so that an encoding error leaves no pending entry or timer behind.
       const frame = encodeRequest(api, version, correlationId, this.#options.clientId, body)
       const timer = this.#startTimeout(timeoutMs, `respond to ${api.name}`)
-      this.#pending.set(correlationId, {
-        timer,
-        onError: reject,
-        onResponse: (frame) => {
-          const decoded = this.#decode(api, version, frame)
-          if (decoded instanceof ClientError) reject(decoded)
-          else resolve(decoded)
-        },
-      })
+      const startMs = this.#clock.monotonicMs()
+      const publish = (responseBytes: number, throttleMs: number, error: ClientError | null): void =>
+        this.#options.publish?.('request', () => ({
+          ...this.#identity,
+          api: api.name,
+          version,
+          correlationId,
+          durationMs: this.#clock.monotonicMs() - startMs,
+          requestBytes: frame.reduce((sum, { length }) => sum + length, 0),
+          responseBytes,
+          throttleMs,
+          error,
+        }))
+      const onError = (error: ClientError): void => {
+        publish(0, 0, error)
+        reject(error)
+      }
+      const onResponse = (response: Buffer): void => {
+        const decoded = this.#decode(api, version, response)
+        if (decoded instanceof ClientError) {
+          onError(decoded)
+          return
+        }
+        const { throttleTimeMs = 0 } = decoded as { readonly throttleTimeMs?: number }
+        if (throttleTimeMs > 0) this.#throttle.extend(throttleTimeMs)
+        publish(4 + response.length, throttleTimeMs, null)
+        resolve(decoded)
+      }
+      this.#pending.set(correlationId, { timer, onError, onResponse })
       this.#socket.write(frame)
     })
+  }
+
+  get #identity(): { clientId: string; host: string; port: number } {
+    return { clientId: this.#options.clientId, host: this.host, port: this.port }
   }
 
   /** Wraps from the int32 maximum to 1. */
@@ -263,13 +306,21 @@ export class BrokerConnection {
   }
 
   #startTimeout(timeoutMs: number, action: string): Timer {
-    return this.#clock.schedule(timeoutMs, () => {
+    const onDue = (): void => {
+      // The broker does not read while it throttles, so the time counts from the end of the throttle.
+      const leftMs = this.#throttle.untilMs + timeoutMs - this.#clock.monotonicMs()
+      if (leftMs >= 1) {
+        timer = this.#clock.schedule(leftMs, onDue)
+        return
+      }
       const message = `${this.host}:${this.port} did not ${action} within ${timeoutMs} ms`
       this.#fail(new ClientError('TIMED_OUT', message, true))
       // Reset the connection. Otherwise timed-out records could arrive after the network recovers, behind
       // newer ones.
       this.#socket.abort()
-    })
+    }
+    let timer = this.#clock.schedule(timeoutMs, onDue)
+    return { cancel: () => timer.cancel() }
   }
 
   #decode<Q extends Fields, R extends Fields>(
@@ -298,10 +349,9 @@ export class BrokerConnection {
       if (size < 4 || size > limits.frameSizeBytesMax) {
         const problem =
           size >>> 16 === TLS_ALERT
-            ? `uses TLS; ${TLS_HINT}`
+            ? `uses TLS; ${this.#remedies.enableTls}`
             : `sent a frame of ${size} bytes; is it a Kafka port?`
-        this.#fail(new ClientError('BAD_ANSWER', `${this.host}:${this.port} ${problem}`, false))
-        this.#socket.destroy()
+        this.destroy(new ClientError('BAD_ANSWER', `${this.host}:${this.port} ${problem}`, false))
         return
       }
       const end = this.#start + 4 + size
@@ -351,6 +401,12 @@ export class BrokerConnection {
       pending.onError(error)
     }
     this.#pending.clear()
+    this.#throttle.release()
     this.#onLost()
+    if (!this.#isEstablished) return
+    this.#options.publish?.('connection:close', () => ({
+      ...this.#identity,
+      error: error.code === 'CLOSED' ? null : error,
+    }))
   }
 }

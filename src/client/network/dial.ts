@@ -2,8 +2,10 @@
 import type { Connection, Network } from '../../runtime/network.ts'
 import type { Tls, TlsClientOptions } from '../../runtime/tls.ts'
 import { ClientError } from '../client-error.ts'
+import { propertyRemedies, type Remedies } from './remedies.ts'
 
 export interface DialOptions {
+  readonly remedies?: Remedies | undefined
   readonly connectTimeoutMs: number
   readonly tls?: { readonly provider: Tls; readonly options: TlsClientOptions } | undefined
 }
@@ -15,7 +17,7 @@ export async function dial(
   port: number,
   options: DialOptions,
 ): Promise<Connection> {
-  const { connectTimeoutMs, tls } = options
+  const { connectTimeoutMs, tls, remedies = propertyRemedies } = options
   let socket: Connection
   try {
     socket = await network.connect(host, port, connectTimeoutMs)
@@ -25,13 +27,14 @@ export async function dial(
       'CONNECTION_FAILED',
       `cannot connect to ${host}:${port} (${why}); is the broker running there?`,
       true,
+      { cause: error },
     )
   }
   if (tls === undefined) return socket
   try {
     return await tls.provider.connect(socket, host, tls.options, connectTimeoutMs)
   } catch (error) {
-    throw handshakeError(`${host}:${port}`, error)
+    throw handshakeError(`${host}:${port}`, error, remedies)
   }
 }
 
@@ -39,23 +42,31 @@ function codeOf(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error ? String(error.code) : undefined
 }
 
-function handshakeError(address: string, error: unknown): ClientError {
+function handshakeError(address: string, error: unknown, remedies: Remedies): ClientError {
+  const options = { cause: error }
   const failed = `the TLS handshake with ${address} failed (${error instanceof Error ? error.message : String(error)})`
   const code = codeOf(error) ?? ''
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return new ClientError('TLS_FAILED', `${failed}; connect to a name in the broker's certificate`, false)
+    return new ClientError(
+      'TLS_FAILED',
+      `${failed}; connect to a name in the broker's certificate`,
+      false,
+      options,
+    )
   if (/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/.test(code))
     return new ClientError(
       'TLS_FAILED',
       `${failed}; renew the broker's certificate, or correct this machine's clock`,
       false,
+      options,
     )
   if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_SIGNATURE/.test(code))
-    return new ClientError('TLS_FAILED', `${failed}; add the broker's CA to ssl.truststore.location`, false)
+    return new ClientError('TLS_FAILED', `${failed}; ${remedies.trustCa}`, false, options)
   // A restarting broker looks the same as a listener without TLS.
   return new ClientError(
     'CONNECTION_FAILED',
-    `${failed}; if the listener does not use TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT`,
+    `${failed}; if the listener does not use TLS, ${remedies.disableTls}`,
     true,
+    options,
   )
 }

@@ -48,8 +48,8 @@ export class Session {
       const message = `cannot log in to ${address}: ${error instanceof Error ? error.message : String(error)}`
       // Any other error is the token provider's, whose endpoint may be back soon.
       throw error instanceof SaslError
-        ? new ClientError(error.code, message, false)
-        : new ClientError('CONNECTION_FAILED', message, true)
+        ? new ClientError(error.code, message, false, { cause: error })
+        : new ClientError('CONNECTION_FAILED', message, true, { cause: error })
     }
   }
 

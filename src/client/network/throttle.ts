@@ -1,0 +1,51 @@
+/**
+ * Holds back a connection's requests while the broker throttles the client (KIP-219).
+ *
+ * A broker reports the throttle time in a response and then stops reading from the connection. A request that was sent
+ * in that time would time out, and the client would reconnect and send it again, which adds to the load.
+ */
+import type { Clock, Timer } from '../../runtime/clock.ts'
+
+export class Throttle {
+  readonly #clock: Clock
+  #untilMs = Number.NEGATIVE_INFINITY
+  #timer: Timer | null = null
+  readonly #waiting: (() => void)[] = []
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The monotonic time at which the latest throttle ends or ended. */
+  get untilMs(): number {
+    return this.#untilMs
+  }
+
+  extend(throttleMs: number): void {
+    this.#untilMs = Math.max(this.#untilMs, this.#clock.monotonicMs() + throttleMs)
+  }
+
+  /** Calls `send` at once, or in order when the throttle ends. */
+  run<T>(send: () => Promise<T>): Promise<T> {
+    if (this.#timer === null) {
+      if (this.#clock.monotonicMs() >= this.#untilMs) return send()
+      this.#wait()
+    }
+    return new Promise((resolve) => this.#waiting.push(() => resolve(send())))
+  }
+
+  /** Ends the throttle. */
+  release(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#untilMs = Math.min(this.#untilMs, this.#clock.monotonicMs())
+    for (const send of this.#waiting.splice(0)) send()
+  }
+
+  #wait(): void {
+    const untilMs = this.#untilMs
+    this.#timer = this.#clock.schedule(Math.max(0, untilMs - this.#clock.monotonicMs()), () =>
+      this.#untilMs > untilMs ? this.#wait() : this.release(),
+    )
+  }
+}
