@@ -1,0 +1,156 @@
+/** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
+import { ClientError } from '../client-error.ts'
+import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
+import type { Membership } from '../group/membership.ts'
+import { commitOffsets } from '../group/offsets.ts'
+import { partitionName, topicPartition } from '../group/partitions.ts'
+import type { GroupMetadata, PartitionOffset } from '../types.ts'
+import type { ConsumerContext } from './consumer-context.ts'
+import type { PartitionState } from './partition-state.ts'
+
+/** The heartbeat decides whether these mean a newer generation or the end of the membership. */
+const MEMBERSHIP_ERRORS: readonly string[] = [
+  'REBALANCE_IN_PROGRESS',
+  'ILLEGAL_GENERATION',
+  'UNKNOWN_MEMBER_ID',
+  'STALE_MEMBER_EPOCH',
+  'FENCED_MEMBER_EPOCH',
+  'GROUP_ID_NOT_FOUND',
+]
+const COMMIT_TIMEOUT_MS = 60_000
+
+function isMembershipError(error: unknown): boolean {
+  return error instanceof ClientError && MEMBERSHIP_ERRORS.includes(error.code)
+}
+
+export class Committer {
+  readonly #context: ConsumerContext
+  readonly #groupId: string
+  readonly #membership: () => Membership | null
+  readonly #changed: Condition
+  #lastRequest: Promise<unknown> = Promise.resolve()
+  /** Counts the commits, and remembers the latest of each partition, so that a retry omits what is superseded. */
+  #sequence = 0
+  readonly #latest = new Map<string, number>()
+  #isRequested = false
+  #isClosing = false
+  #closeTimeoutMs = Number.POSITIVE_INFINITY
+
+  constructor(context: ConsumerContext, groupId: string, membership: () => Membership | null) {
+    this.#context = context
+    this.#groupId = groupId
+    this.#membership = membership
+    this.#changed = new Condition(context.cluster.world.clock)
+  }
+
+  get groupMetadata(): GroupMetadata {
+    return (
+      this.#membership()?.metadata ?? {
+        groupId: this.#groupId,
+        memberId: '',
+        generation: -1,
+        instanceId: null,
+      }
+    )
+  }
+
+  /** The loop of automatic commits. */
+  async run(): Promise<void> {
+    const { assignment, config } = this.#context
+    while (!this.#changed.isClosed && !this.#isClosing) {
+      if (!this.#isRequested) await this.#changed.wait(config.autoCommitIntervalMs)
+      this.#isRequested = false
+      if (!this.#isClosing) await this.commitFinished(assignment.states, config.autoCommitIntervalMs)
+    }
+  }
+
+  /** Starts an automatic commit now. */
+  requestCommit(): void {
+    this.#isRequested = true
+    this.#changed.notify()
+  }
+
+  /** From now on a commit gives up after `timeoutMs` at the latest. */
+  beginClose(timeoutMs: number): void {
+    this.#isClosing = true
+    this.#closeTimeoutMs = timeoutMs
+  }
+
+  close(): void {
+    this.#changed.close()
+  }
+
+  /** An automatic commit. A transient failure only means that records may be delivered again. */
+  async commitFinished(states: readonly PartitionState[], timeoutMs: number): Promise<void> {
+    const { config, errors } = this.#context
+    if (!config.autoCommit) return
+    // An unchanged offset is not committed again, which would erase its metadata.
+    const offsets = () =>
+      states
+        .filter((state) => state.isAssigned && state.finishedOffset >= 0)
+        .filter((state) => state.finishedOffset !== state.committedOffset)
+        .map((state) => ({ ...topicPartition(state), ...state.finished }))
+    try {
+      await this.#commit(offsets, timeoutMs)
+      errors.onSuccess(this)
+    } catch (error) {
+      if (!this.#changed.isClosed && !isMembershipError(error)) errors.onFailure(this, error)
+    }
+  }
+
+  /** A member may only commit the partitions that it has owned since the call. */
+  async commit(offsets: readonly PartitionOffset[], signal?: AbortSignal): Promise<void> {
+    const { assignment, config } = this.#context
+    const states = offsets.map((offset) => assignment.get(offset))
+    const sequence = ++this.#sequence
+    const current = (): PartitionOffset[] => {
+      const lost = offsets.find((_, index) => config.topics !== undefined && !states[index]?.isAssigned)
+      if (lost === undefined)
+        return offsets.filter((one) => (this.#latest.get(partitionName(one)) ?? 0) <= sequence)
+      const message = `cannot commit ${partitionName(lost)}: group ${this.#groupId} does not assign it to this consumer`
+      throw new ClientError('ILLEGAL_GENERATION', message, false)
+    }
+    const timeoutMs = Math.min(config.retryTimeoutMs ?? COMMIT_TIMEOUT_MS, COMMIT_TIMEOUT_MS)
+    await this.#changed.race(this.#commit(current, timeoutMs, sequence, signal), undefined, signal)
+  }
+
+  async #commit(
+    offsets: () => readonly PartitionOffset[],
+    timeoutMs: number,
+    sequence = 0,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const { clock } = this.#context.cluster.world
+    const startedMs = clock.monotonicMs()
+    for (let failures = 1; ; failures++) {
+      signal?.throwIfAborted()
+      const request = this.#lastRequest.then(() => this.#send(offsets(), sequence))
+      this.#lastRequest = request.catch(() => {})
+      try {
+        return await this.#changed.race(request, this.#closeTimeoutMs)
+      } catch (error) {
+        const membership = this.#membership()
+        const mayRecover = isMembershipError(error) && membership !== null && !this.#isClosing
+        const isLate = clock.monotonicMs() - startedMs >= Math.min(timeoutMs, this.#closeTimeoutMs)
+        if (mayRecover) membership.requestHeartbeat()
+        if (isLate || !(mayRecover || isRetriableError(error))) throw error
+        // Throws if the partitions are gone.
+        offsets()
+      }
+      await this.#changed.sleep(backoffMs(failures))
+    }
+  }
+
+  async #send(offsets: readonly PartitionOffset[], sequence: number): Promise<void> {
+    const { cluster, assignment } = this.#context
+    if (offsets.length === 0 || this.#changed.isClosed) return
+    const states = offsets.map((offset) => assignment.get(offset))
+    await commitOffsets(cluster, this.groupMetadata, offsets)
+    for (const [index, offset] of offsets.entries()) {
+      const state = states[index]
+      if (state !== undefined) state.committedOffset = offset.offset
+      if (sequence > 0) this.#latest.set(partitionName(offset), sequence)
+    }
+    cluster.world.publish?.('consumer:commit', () => ({ groupId: this.#groupId, offsets }))
+  }
+}

@@ -1,0 +1,73 @@
+/** Iteration by record and by batch. An async generator would cost several promises per record. */
+import type { AnyBatch, AnyRecord, Delivery } from './delivery.ts'
+
+const DONE = { done: true, value: undefined } as const
+
+abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
+  protected readonly delivery: Delivery
+  protected readonly signal: AbortSignal
+  /** Lets `return` end a pending `next`, as a destroyed stream needs. */
+  readonly #ended = new AbortController()
+  readonly #outerSignal: AbortSignal | undefined
+  readonly #end = (): void => this.#ended.abort()
+  #isDone = false
+
+  constructor(delivery: Delivery, signal: AbortSignal | undefined) {
+    this.delivery = delivery
+    this.signal = this.#ended.signal
+    this.#outerSignal = signal
+    if (signal?.aborted) this.#end()
+    else signal?.addEventListener('abort', this.#end)
+  }
+
+  abstract next(): Promise<IteratorResult<T>>
+
+  /** A `break` and an exception both end up here, so the current item cannot count as finished. */
+  async return(): Promise<IteratorResult<T>> {
+    if (!this.#isDone) this.delivery.abandon()
+    return this.#finish()
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  protected async poll(recordsMax: number, select: (batch: AnyBatch) => T): Promise<IteratorResult<T>> {
+    if (this.#isDone) return DONE
+    try {
+      const [batch] = await this.delivery.poll(recordsMax, 1, Number.POSITIVE_INFINITY, this.signal)
+      return batch === undefined ? this.#finish() : { done: false, value: select(batch) }
+    } catch (error) {
+      this.#finish()
+      throw error
+    }
+  }
+
+  #finish(): typeof DONE {
+    this.#isDone = true
+    this.#end()
+    this.#outerSignal?.removeEventListener('abort', this.#end)
+    return DONE
+  }
+}
+
+export class RecordIterator extends DeliveryIterator<AnyRecord> {
+  next(): Promise<IteratorResult<AnyRecord>> {
+    const value = this.signal.aborted ? undefined : this.delivery.nextRecord()
+    if (value !== undefined) return Promise.resolve({ done: false, value })
+    return this.poll(1, ({ records }) => records[0] as AnyRecord)
+  }
+}
+
+export class BatchIterator extends DeliveryIterator<AnyBatch> {
+  readonly #recordsMax: number
+
+  constructor(delivery: Delivery, signal: AbortSignal | undefined, recordsMax: number) {
+    super(delivery, signal)
+    this.#recordsMax = recordsMax
+  }
+
+  next(): Promise<IteratorResult<AnyBatch>> {
+    return this.poll(this.#recordsMax, (batch) => batch)
+  }
+}

@@ -1,0 +1,31 @@
+/** Helpers for lists of partitions. */
+import type { TopicPartition } from '../types.ts'
+
+/** Kafka's notation. It is unique, because the partition number follows the last dash. */
+export function partitionName({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`
+}
+
+/** Copies only the two fields. */
+export function topicPartition({ topic, partition }: TopicPartition): TopicPartition {
+  return { topic, partition }
+}
+
+export function without<T extends TopicPartition>(
+  all: readonly T[],
+  excluded: readonly TopicPartition[],
+): T[] {
+  const names = new Set(excluded.map(partitionName))
+  return all.filter((one) => !names.has(partitionName(one)))
+}
+
+/** Groups in the order of first appearance. */
+export function byTopic<T extends { readonly topic: string }>(items: Iterable<T>): [string, T[]][] {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const group = groups.get(item.topic)
+    if (group === undefined) groups.set(item.topic, [item])
+    else group.push(item)
+  }
+  return [...groups]
+}
