@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin/groups.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -12,7 +12,7 @@ import {
   type TopicLayout,
 } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -10,7 +10,7 @@ import {
 } from '../client/admin/transactions.ts'
 import { brokerError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import type { AssignedPartition } from '../client/group-member.ts'
+import type { TopicPartition } from '../client/types.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -27,16 +27,16 @@ interface ListFlags extends ClusterFlags {
   readonly transactionalIdPattern?: string
 }
 
-interface ProducersFlags extends ClusterFlags, AssignedPartition {
+interface ProducersFlags extends ClusterFlags, TopicPartition {
   readonly brokerId?: number
 }
 
-interface FindFlags extends ClusterFlags, Partial<AssignedPartition> {
+interface FindFlags extends ClusterFlags, Partial<TopicPartition> {
   readonly brokerId?: number
   readonly maxTransactionTimeout: number
 }
 
-interface AbortFlags extends ClusterFlags, AssignedPartition {
+interface AbortFlags extends ClusterFlags, TopicPartition {
   readonly startOffset: number
 }
 
@@ -101,7 +101,7 @@ async function describeProducers(
 async function partitionsToSearch(
   cluster: Cluster,
   { topic, partition, brokerId }: FindFlags,
-): Promise<AssignedPartition[]> {
+): Promise<TopicPartition[]> {
   if (partition !== undefined) {
     if (topic === undefined) throw new Error('--partition requires --topic')
     return [{ topic, partition }]

@@ -3,8 +3,9 @@ import { quorumOf } from '../client/admin/cluster.ts'
 import { describePartitions, type PartitionDescription } from '../client/admin/topics.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/fetcher.ts'
-import { decodeRecordSet, type ReceivedRecord } from '../client/record-set.ts'
+import type { ConsumerRecord } from '../client/consumer/consumer-record.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
+import { decodeRecordSet } from '../client/consumer/record-set.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { joinPath } from '../runtime/disk.ts'
 import { CLEAN_SHUTDOWN_FILE } from '../storage/recovery/clean-shutdown.ts'
@@ -194,7 +195,7 @@ function finalLog(
   }
 }
 
-function recordsOf(bytes: Buffer): readonly ReceivedRecord[] {
+function recordsOf(bytes: Buffer): readonly ConsumerRecord[] {
   return decodeRecordSet(bytes, 0).records
 }
 

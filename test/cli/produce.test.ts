@@ -1,6 +1,6 @@
 /** `sluice produce` with slow, invalid or failing input. */
 import { expect, it } from 'vitest'
-import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
+import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { decodeRecordSet } from '../../src/client/consumer/record-set.ts'
 import { murmur2, partitionOfKey } from '../../src/client/partitioner.ts'
 import { assignRanges } from '../../src/client/range-assignor.ts'
-import { decodeRecordSet } from '../../src/client/record-set.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
 
 describe('murmur2', () => {

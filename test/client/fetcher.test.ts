@@ -1,7 +1,8 @@
 /** Fetching several partitions while one is unavailable. */
 import { expect, it } from 'vitest'
 import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
-import { EARLIEST, Fetcher, type FetcherOptions } from '../../src/client/fetcher.ts'
+import { EARLIEST } from '../../src/client/consumer/list-offsets.ts'
+import { Fetcher, type FetcherOptions } from '../../src/client/fetcher.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 
 const OPTIONS: FetcherOptions = {

@@ -1,7 +1,7 @@
 /** A group member against simulated brokers. */
 import { expect, it } from 'vitest'
 import { addPartitions, createTopic } from '../../src/client/admin/topics.ts'
-import { committedOffsets } from '../../src/client/consumer.ts'
+import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { GroupMember } from '../../src/client/group-member.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'

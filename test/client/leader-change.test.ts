@@ -1,7 +1,7 @@
 /** The client against a real cluster: it looks up the leader again when the old one is unreachable. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/topics.ts'
-import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
+import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { connectTo } from '../faults/support/test-client.ts'

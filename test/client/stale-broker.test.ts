@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { reassign } from '../../src/client/admin/cluster.ts'
 import { addPartitions, createTopic, describePartitions } from '../../src/client/admin/topics.ts'
-import { LATEST, lookUpOffset } from '../../src/client/fetcher.ts'
+import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'

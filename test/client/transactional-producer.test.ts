@@ -1,7 +1,7 @@
 /** The transactional producer against a simulated cluster, on both protocols. */
 import { describe, expect, it } from 'vitest'
 import { AbortableTransactionError, ProducerFencedError } from '../../src/client/client-error.ts'
-import { committedOffsets } from '../../src/client/consumer.ts'
+import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from '../cli/simulated-terminal.ts'

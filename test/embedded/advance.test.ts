@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { resetOffsets } from '../../src/client/admin/groups.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
-import { committedOffsets } from '../../src/client/consumer.ts'
+import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { type StartedCluster, startCluster } from '../../src/embedded/testing.ts'
 import { listOffsets } from '../../src/protocol/messages/list-offsets.ts'

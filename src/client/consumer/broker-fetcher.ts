@@ -182,7 +182,5 @@ export class BrokerFetcher {
         this.#updates.onFetched(sent, part)
         if (part.records?.length && this.#states.delete(sent.state)) this.#states.add(sent.state)
       }
-    // A broker enforces a quota with an empty response (KIP-219).
-    if (response.throttleTimeMs > 0) await this.#changed.sleep(response.throttleTimeMs)
   }
 }

@@ -4,7 +4,8 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST, Fetcher } from '../../client/fetcher.ts'
+import { EARLIEST } from '../../client/consumer/list-offsets.ts'
+import { Fetcher } from '../../client/fetcher.ts'
 
 const MAX_WAIT_MS = 100
 const BYTES_MAX = 64 * 1024

@@ -2,7 +2,7 @@
 import { resetOffsets } from '../../client/admin/groups.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { committedOffsets } from '../../client/consumer.ts'
+import { committedOffsets } from '../../client/group/offsets.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -8,8 +8,9 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { committedOffsets } from '../../client/consumer.ts'
-import { type AssignedPartition, GroupMember } from '../../client/group-member.ts'
+import { committedOffsets } from '../../client/group/offsets.ts'
+import { GroupMember } from '../../client/group-member.ts'
+import type { TopicPartition } from '../../client/types.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
@@ -24,7 +25,7 @@ const COMMIT_VERSION_BY_NAME = 9
 const ACTIONS = ['steps', 'steps', 'steps', 'steps', 'steps', 'stalls', 'leaves', 'crashes'] as const
 
 /** A member's offsets, by assigned partition. */
-type Positions = Map<string, AssignedPartition & { offset: number }>
+type Positions = Map<string, TopicPartition & { offset: number }>
 
 /** A member's assignment in one generation. */
 interface Assignment {

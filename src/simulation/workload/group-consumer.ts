@@ -5,8 +5,9 @@
  * Once the topics stop changing, the last process stays so that the group can receive all expected records.
  */
 import { ClientError } from '../../client/client-error.ts'
-import { Consumer, committedOffsets } from '../../client/consumer.ts'
+import { Consumer } from '../../client/consumer.ts'
 import type { FetchedPartition } from '../../client/fetcher.ts'
+import { committedOffsets } from '../../client/group/offsets.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { ConsumerSession, History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -2,7 +2,7 @@
 import { deleteRecordsBefore } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../client/fetcher.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

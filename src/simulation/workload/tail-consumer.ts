@@ -5,7 +5,8 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { type EARLIEST, type FetchedPartition, Fetcher } from '../../client/fetcher.ts'
+import type { EARLIEST } from '../../client/consumer/list-offsets.ts'
+import { type FetchedPartition, Fetcher } from '../../client/fetcher.ts'
 import type { History } from '../history.ts'
 import { labelOf } from './numbered-producer.ts'
 

@@ -4,7 +4,7 @@
  * Each workload has its own client and random stream, so adding one does not change the draws of another.
  */
 import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST } from '../../client/fetcher.ts'
+import { EARLIEST } from '../../client/consumer/list-offsets.ts'
 import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { Simulation } from '../simulation.ts'

@@ -7,7 +7,7 @@
 import { resetOffsets } from '../../../src/client/admin/groups.ts'
 import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { committedOffsets } from '../../../src/client/consumer.ts'
+import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { Gate } from './gate.ts'

@@ -1,7 +1,7 @@
 /** Reads a partition from an offset to its current end. */
 import type { Cluster } from '../../../src/client/cluster.ts'
+import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Consumer } from '../../../src/client/consumer.ts'
-import { LATEST, lookUpOffset } from '../../../src/client/fetcher.ts'
 
 /** Passes each value to the callback in order, and returns the end offset. */
 export async function readPartition(

@@ -19,7 +19,7 @@
 import type { Consumer, Kafka } from 'kafkajs'
 import { describeGroup } from '../../../src/client/admin/groups.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { committedOffsets } from '../../../src/client/consumer.ts'
+import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { labelOf } from './numbered-writer.ts'
 import { until } from './script.ts'
 import { disconnected } from './stock-client.ts'

@@ -4,7 +4,7 @@
  * A record is identified by its offset, key and value. A pending record may or may not survive. An
  * acknowledged one must be present exactly once, and the log may hold nothing that was never appended.
  */
-import { decodeRecordSet } from '../../../src/client/record-set.ts'
+import { decodeRecordSet } from '../../../src/client/consumer/record-set.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { batchesIn } from '../../storage/support/golden.ts'
 

@@ -1,5 +1,5 @@
 /** Operations on logs and log directories. */
-import { decodeRecordSet } from '../../../src/client/record-set.ts'
+import { decodeRecordSet } from '../../../src/client/consumer/record-set.ts'
 import { firstSteps, nothing } from '../../../src/runtime/memory/crash-survival.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { catchDiskError } from '../../../src/storage/disk-errors.ts'

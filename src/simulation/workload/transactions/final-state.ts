@@ -1,8 +1,8 @@
 /** Waits for the last transactions to end, drains the pipeline, and records the final state of the transactions. */
 import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
-import { LATEST, lookUpOffset } from '../../../client/fetcher.ts'
-import { decodeRecordSet } from '../../../client/record-set.ts'
+import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
+import { decodeRecordSet } from '../../../client/consumer/record-set.ts'
 import type { PartitionOffset } from '../../../client/transaction-requests.ts'
 import { TransactionalProducer } from '../../../client/transactional-producer.ts'
 import {

@@ -6,7 +6,7 @@
  * and the generation fences the previous owners of its partitions (KIP-447).
  */
 import type { Cluster } from '../../../client/cluster.ts'
-import { committedOffsets } from '../../../client/consumer.ts'
+import { committedOffsets } from '../../../client/group/offsets.ts'
 import { GroupMember } from '../../../client/group-member.ts'
 import type { ConsumerGroup, PartitionOffset } from '../../../client/transaction-requests.ts'
 import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'

@@ -1,7 +1,7 @@
 /** Builds the transactional workloads of one seed: writers and pipelines on both protocols, and their observers. */
 import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
-import { LATEST, lookUpOffset } from '../../../client/fetcher.ts'
+import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
 import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
 import type { History } from '../../history.ts'
 import type { Simulation } from '../../simulation.ts'

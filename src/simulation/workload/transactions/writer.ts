@@ -2,7 +2,7 @@
  * A process that writes transactions to several partitions, one of them compacted. A transaction may read before
  * it ends, and it commits, aborts or outlasts its timeout.
  */
-import { LATEST, lookUpOffset } from '../../../client/fetcher.ts'
+import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
 import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
 import type { SeededRandom } from '../../seeded-random.ts'
 import type { RecordedTransaction, TransactionHistory } from '../../transaction-history.ts'

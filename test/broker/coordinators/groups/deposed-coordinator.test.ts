@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { resetOffsets } from '../../../../src/client/admin/groups.ts'
 import { createTopic } from '../../../../src/client/admin/topics.ts'
-import { committedOffsets } from '../../../../src/client/consumer.ts'
+import { committedOffsets } from '../../../../src/client/group/offsets.ts'
 import { hostTurn } from '../../../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
 
