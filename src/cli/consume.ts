@@ -5,10 +5,13 @@
  * printing.
  */
 import { type Command, Option } from 'commander'
+import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { Consumer } from '../client/consumer.ts'
-import { EARLIEST, type FetchedPartition, LATEST, lookUpOffset } from '../client/fetcher.ts'
-import type { ReceivedRecord } from '../client/record-set.ts'
+import { Consumer } from '../client/consumer/consumer.ts'
+import type { ConsumerRecord, PartitionProgress } from '../client/consumer/consumer-record.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
+import { isRetriableError } from '../client/group/condition.ts'
+import type { PartitionOffset } from '../client/types.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -20,6 +23,9 @@ import {
 
 /** How long to retry without `--follow`. Long enough for a leader failover. */
 const RETRY_TIMEOUT_MS = 30_000
+/** How often to check for the end of the log while no record arrives. */
+const POLL_MS = 50
+const SESSION_TIMEOUT_MS = 30_000
 
 interface ConsumeFlags extends ClusterFlags {
   readonly fromBeginning?: boolean
@@ -34,23 +40,18 @@ interface ConsumeFlags extends ClusterFlags {
   readonly readCommitted?: boolean
 }
 
-interface Position {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
-}
-
 /** Maps each byte to one character, so that binary data passes through unchanged. */
 function bytesOf(content: string | Buffer | null): string {
   return (typeof content === 'string' ? Buffer.from(content) : content)?.toString('latin1') ?? ''
 }
 
-function headersText(record: ReceivedRecord): string {
+function headersText(record: ConsumerRecord): string {
   return record.headers.map((header) => `${bytesOf(header.key)}=${bytesOf(header.value)}`).join(',')
 }
 
 /** Formats a record. The result has one character per byte. */
-function formatRecord(format: string, topic: string, partition: number, record: ReceivedRecord): string {
+function formatRecord(format: string, record: ConsumerRecord): string {
+  const { topic, partition } = record
   return bytesOf(format).replace(
     /%([tpoTkvh%])|\\([nt\\])/g,
     (_, field: string | undefined, escaped: string | undefined) => {
@@ -78,10 +79,10 @@ function formatRecord(format: string, topic: string, partition: number, record: 
   )
 }
 
-function jsonLine(topic: string, partition: number, record: ReceivedRecord): string {
+function jsonLine(record: ConsumerRecord): string {
   return `${JSON.stringify({
-    topic,
-    partition,
+    topic: record.topic,
+    partition: record.partition,
     offset: record.offset,
     timestamp: record.timestampMs,
     key: record.key?.toString('utf8') ?? null,
@@ -108,7 +109,7 @@ async function startOffset(
   return lookUp(flags.fromBeginning === true ? EARLIEST : LATEST)
 }
 
-async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags): Promise<Position[]> {
+async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags): Promise<PartitionOffset[]> {
   const { partitions } = await cluster.topic(topic)
   const selected = partitions
     .map((partition) => partition.partitionIndex)
@@ -123,57 +124,30 @@ async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags)
   )
 }
 
-/** Prints fetched records and tracks whether the command is finished. */
-class Printer {
-  readonly #context: CliContext
-  readonly #flags: ConsumeFlags
-  #printed = 0
-  /** The end offsets at startup, for the partitions that have not reached them yet. */
-  readonly #ends: Map<number, number>
-
-  constructor(context: CliContext, flags: ConsumeFlags, ends: ReadonlyMap<number, number>) {
-    this.#context = context
-    this.#flags = flags
-    this.#ends = new Map(ends)
-  }
-
-  get finished(): boolean {
-    return (
-      this.#printed >= (this.#flags.max ?? Number.POSITIVE_INFINITY) ||
-      (this.#flags.follow !== true && this.#ends.size === 0)
-    )
-  }
-
-  /**
-   * Whether all positions have reached their end offsets. The last records may never arrive, because they
-   * were deleted or are control records.
-   */
-  isPast(positions: readonly Position[]): boolean {
-    return positions.every(({ partition, offset }) => offset >= (this.#ends.get(partition) ?? 0))
-  }
-
-  async print(fetched: FetchedPartition): Promise<boolean> {
-    const { topic, partition } = fetched
-    let text = ''
-    for (const record of fetched.records) {
-      this.#printed++
-      text +=
-        this.#flags.output === 'table'
-          ? formatRecord(this.#flags.format, topic, partition, record)
-          : bytesOf(jsonLine(topic, partition, record))
-    }
-    if (text !== '') await this.#context.terminal.write(Buffer.from(text, 'latin1'))
-    const last = fetched.records.at(-1)?.offset ?? -1
-    const end = this.#ends.get(partition)
-    if (end !== undefined && last + 1 >= end) this.#ends.delete(partition)
-    return !this.finished
-  }
+async function print(
+  context: CliContext,
+  flags: ConsumeFlags,
+  records: readonly ConsumerRecord[],
+): Promise<void> {
+  let text = ''
+  for (const record of records)
+    text += flags.output === 'table' ? formatRecord(flags.format, record) : bytesOf(jsonLine(record))
+  await context.terminal.write(Buffer.from(text, 'latin1'))
 }
 
+/** Compares positions, because the last records may never arrive: they may be deleted or be control records. */
+function isAtEnd(
+  { partition, position, lag }: PartitionProgress,
+  ends: ReadonlyMap<number, number>,
+): boolean {
+  return position !== null && (lag === 0 || position >= (ends.get(partition) ?? 0))
+}
+
+/** The end offsets at startup, for the partitions that have not reached them. */
 async function endsOf(
   cluster: Cluster,
   topic: string,
-  positions: readonly Position[] | null,
+  positions: readonly PartitionOffset[] | null,
   readCommitted?: boolean,
 ): Promise<Map<number, number>> {
   const ends = new Map<number, number>()
@@ -196,39 +170,57 @@ async function consume(
   // Seeking would move the committed offsets of the whole group.
   if (flags.group !== undefined && (flags.partition ?? flags.offset ?? flags.timestamp) !== undefined)
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
+  const { group, follow = false, readCommitted } = flags
+  const positions = group === undefined ? await positionsOf(cluster, topic, flags) : null
+  const ends =
+    follow && positions !== null ? new Map() : await endsOf(cluster, topic, positions, readCommitted)
   // If retention deletes the requested position, continue from the log start instead of the end.
-  const isFromPast = flags.group === undefined && (flags.offset ?? flags.timestamp) !== undefined
+  const isFromPast = flags.fromBeginning ?? (flags.offset ?? flags.timestamp) !== undefined
+  let hasAssignment = positions !== null
   const consumer = new Consumer(cluster, {
-    fromBeginning: flags.fromBeginning ?? isFromPast,
-    readCommitted: flags.readCommitted ?? false,
-    ...(flags.max === undefined ? {} : { recordsMax: flags.max }),
-    ...(flags.follow === true ? {} : { retryTimeoutMs: RETRY_TIMEOUT_MS }),
+    ...(group !== undefined && { groupId: group, topics: [topic], sessionTimeoutMs: SESSION_TIMEOUT_MS }),
+    offsetReset: isFromPast ? 'earliest' : 'latest',
+    isolation: readCommitted ? 'read_committed' : 'read_uncommitted',
+    retryTimeoutMs: follow ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS,
+    onAssigned: () => (hasAssignment = true),
+    onRevoked: () => (hasAssignment = false),
+    onLost: () => (hasAssignment = false),
   })
-  context.terminal.onSignal('SIGINT', () => consumer.stop())
-  context.terminal.onSignal('SIGTERM', () => consumer.stop())
-  if (flags.group !== undefined) {
-    const printer = new Printer(context, flags, await endsOf(cluster, topic, null, flags.readCommitted))
-    // The group may have consumed everything already, so stop when a fetch is empty, unless following.
-    await consumer.readAsMember(
-      flags.group,
-      [topic],
-      (fetched) => printer.print(fetched),
-      () => flags.follow === true,
-    )
-    return
+  if (positions !== null) consumer.assign(positions)
+  try {
+    const isDone = () => !follow && hasAssignment && consumer.progress().every((one) => isAtEnd(one, ends))
+    await printUntil(context, flags, consumer, isDone)
+  } finally {
+    await consumer.close()
   }
-  const positions = await positionsOf(cluster, topic, flags)
-  const printer = new Printer(
-    context,
-    flags,
-    flags.follow === true ? new Map() : await endsOf(cluster, topic, positions, flags.readCommitted),
-  )
-  if (printer.finished) return
-  await consumer.readFrom(
-    positions,
-    (fetched) => printer.print(fetched),
-    (reached) => flags.follow === true || !printer.isPast(reached),
-  )
+}
+
+async function printUntil(
+  context: CliContext,
+  flags: ConsumeFlags,
+  consumer: Consumer,
+  isDone: () => boolean,
+): Promise<void> {
+  const stop = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) context.terminal.onSignal(signal, () => stop.abort())
+  let recordsLeft = flags.max ?? Number.POSITIVE_INFINITY
+  while (!stop.signal.aborted && recordsLeft > 0 && !isDone()) {
+    const printed: PartitionOffset[] = []
+    for (const batch of await consumer.poll({ timeoutMs: POLL_MS })) {
+      if (recordsLeft === 0) break
+      const records = batch.records.slice(0, recordsLeft)
+      const { offset = batch.nextOffset, leaderEpoch = batch.leaderEpoch } = batch.records[recordsLeft] ?? {}
+      recordsLeft -= records.length
+      await print(context, flags, records)
+      printed.push({ topic: batch.topic, partition: batch.partition, offset, leaderEpoch })
+    }
+    if (flags.group === undefined || printed.length === 0) continue
+    // A signal ends the wait. `close` then tries the commit for a few more seconds.
+    await consumer.commit(printed, { signal: stop.signal }).catch((error: unknown) => {
+      const isReassigned = error instanceof ClientError && error.code === 'ILLEGAL_GENERATION'
+      if (!stop.signal.aborted && !isReassigned && !(flags.follow && isRetriableError(error))) throw error
+    })
+  }
 }
 
 export function addConsumeCommand(program: Command, context: CliContext): void {

@@ -157,6 +157,16 @@ export interface ConsumerSession {
   failure: { readonly code: string; readonly message: string; readonly isTopicGone: boolean } | null
 }
 
+/** A consumer's uninterrupted ownership of a partition. */
+export interface Ownership {
+  readonly reader: string
+  /** As `topic-partition`. */
+  readonly partition: string
+  readonly assignedMs: number
+  /** When the consumer began its last acknowledged commit of the partition. */
+  confirmedMs: number
+}
+
 export interface DeliveredRecord {
   readonly topic: string
   readonly partition: number
@@ -418,6 +428,9 @@ export class History {
   readonly joins: GroupJoin[] = []
   readonly expectedRecords: ExpectedRecords[] = []
   readonly consumerSessions: ConsumerSession[] = []
+  /** In the order of their assignment. */
+  readonly ownerships: Ownership[] = []
+  readonly handoverFaults: string[] = []
   readonly transactional = new TransactionHistory()
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []

@@ -25,6 +25,7 @@ import { QuorumObserver } from './observers/quorum-observer.ts'
 import { SeededRandom } from './seeded-random.ts'
 import { Simulation } from './simulation.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
+import { SESSION_TIMEOUT_MS } from './workload/group-protocols.ts'
 import {
   hasTransactions,
   OFFSETS,
@@ -82,6 +83,10 @@ const CONFIGS = {
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': String(transactions.ABORT_INTERVAL_MS),
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '500',
+  'group.consumer.min.session.timeout.ms': '500',
+  'group.consumer.session.timeout.ms': String(SESSION_TIMEOUT_MS),
+  'group.consumer.min.heartbeat.interval.ms': '100',
+  'group.consumer.heartbeat.interval.ms': '400',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
   // A broker with a skewed clock must not reject the clients' timestamps.

@@ -2,15 +2,13 @@
 import { expect, it } from 'vitest'
 import { elect, reassign } from '../../src/client/admin/cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
-import { EARLIEST } from '../../src/client/consumer/list-offsets.ts'
-import { Fetcher } from '../../src/client/fetcher.ts'
+import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
 const TOPIC = 'orders'
 const HEARD_MS = 3_000
-const POLLS_MAX = 20
 
 it('switches to the new leader although the old one still responds', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn })
@@ -22,21 +20,10 @@ it('switches to the new leader although the old one still responds', async () =>
   const producer = new Producer(writer, { idempotent: true, timeoutMs: 1_000 })
   const send = (text: string) =>
     simulation.settled(producer.send(TOPIC, [{ partition: 0, value: Buffer.from(text) }]))
-  const fetcher = new Fetcher(simulation.client('reader', { requestTimeoutMs: 2_000 }), {
-    maxWaitMs: 200,
-    minBytes: 1,
-    maxBytes: 65_536,
-    maxBytesPerPartition: 65_536,
-    readCommitted: false,
-    resetTo: EARLIEST,
-  })
-  fetcher.assign([{ topic: TOPIC, partition: 0, offset: 0 }])
+  const consumer = new Consumer(simulation.client('reader', { requestTimeoutMs: 2_000 }), { topics: [TOPIC] })
   const shown = async (): Promise<(string | undefined)[]> => {
-    for (let polls = 0; polls < POLLS_MAX; polls++) {
-      const [part] = await simulation.settled(fetcher.poll())
-      if (part !== undefined) return part.records.map(({ value }) => value?.toString())
-    }
-    return []
+    const [batch] = await simulation.settled(consumer.poll({ timeoutMs: 4_000 }))
+    return batch?.records.map(({ value }) => value?.toString()) ?? []
   }
 
   await send('before')

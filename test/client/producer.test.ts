@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { listReassignments, reassign } from '../../src/client/admin/cluster.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
+import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Consumer } from '../../src/client/consumer.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
@@ -25,16 +25,10 @@ it('does not lose an idempotent send that follows one with an unknown outcome', 
   simulation.links.heal()
   await simulation.settled(send('last'))
 
-  const values: string[] = []
-  const reading = new Consumer(admin, { maxWaitMs: 50 }).readFrom(
-    [{ topic: 'orders', partition: 0, offset: 0 }],
-    async ({ records }) => {
-      values.push(...records.map(({ value }) => String(value)))
-      return true
-    },
-    ([position]) => (position?.offset ?? 0) < 3,
+  const consumer = new Consumer(admin, { topics: ['orders'] })
+  const values = (await simulation.settled(consumer.poll())).flatMap(({ records }) =>
+    records.map(({ value }) => String(value)),
   )
-  await simulation.settled(reading)
   expect(values).toEqual(['first', 'its answer is lost', 'last'])
 }, 30_000)
 

@@ -12,13 +12,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { Cluster } from '../../src/client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Consumer } from '../../src/client/consumer.ts'
+import { EARLIEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
+import { readPartition } from './support/read-partition.ts'
 import { conclude, isProgram, numberArgument, pause } from './support/script.ts'
 
 const TOPIC = 'survivors'
@@ -119,15 +119,10 @@ async function checkCommits(
 async function readAll(cluster: Cluster): Promise<Map<number, string[]>> {
   const values = new Map<number, string[]>()
   for (let partition = 0; partition < PARTITIONS; partition++) {
-    const end = await lookUpOffset(cluster, TOPIC, partition, LATEST)
     const start = await lookUpOffset(cluster, TOPIC, partition, EARLIEST)
     const list: string[] = []
     values.set(partition, list)
-    if (end === start) continue
-    await new Consumer(cluster).readFrom([{ topic: TOPIC, partition, offset: start }], async (fetched) => {
-      for (const record of fetched.records) list.push(record.value?.toString() ?? '')
-      return (fetched.records.at(-1)?.offset ?? -1) + 1 < end
-    })
+    await readPartition(cluster, TOPIC, partition, start, (value) => list.push(value?.toString() ?? ''))
   }
   return values
 }

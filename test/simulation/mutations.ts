@@ -260,6 +260,20 @@ export const mutations: readonly Mutation[] = [
     to: '  if (generation > group.generation) return errorCode.ILLEGAL_GENERATION\n',
   },
   {
+    name: 'a cooperative leader reassigns a partition before it is revoked',
+    file: 'src/client/group/consumer-protocol.ts',
+    from: '    assignor.cooperative ? members',
+    to: '    assignor.cooperative && counts.size < 0 ? members',
+    invariant: 'one owner per partition',
+  },
+  {
+    name: 'a consumer rebalances while the application holds records',
+    file: 'src/client/consumer/delivery.ts',
+    from: '      while (this.#held.length > 0 && ',
+    to: '      while (this.#held.length < 0 && ',
+    invariant: 'handovers are orderly',
+  },
+  {
     name: 'retention deletes above the high watermark',
     file: 'src/storage/cleanup/retention-plan.ts',
     from: '    if (segment === undefined || segment.nextOffset > highWatermark) break\n',

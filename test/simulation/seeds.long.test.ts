@@ -8,7 +8,10 @@ const TIMEOUT_MS = 600_000
 const WORKLOADS = [
   'ListOffsets poller',
   'consumer',
-  'group consumer',
+  'group consumer, KIP-848',
+  'group consumer, cooperative',
+  'group consumer, eager',
+  'group consumer, mixed',
   'group member',
   'group without members',
   'high watermark poller',

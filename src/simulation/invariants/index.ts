@@ -6,6 +6,8 @@ import { consumersSurvive } from './groups/consumers-survive.ts'
 import { noGroupRewind } from './groups/no-group-rewind.ts'
 import { noStaleGenerationCommits } from './groups/no-stale-generation-commits.ts'
 import { oneOwnerPerGeneration } from './groups/one-owner-per-generation.ts'
+import { oneOwnerPerPartition } from './groups/one-owner-per-partition.ts'
+import { orderlyHandovers } from './groups/orderly-handovers.ts'
 import { rebalancesComplete } from './groups/rebalances-complete.ts'
 import { liveness } from './liveness.ts'
 import { commitInOwnEpoch } from './quorum/commit-in-own-epoch.ts'
@@ -83,6 +85,8 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'metadata changes are linearizable': linearizableMetadata,
   'committed offsets are durable': committedOffsetsDurable,
   'one partition owner per generation': oneOwnerPerGeneration,
+  'one owner per partition': oneOwnerPerPartition,
+  'handovers are orderly': orderlyHandovers,
   'no commits from stale generations': noStaleGenerationCommits,
   'rebalances complete': rebalancesComplete,
   'at-least-once delivery': atLeastOnceDelivery,

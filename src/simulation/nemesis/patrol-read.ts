@@ -4,10 +4,10 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST } from '../../client/consumer/list-offsets.ts'
-import { Fetcher } from '../../client/fetcher.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
 
 const MAX_WAIT_MS = 100
+const POLL_MS = 300
 const BYTES_MAX = 64 * 1024
 /** The read ends after this many polls that fail or return nothing. */
 const EMPTY_POLLS_MAX = 3
@@ -16,23 +16,19 @@ export async function patrolRead(cluster: Cluster, directory: string): Promise<v
   const at = directory.lastIndexOf('-')
   const topic = directory.slice(0, at)
   const partition = Number(directory.slice(at + 1))
-  const fetcher = new Fetcher(cluster, {
-    maxWaitMs: MAX_WAIT_MS,
-    minBytes: 1,
-    maxBytes: BYTES_MAX,
-    maxBytesPerPartition: BYTES_MAX,
-    readCommitted: false,
-    resetTo: EARLIEST,
+  const consumer = new Consumer(cluster, {
+    fetchMaxWaitMs: MAX_WAIT_MS,
+    partitionFetchMaxBytes: BYTES_MAX,
+    isolation: 'read_uncommitted',
   })
-  fetcher.assign([{ topic, partition, offset: 0 }])
+  consumer.assign([{ topic, partition, offset: 0 }])
   for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
-    const before = fetcher.positions[0]?.offset
     try {
-      await fetcher.poll()
+      if ((await consumer.poll({ timeoutMs: POLL_MS })).length === 0) emptyPolls++
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
-      await cluster.pause(MAX_WAIT_MS)
+      emptyPolls++
     }
-    if (fetcher.positions[0]?.offset === before) emptyPolls++
   }
+  await consumer.close()
 }

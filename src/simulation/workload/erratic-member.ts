@@ -9,11 +9,11 @@
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { committedOffsets } from '../../client/group/offsets.ts'
-import { GroupMember } from '../../client/group-member.ts'
 import type { TopicPartition } from '../../client/types.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
+import { ManualMember } from './manual-member.ts'
 
 const SESSION_MS = 1_500
 const REBALANCE_MS = 3_000
@@ -52,7 +52,7 @@ export class ErraticMember {
   /** Runs one member incarnation after another. */
   async run(isOver: () => boolean): Promise<void> {
     while (!isOver()) {
-      const member = new GroupMember(this.#cluster, {
+      const member = new ManualMember(this.#cluster, {
         groupId: this.#group,
         topics: [this.#topic],
         sessionTimeoutMs: SESSION_MS,
@@ -63,12 +63,13 @@ export class ErraticMember {
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
       }
+      member.close()
       await this.#pause(STEP_MS_MAX)
     }
   }
 
   /** Runs until the member leaves, or crashes without sending LeaveGroup. */
-  async #runMember(member: GroupMember, isOver: () => boolean): Promise<void> {
+  async #runMember(member: ManualMember, isOver: () => boolean): Promise<void> {
     let earlier: Assignment | null = null
     while (!isOver()) {
       const positions = await this.#join(member)
@@ -82,7 +83,7 @@ export class ErraticMember {
     await member.leave()
   }
 
-  async #join(member: GroupMember): Promise<Positions> {
+  async #join(member: ManualMember): Promise<Positions> {
     const invokedMs = this.#nowMs()
     const assignment = await member.join()
     const { memberId, generationId } = member
@@ -109,7 +110,7 @@ export class ErraticMember {
 
   /** Commits and sends heartbeats while the assignment is valid. Returns what the member does next. */
   async #steps(
-    member: GroupMember,
+    member: ManualMember,
     positions: Positions,
     isOver: () => boolean,
   ): Promise<'joins again' | 'leaves' | 'crashes'> {
@@ -123,7 +124,7 @@ export class ErraticMember {
     return 'leaves'
   }
 
-  async #commit(member: GroupMember, positions: Positions): Promise<boolean> {
+  async #commit(member: ManualMember, positions: Positions): Promise<boolean> {
     const invokedMs = this.#nowMs()
     const commits = [...positions].map(([group, position]) => {
       position.offset = Math.max(0, position.offset + 1)

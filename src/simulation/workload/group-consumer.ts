@@ -5,29 +5,33 @@
  * Once the topics stop changing, the last process stays so that the group can receive all expected records.
  */
 import { ClientError } from '../../client/client-error.ts'
-import { Consumer } from '../../client/consumer.ts'
-import type { FetchedPartition } from '../../client/fetcher.ts'
+import type { ConsumerOptions } from '../../client/consumer/consumer-options.ts'
 import { committedOffsets } from '../../client/group/offsets.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { ConsumerSession, History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import type { ClientProcess } from '../simulation.ts'
-import { labelOf } from './numbered-producer.ts'
+import { SESSION_TIMEOUT_MS } from './group-protocols.ts'
+import { RecordingConsumer } from './recording-consumer.ts'
 import type { SharedTopics } from './shared-topics.ts'
 
 const GROUP = 'readers'
-const OPTIONS = {
-  fromBeginning: true,
-  maxWaitMs: 400,
-  sessionTimeoutMs: 2_000,
-  rebalanceTimeoutMs: 3_000,
+const OPTIONS: ConsumerOptions = {
+  groupId: GROUP,
+  fetchMaxWaitMs: 400,
+  sessionTimeoutMs: SESSION_TIMEOUT_MS,
+  maxPollIntervalMs: 3_000,
+  autoCommitIntervalMs: 300,
   metadataMaxAgeMs: 1_000,
+  retryTimeoutMs: Number.POSITIVE_INFINITY,
 }
+/** Matches the permanent topic and the temporary ones. */
+const PATTERN = /^(shared|passing-\d+)$/
+const PATTERN_SHARE = 0.3
 const POLL_MS = 200
 const RESTART_MS_MAX = 500
 const UPTIME_MS_MAX = 5_000
 const FROZEN_MS_MAX = 4_000
-const WORK_MS_MAX = 50
 const ACTIONS = ['leaves', 'is killed', 'freezes', 'freezes'] as const
 
 export interface ConsumerWorld {
@@ -42,19 +46,21 @@ export class GroupConsumer {
   readonly #history: History
   readonly #random: SeededRandom
   readonly #topics: SharedTopics
+  readonly #protocols: readonly ConsumerOptions[]
 
   constructor(
     name: string,
     world: ConsumerWorld,
     history: History,
     random: SeededRandom,
-    topics: SharedTopics,
+    { topics, protocols }: { readonly topics: SharedTopics; readonly protocols: readonly ConsumerOptions[] },
   ) {
     this.#name = name
     this.#world = world
     this.#history = history
     this.#random = random
     this.#topics = topics
+    this.#protocols = protocols
   }
 
   async run(isOver: () => boolean): Promise<void> {
@@ -78,10 +84,21 @@ export class GroupConsumer {
     if (committed === null) return
     const session: ConsumerSession = { reader, committed, delivered: [], failure: null }
     this.#history.consumerSessions.push(session)
-    const consumer = new Consumer(client.cluster, OPTIONS)
+    const options = {
+      ...OPTIONS,
+      ...this.#random.pick(this.#protocols),
+      topics: this.#random.chance(PATTERN_SHARE) ? PATTERN : topics,
+    }
+    const consumer = new RecordingConsumer(client.cluster, options, {
+      history: this.#history,
+      session,
+      random: this.#random.stream(reader),
+      isLive: (topic) => this.#topics.names.includes(topic),
+    })
+    let isStopped = false
     let isEnded = false
     const ended = consumer
-      .readAsMember(GROUP, topics, (fetched) => this.#handle(client, session, fetched))
+      .run(() => isStopped)
       .catch((error: unknown) => this.#fail(session, topics, error))
       .finally(() => {
         isEnded = true
@@ -97,7 +114,7 @@ export class GroupConsumer {
         client.freeze(this.#random.between(0, FROZEN_MS_MAX))
         continue
       }
-      consumer.stop()
+      isStopped = true
       return await ended
     }
   }
@@ -111,19 +128,6 @@ export class GroupConsumer {
       if (!(error instanceof ClientError)) throw error
       return null
     }
-  }
-
-  async #handle(
-    { cluster }: ClientProcess,
-    { delivered }: ConsumerSession,
-    { topic, partition, records }: FetchedPartition,
-  ): Promise<boolean> {
-    // A write in flight during a topic's deletion can recreate it, and offsets then restart at 0.
-    if (this.#topics.names.includes(topic))
-      for (const { offset, value } of records)
-        delivered.push({ topic, partition, offset, label: labelOf(value) })
-    await cluster.pause(this.#random.between(0, WORK_MS_MAX))
-    return true
   }
 
   #fail(session: ConsumerSession, topics: readonly string[], error: unknown): void {

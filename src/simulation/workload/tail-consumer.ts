@@ -5,8 +5,8 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import type { EARLIEST } from '../../client/consumer/list-offsets.ts'
-import { type FetchedPartition, Fetcher } from '../../client/fetcher.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
+import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
 import type { History } from '../history.ts'
 import { labelOf } from './numbered-producer.ts'
 
@@ -17,8 +17,8 @@ export interface TailConsumerOptions {
   readonly name: string
   readonly topic: string
   readonly partitions: number
-  /** The offset reset policy. Null for topics without deletions. */
-  readonly resetTo: typeof EARLIEST | null
+  /** `none` for topics without deletions. */
+  readonly offsetReset: 'earliest' | 'none'
 }
 
 export class TailConsumer {
@@ -33,20 +33,18 @@ export class TailConsumer {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    const { name, topic, partitions, resetTo } = this.#options
-    const fetcher = new Fetcher(this.#cluster, {
-      maxWaitMs: MAX_WAIT_MS,
-      minBytes: 1,
-      maxBytes: 1024 ** 2,
-      maxBytesPerPartition: 64 * 1024,
-      readCommitted: false,
-      resetTo,
+    const { name, topic, partitions, offsetReset } = this.#options
+    const consumer = new Consumer(this.#cluster, {
+      fetchMaxWaitMs: MAX_WAIT_MS,
+      partitionFetchMaxBytes: 64 * 1024,
+      isolation: 'read_uncommitted',
+      offsetReset,
     })
     const indexes = Array.from({ length: partitions }, (_, partition) => partition)
-    fetcher.assign(indexes.map((partition) => ({ topic, partition, offset: 0 })))
+    consumer.assign(indexes.map((partition) => ({ topic, partition, offset: 0 })))
     while (!isOver()) {
       try {
-        for (const fetched of await fetcher.poll()) this.#record(fetched)
+        for (const fetched of await consumer.poll({ timeoutMs: MAX_WAIT_MS })) this.#record(fetched)
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         if (error.code === 'OFFSET_OUT_OF_RANGE')
@@ -54,9 +52,10 @@ export class TailConsumer {
         await this.#cluster.pause(PAUSE_MS)
       }
     }
+    await consumer.close()
   }
 
-  #record({ topic, partition, records, highWatermark }: FetchedPartition): void {
+  #record({ topic, partition, records, highWatermark }: ConsumerBatch): void {
     const reader = this.#options.name
     const atMs = this.#cluster.world.clock.monotonicMs()
     for (const { offset, value } of records)

@@ -4,13 +4,13 @@
  * Each workload has its own client and random stream, so adding one does not change the draws of another.
  */
 import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST } from '../../client/consumer/list-offsets.ts'
 import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { Simulation } from '../simulation.ts'
 import { CommittingGroup } from './committing-group.ts'
 import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer } from './group-consumer.ts'
+import { PROTOCOL_MIXES } from './group-protocols.ts'
 import { KeyedProducer } from './keyed-producer.ts'
 import { NodeChanger } from './node-changer.ts'
 import { NumberedProducer, type NumberedProducerOptions } from './numbered-producer.ts'
@@ -32,7 +32,7 @@ const CHANGED_SHARE = 0.25
 /** A smaller cluster cannot spare a node. */
 const CHANGED_NODES_MIN = 3
 const REASSIGNMENT_NODES = 3
-const SHARED_SHARE = 0.13
+const SHARED_SHARE = 0.3
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
@@ -97,12 +97,12 @@ class WorkloadFactory {
 
   /** A consumer and a ListOffsets poller. */
   readers({ name, partitions, policy }: SimulatedTopic): readonly Workload[] {
-    const resetTo = policy === 'short-retention' ? EARLIEST : null
+    const offsetReset = policy === 'short-retention' ? 'earliest' : 'none'
     const reader = new TailConsumer(this.#client(`reader of ${name}`, 'enough'), this.#history, {
       name: `reader of ${name}`,
       topic: name,
       partitions,
-      resetTo,
+      offsetReset,
     })
     const ends = `ends of ${name}`
     const poller = new OffsetPoller(
@@ -138,9 +138,13 @@ class WorkloadFactory {
       clock: this.#simulation.clientClock(),
       spawn: (name: string) => this.#simulation.clientProcess(name, { retryMs: RETRY_MS.some, ...TIMEOUTS }),
     }
+    const mix = this.#random('group protocols').pick(PROTOCOL_MIXES)
     const readers = GROUP_READERS.map((name) => {
-      const reader = new GroupConsumer(name, world, this.#history, this.#random(name), topics)
-      return named('group consumer', reader)
+      const reader = new GroupConsumer(name, world, this.#history, this.#random(name), {
+        topics,
+        protocols: mix.choices,
+      })
+      return named(`group consumer, ${mix.name}`, reader)
     })
     return [named('producer for a group', topics), ...readers]
   }

@@ -6,7 +6,6 @@ import { expect, it } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
-import { GroupMember } from '../../../src/client/group-member.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
@@ -20,6 +19,7 @@ import type { Api } from '../../../src/protocol/schema/message.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { ManualMember } from '../../../src/simulation/workload/manual-member.ts'
 import { type Known, OddValues } from '../support/odd-values.ts'
 
 const ANY_TIME = { 'message.timestamp.after.max.ms': '9223372036854775807' }
@@ -127,7 +127,7 @@ async function servesGroups(simulation: Simulation): Promise<boolean> {
     createTopic(admin, { name: 'fresh', partitions: 1, replicationFactor: 1, configs: {} }),
   )
   const timeouts = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 }
-  const member = new GroupMember(admin, { groupId: 'team', topics: ['fresh'], ...timeouts })
+  const member = new ManualMember(admin, { groupId: 'team', topics: ['fresh'], ...timeouts })
   const share = await simulation.settled(member.join())
   const committing = member.commit(share.map((place) => ({ ...place, offset: 3 })))
   return share.length === 1 && (await simulation.settled(committing))

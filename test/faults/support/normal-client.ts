@@ -3,9 +3,8 @@
  * metadata.
  */
 import { createTopic } from '../../../src/client/admin/topics.ts'
-import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { Fetcher } from '../../../src/client/fetcher.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { pause } from './script.ts'
 import { connectTo } from './test-client.ts'
@@ -16,20 +15,13 @@ let topicsMade = 0
 export class NormalClient {
   readonly #cluster: Cluster
   readonly #producer: Producer
-  readonly #fetcher: Fetcher
+  readonly #consumer: Consumer
   readonly #topic: string
 
   private constructor(bootstrap: string) {
     this.#cluster = connectTo(bootstrap, 60_000)
     this.#producer = new Producer(this.#cluster)
-    this.#fetcher = new Fetcher(this.#cluster, {
-      maxWaitMs: 500,
-      minBytes: 1,
-      maxBytes: 1_000_000,
-      maxBytesPerPartition: 1_000_000,
-      readCommitted: false,
-      resetTo: null,
-    })
+    this.#consumer = new Consumer(this.#cluster, { offsetReset: 'none' })
     this.#topic = `normal-client-${process.pid}-${topicsMade++}`
   }
 
@@ -43,7 +35,7 @@ export class NormalClient {
         configs: {},
       }),
     )
-    client.#fetcher.assign([{ topic: client.#topic, partition: 0, offset: 0 }])
+    client.#consumer.assign([{ topic: client.#topic, partition: 0, offset: 0 }])
     return client
   }
 
@@ -60,18 +52,15 @@ export class NormalClient {
     return latencies
   }
 
-  close(): Promise<void> {
-    return this.#cluster.close()
+  async close(): Promise<void> {
+    await this.#consumer.close()
+    await this.#cluster.close()
   }
 
   async #round(round: number): Promise<void> {
     const value = `round ${round}`
     await this.#producer.send(this.#topic, [{ partition: 0, value: Buffer.from(value) }])
-    const read = await this.#cluster.retrying(async () => {
-      const fetched = await this.#fetcher.poll()
-      if (fetched.length > 0) return fetched
-      throw new ClientError('TIMED_OUT', 'nothing was read', true)
-    })
+    const read = await this.#consumer.poll({ timeoutMs: 60_000 })
     const found = read[0]?.records.at(-1)?.value?.toString()
     if (found !== value) throw new Error(`wrote "${value}", read "${found}"`)
     await this.#cluster.retrying(() => this.#cluster.refresh([this.#topic]))

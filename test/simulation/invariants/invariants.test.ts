@@ -209,6 +209,15 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
       joins.push({ group: 'g', member: 'c', generation: 2, assignment: ['t-0'], invokedMs: 4, endedMs: 5 }),
   ],
   [
+    'one owner per partition',
+    ({ ownerships }) =>
+      ownerships.push(
+        { reader: 'a', partition: 't-0', assignedMs: 1, confirmedMs: 5 },
+        { reader: 'b', partition: 't-0', assignedMs: 4, confirmedMs: 6 },
+      ),
+  ],
+  ['handovers are orderly', ({ handoverFaults }) => handoverFaults.push('a was assigned t-0 twice')],
+  [
     'no commits from stale generations',
     ({ commits }) =>
       commits.push({ group: 'g t-0', offset: 2, invokedMs: 5, acknowledgedMs: 6, generation: 1 }),

@@ -4,8 +4,7 @@ import { elect } from '../../../src/client/admin/cluster.ts'
 import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { EARLIEST } from '../../../src/client/consumer/list-offsets.ts'
-import { Fetcher } from '../../../src/client/fetcher.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { flushedSegments } from '../../../src/simulation/nemesis/flushed-segments.ts'
@@ -28,21 +27,17 @@ async function until(simulation: Simulation, what: string, holds: () => Promise<
 }
 
 async function readAll(simulation: Simulation): Promise<string[]> {
-  const fetcher = new Fetcher(simulation.client('reader', { requestTimeoutMs: 2_000 }), {
-    maxWaitMs: 100,
-    minBytes: 1,
-    maxBytes: 4_096,
-    maxBytesPerPartition: 4_096,
-    readCommitted: false,
-    resetTo: EARLIEST,
+  const consumer = new Consumer(simulation.client('reader', { requestTimeoutMs: 2_000 }), {
+    fetchMaxBytes: 4_096,
   })
-  fetcher.assign([{ topic: TOPIC, partition: 0, offset: 0 }])
+  consumer.assign([{ topic: TOPIC, partition: 0, offset: 0 }])
   const values: string[] = []
   await until(simulation, 'all records are read', async () => {
-    for (const { records } of await fetcher.poll())
+    for (const { records } of await consumer.poll({ timeoutMs: 100 }))
       values.push(...records.map(({ value }) => value?.toString() ?? ''))
     return values.length >= RECORDS
   })
+  await consumer.close()
   return values
 }
 

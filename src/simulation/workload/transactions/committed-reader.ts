@@ -1,6 +1,6 @@
 /** A read_committed consumer that records everything it reads. */
 import type { Cluster } from '../../../client/cluster.ts'
-import { Fetcher } from '../../../client/fetcher.ts'
+import { Consumer } from '../../../client/consumer/consumer.ts'
 import type { PartitionOffset } from '../../../client/transaction-requests.ts'
 import type { CommittedRead, TransactionHistory } from '../../transaction-history.ts'
 import { labelOf } from '../numbered-producer.ts'
@@ -9,9 +9,10 @@ export class CommittedReader {
   readonly #cluster: Cluster
   readonly #history: TransactionHistory
   readonly #name: string
-  readonly #fetcher: Fetcher
+  readonly #consumer: Consumer
+  readonly #maxWaitMs: number
 
-  /** A small `maxBytes` makes fetches start and end inside transactions. */
+  /** A small `maxBytes` makes fetches start and end inside transactions. `maxWaitMs` limits each poll. */
   constructor(
     cluster: Cluster,
     history: TransactionHistory,
@@ -21,26 +22,32 @@ export class CommittedReader {
     this.#cluster = cluster
     this.#history = history
     this.#name = name
-    this.#fetcher = new Fetcher(cluster, {
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: 1024 ** 2,
-      maxBytesPerPartition: maxBytes,
-      readCommitted: true,
-      resetTo: null,
+    this.#maxWaitMs = maxWaitMs
+    this.#consumer = new Consumer(cluster, {
+      partitionFetchMaxBytes: maxBytes,
+      prefetchBytes: maxBytes,
+      isolation: 'read_committed',
+      offsetReset: 'none',
+      retryTimeoutMs: Number.POSITIVE_INFINITY,
     })
   }
 
   get positions(): readonly PartitionOffset[] {
-    return this.#fetcher.positions
+    return this.#consumer
+      .progress()
+      .map(({ topic, partition, position }) => ({ topic, partition, offset: position ?? 0 }))
   }
 
   assign(positions: readonly PartitionOffset[]): void {
-    this.#fetcher.assign(positions)
+    this.#consumer.assign(positions)
+  }
+
+  close(): Promise<void> {
+    return this.#consumer.close()
   }
 
   async poll(): Promise<CommittedRead[]> {
-    const fetched = await this.#fetcher.poll()
+    const fetched = await this.#consumer.poll({ timeoutMs: this.#maxWaitMs })
     const atMs = this.#cluster.world.clock.monotonicMs()
     const reads = fetched.flatMap(({ topic, partition, records }) =>
       records.map(({ offset, value }) => ({

@@ -86,6 +86,8 @@ export async function drainPipeline(admin: Cluster, history: TransactionHistory)
       // A delayed response or a late leader change can still let a transaction time out.
       if (!(error instanceof ClientError)) throw error
       await admin.pause(POLL_MS)
+    } finally {
+      await stage.close()
     }
   }
 }
@@ -113,10 +115,11 @@ export async function recordTransactions(
   const partitions = partitionsOf(TRANSACTIONAL_TOPICS)
   for (const { partition, offset } of await pipelineOffsets(admin, LEDGER_PARTITIONS))
     history.finalOffsets.set(partition, offset)
-  const reader = new CommittedReader(admin, history, FINAL_READER, { maxWaitMs: 0, maxBytes: 2_000 })
+  const reader = new CommittedReader(admin, history, FINAL_READER, { maxWaitMs: POLL_MS, maxBytes: 2_000 })
   reader.assign(partitions.map((partition) => ({ ...partition, offset: 0 })))
   const ends = await endsOf(admin, partitions)
   while (isBehind(reader.positions, ends)) await reader.poll()
+  await reader.close()
   for (const { topic, partition } of partitions)
     for (const node of replicaNodesOf(nodes, topic, partition))
       history.logs.push({

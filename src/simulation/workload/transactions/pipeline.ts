@@ -7,10 +7,10 @@
  */
 import type { Cluster } from '../../../client/cluster.ts'
 import { committedOffsets } from '../../../client/group/offsets.ts'
-import { GroupMember } from '../../../client/group-member.ts'
 import type { ConsumerGroup, PartitionOffset } from '../../../client/transaction-requests.ts'
 import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
 import { outputLabel, type TransactionHistory } from '../../transaction-history.ts'
+import { ManualMember } from '../manual-member.ts'
 import { LEDGER, OUTPUTS } from '../topics.ts'
 import { CommittedReader } from './committed-reader.ts'
 import { RecordingProducer } from './recording-producer.ts'
@@ -56,6 +56,10 @@ export class Pipeline {
     return this.#producer.init()
   }
 
+  close(): Promise<void> {
+    return this.#reader.close()
+  }
+
   async seekToCommitted(partitions: readonly number[]): Promise<void> {
     this.#reader.assign(await pipelineOffsets(this.#cluster, partitions))
   }
@@ -89,7 +93,7 @@ export function pipeline(
 ): ProcessBody {
   return async (cluster, name, random) => {
     const stage = new Pipeline(cluster, history, name, options)
-    const member = partitions === null ? new GroupMember(cluster, MEMBERSHIP) : null
+    const member = partitions === null ? new ManualMember(cluster, MEMBERSHIP) : null
     const shouldCommit = async (): Promise<boolean> => {
       await cluster.pause(random.between(0, WORK_MS_MAX))
       return !random.chance(ABORT_SHARE)

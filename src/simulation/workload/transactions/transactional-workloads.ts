@@ -59,7 +59,7 @@ function tailReader(simulation: Simulation, { transactional }: History): Workloa
   return {
     name: 'read_committed consumer',
     isConsumer: true,
-    run: (isOver) => repeat(cluster, isOver, READ_PAUSE_MS, () => reader.poll()),
+    run: (isOver) => repeat(cluster, isOver, READ_PAUSE_MS, () => reader.poll()).then(() => reader.close()),
   }
 }
 

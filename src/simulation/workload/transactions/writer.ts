@@ -14,6 +14,7 @@ import type { ProcessBody } from './supervisor.ts'
 export const TRANSACTION_TIMEOUT_MS = 1_500
 const PAUSE_MS_MAX = 500
 const WORK_MS_MAX = 150
+const READ_WAIT_MS = 20
 const SENDS_MAX = 2
 const RECORDS_MAX = 3
 const KEYS = 4
@@ -37,7 +38,10 @@ function planWrites(
 export function writer(history: TransactionHistory, options: TransactionalProducerOptions): ProcessBody {
   return async (cluster, name, random) => {
     const producer = new RecordingProducer(cluster, history, name, options)
-    const reader = new CommittedReader(cluster, history, name, { maxWaitMs: 0, maxBytes: 64 * 1024 })
+    const reader = new CommittedReader(cluster, history, name, {
+      maxWaitMs: READ_WAIT_MS,
+      maxBytes: 64 * 1024,
+    })
     for (const partition of LEDGER_PARTITIONS) {
       const offset = await lookUpOffset(cluster, LEDGER, partition, LATEST, true)
       reader.assign([...reader.positions, { topic: LEDGER, partition, offset }])

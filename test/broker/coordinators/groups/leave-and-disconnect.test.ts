@@ -1,19 +1,19 @@
 /** A member sends LeaveGroup and disconnects while its JoinGroup is still parked. */
 import { expect, it } from 'vitest'
-import { GroupMember } from '../../../../src/client/group-member.ts'
 import { BrokerConnection } from '../../../../src/client/network/connection.ts'
 import { startSimulation } from '../../../../src/embedded/start-simulation.ts'
 import { encodeToBuffer } from '../../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../../src/protocol/consumer-protocol.ts'
 import { joinGroup } from '../../../../src/protocol/messages/join-group.ts'
 import { leaveGroup } from '../../../../src/protocol/messages/leave-group.ts'
+import { ManualMember } from '../../../../src/simulation/workload/manual-member.ts'
 
 const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 }
 
 it('gets no assignment', async () => {
   await using world = await startSimulation({ topics: [{ name: 'orders', partitions: 2 }] })
   const client = world.client()
-  const staying = new GroupMember(client, { groupId: 'team', topics: ['orders'], ...timeouts })
+  const staying = new ManualMember(client, { groupId: 'team', topics: ['orders'], ...timeouts })
   expect(await world.settled(staying.join())).toHaveLength(2)
 
   const options = { clientId: 'hasty', connectTimeoutMs: 1_000, requestTimeoutMs: 60_000 }

@@ -3,7 +3,7 @@
  */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../../../src/client/admin/topics.ts'
-import { Consumer } from '../../../../src/client/consumer.ts'
+import { Consumer } from '../../../../src/client/consumer/consumer.ts'
 import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
 
@@ -36,8 +36,8 @@ it('writes nothing in the leader epoch of its previous incarnation', async () =>
   await simulation.settled(
     createTopic(client, { name: 't', partitions: 1, replicationFactor: 3, configs: {} }),
   )
-  const consumer = new Consumer(client, { sessionTimeoutMs: SESSION_MS })
-  void consumer.readAsMember(GROUP, ['t'], async () => true).catch(() => {})
+  const consumer = new Consumer(client, { groupId: GROUP, topics: ['t'], sessionTimeoutMs: SESSION_MS })
+  void consumer.poll().catch(() => {})
   await simulation.pass(10_000)
   coordinator = await simulation.settled(client.retrying(() => client.coordinator(GROUP)))
   const node = simulation.node(coordinator)
@@ -50,5 +50,5 @@ it('writes nothing in the leader epoch of its previous incarnation', async () =>
   const before = sizeBytes()
   await simulation.pass(SESSION_MS)
   expect(sizeBytes()).toBe(before)
-  consumer.stop()
+  await simulation.settled(consumer.close())
 })
