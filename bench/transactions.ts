@@ -7,7 +7,7 @@
  */
 import { parseArgs } from 'node:util'
 import { createTopic } from '../src/client/admin/topics.ts'
-import { TransactionalProducer } from '../src/client/transactional-producer.ts'
+import { Producer } from '../src/client/producer/producer.ts'
 import { BrokerCluster } from '../test/cluster/support/broker-cluster.ts'
 import { connectTo } from '../test/faults/support/test-client.ts'
 import { median } from './percentile.ts'
@@ -25,16 +25,13 @@ async function open(bootstrap: string) {
   const name = `transactions-${Date.now()}`
   const configs = { 'min.insync.replicas': String(Math.min(2, nodes)) }
   await createTopic(cluster, { name, partitions: 1, replicationFactor: Math.min(3, nodes), configs })
-  const producer = new TransactionalProducer(cluster, { transactionalId: name })
-  await producer.init()
+  const producer = new Producer(cluster, { transactionalId: name })
+  await producer.initTransactions()
   const measure = async (durationMs: number): Promise<number> => {
     const startMs = performance.now()
     let count = 0
-    for (; performance.now() - startMs < durationMs; count++) {
-      await producer.begin()
-      await producer.send(name, RECORDS)
-      await producer.commit()
-    }
+    for (; performance.now() - startMs < durationMs; count++)
+      await producer.transaction((transaction) => transaction.send(name, RECORDS))
     return (count * 1_000) / (performance.now() - startMs)
   }
   await measure(WARM_UP_MS)

@@ -4,7 +4,9 @@
  * Lines are sent in batches. The reported count includes only the records whose send completed.
  */
 import { type Command, Option } from 'commander'
-import { type OutgoingRecord, Producer } from '../client/producer.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { roundRobinPartitioner } from '../client/producer/partitioner.ts'
+import { Producer, type ProducerRecord } from '../client/producer/producer.ts'
 import type { Timer } from '../runtime/clock.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from './context.ts'
@@ -28,10 +30,12 @@ const LINES_PER_BATCH = 1_000
 const BATCHES_IN_FLIGHT_MAX = 4
 /** The longest that a line waits for its batch to fill. */
 const LINGER_MS = 100
+/** About as long as the other commands retry. */
+const RETRIES = 12
 const ACKS: Readonly<Record<string, 0 | 1 | -1>> = { '0': 0, '1': 1, '-1': -1, all: -1 }
 
 /** Returns null if the line lacks the key separator. */
-function recordOf(line: Buffer, flags: ProduceFlags): OutgoingRecord | null {
+function recordOf(line: Buffer, flags: ProduceFlags): ProducerRecord | null {
   let key: Buffer | null = flags.key === undefined ? null : Buffer.from(flags.key)
   let value: Buffer | null = line
   if (flags.keySeparator !== undefined) {
@@ -41,11 +45,7 @@ function recordOf(line: Buffer, flags: ProduceFlags): OutgoingRecord | null {
     value = line.subarray(at + Buffer.byteLength(flags.keySeparator))
   }
   if (flags.nullOnEmpty === true && value.length === 0) value = null
-  const headers = Object.entries(flags.header ?? {}).map(([name, text]) => ({
-    key: name,
-    value: Buffer.from(text),
-  }))
-  return { key, value, headers, ...(flags.partition === undefined ? {} : { partition: flags.partition }) }
+  return { key, value, headers: flags.header, partition: flags.partition }
 }
 
 /** Overwrites the progress line. Prints nothing unless standard error is a terminal and the input is not. */
@@ -68,17 +68,16 @@ async function* readLines(
 
 async function produceLines(
   context: CliContext,
-  topic: string,
-  producer: Producer,
+  sendRecords: (records: readonly ProducerRecord[]) => Promise<unknown>,
   flags: ProduceFlags,
 ): Promise<number> {
   const { terminal } = context
   const input = flags.file === undefined ? terminal.readInput() : terminal.readFile(flags.file)
   let sent = 0
-  let batch: OutgoingRecord[] = []
+  let batch: ProducerRecord[] = []
   let inFlight: Promise<void>[] = []
-  const send = (records: readonly OutgoingRecord[]): Promise<void> =>
-    producer.send(topic, records).then(() => {
+  const send = (records: readonly ProducerRecord[]): Promise<void> =>
+    sendRecords(records).then(() => {
       sent += records.length
       showProgress(terminal, sent, false)
     })
@@ -123,6 +122,35 @@ async function produceLines(
   return sent
 }
 
+async function produce(
+  context: CliContext,
+  cluster: Cluster,
+  topic: string,
+  flags: ProduceFlags,
+): Promise<void> {
+  const producer = new Producer(cluster, {
+    acks: ACKS[flags.acks] ?? -1,
+    compression: flags.compression,
+    idempotent: flags.idempotent ?? false,
+    partitioner: roundRobinPartitioner(),
+    retries: RETRIES,
+    // `produceLines` limits the lines in flight, whatever their size.
+    bufferBytes: Number.MAX_SAFE_INTEGER,
+  })
+  let lookUp: Promise<unknown> | undefined
+  const send = async (records: readonly ProducerRecord[]): Promise<unknown> => {
+    // Reports a wrong address or topic sooner than the producer would.
+    lookUp ??= cluster.topic(topic, true)
+    await lookUp
+    return producer.send(topic, records)
+  }
+  try {
+    context.terminal.writeError(`${await produceLines(context, send, flags)} records sent to ${topic}\n`)
+  } finally {
+    await producer.close({ signal: AbortSignal.abort() })
+  }
+}
+
 export function addProduceCommand(program: Command, context: CliContext): void {
   withClusterFlags(
     program.command('produce <topic>').description('produce one record per line of standard input'),
@@ -144,14 +172,6 @@ export function addProduceCommand(program: Command, context: CliContext): void {
     .option('--idempotent', 'use an idempotent producer, so that retries cannot duplicate records')
     .option('--null-on-empty', 'send empty values as null (tombstones)')
     .action((topic: string, flags: ProduceFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        const producer = new Producer(cluster, {
-          acks: ACKS[flags.acks] ?? -1,
-          compression: flags.compression,
-          idempotent: flags.idempotent ?? false,
-        })
-        const sent = await produceLines(context, topic, producer, flags)
-        context.terminal.writeError(`${sent} records sent to ${topic}\n`)
-      }),
+      withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags)),
     )
 }

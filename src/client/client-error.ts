@@ -8,6 +8,7 @@ import { type ErrorName, errorName, isRetriable } from '../protocol/errors.ts'
 
 export type ClientErrorCode =
   | ErrorName
+  | 'BUFFER_FULL'
   | 'CONNECTION_FAILED'
   | 'CONNECTION_LOST'
   | 'TIMED_OUT'

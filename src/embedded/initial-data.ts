@@ -1,7 +1,8 @@
 /** Creates a test cluster's initial topics and records through an ordinary client. */
 import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { type OutgoingRecord, Producer } from '../client/producer.ts'
+import { roundRobinPartitioner } from '../client/producer/partitioner.ts'
+import { Producer, type ProducerRecord } from '../client/producer/producer.ts'
 import {
   type InitialRecord,
   replicaCount,
@@ -24,19 +25,12 @@ export async function makeInitialData(client: Cluster, options: TestClusterOptio
     } = typeof topic === 'string' ? { name: topic } : topic
     await createTopic(client, { name, partitions, replicationFactor, configs: stringifyConfigs(configs) })
   }
-  const producer = new Producer(client)
+  const producer = new Producer(client, { idempotent: false, partitioner: roundRobinPartitioner() })
   for (const [topic, records] of Object.entries(options.records ?? {}))
-    if (records.length > 0) await producer.send(topic, records.map(outgoing))
+    await producer.send(topic, records.map(outgoing))
+  await producer.close()
 }
 
-function outgoing(record: string | InitialRecord): OutgoingRecord {
-  if (typeof record === 'string') return { value: Buffer.from(record) }
-  const { key = null, value, headers = {}, partition, timestampMs } = record
-  return {
-    key: key === null ? null : Buffer.from(key),
-    value: value === null ? null : Buffer.from(value),
-    headers: Object.entries(headers).map(([name, text]) => ({ key: name, value: Buffer.from(text) })),
-    ...(partition === undefined ? {} : { partition }),
-    ...(timestampMs === undefined ? {} : { timestampMs }),
-  }
+function outgoing(record: string | InitialRecord): ProducerRecord {
+  return typeof record === 'string' ? { value: record } : record
 }

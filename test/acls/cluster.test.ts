@@ -1,7 +1,7 @@
 /** ACLs in a cluster whose nodes are not super users. */
 import { expect, it } from 'vitest'
 import { addAcls } from '../../src/client/admin/acls.ts'
-import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { deleteTopics } from '../../src/protocol/messages/delete-topics.ts'
 import { sluiceIn } from '../cli/simulated-terminal.ts'
@@ -36,19 +36,18 @@ it('replicates and commits transactions with CLUSTER_ACTION alone, and enforces 
   for (const id of world.nodes) await world.restart(id)
   await world.advance(10_000)
 
-  const producer = new TransactionalProducer(client, { transactionalId: 'app' })
-  await world.settled(producer.init())
+  const producer = new Producer(client, { transactionalId: 'app' })
   // The second transaction can begin only after the markers of the first are written.
   for (const value of ['first', 'second']) {
-    await producer.begin()
+    const transaction = await world.settled(producer.beginTransaction())
     const sent = await world.settled(
-      producer.send(
+      transaction.send(
         'orders',
         [0, 1, 2].map((partition) => ({ partition, value: Buffer.from(value) })),
       ),
     )
     expect(sent).toHaveLength(3)
-    await world.settled(producer.commit())
+    await world.settled(transaction.commit())
   }
 
   for (const id of world.nodes) {

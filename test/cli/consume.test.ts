@@ -1,7 +1,7 @@
 /** `sluice consume`: start positions, commits and when it exits. */
 import { expect, it } from 'vitest'
 import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'

@@ -1,6 +1,6 @@
 /** `sluice transaction …` against a simulated cluster. */
 import { expect, it } from 'vitest'
-import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
+import { Producer, type Transaction } from '../../src/client/producer/producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
@@ -10,17 +10,12 @@ const MINUTE_MS = 60_000
 const topics = [{ name: 'orders', partitions: 2 }]
 
 /** Leaves a transaction open in one partition. */
-async function open(
-  world: SimulatedCluster,
-  transactionalId: string,
-  partition = 0,
-): Promise<TransactionalProducer> {
+async function open(world: SimulatedCluster, transactionalId: string, partition = 0): Promise<Transaction> {
   const options = { transactionalId, transactionTimeoutMs: 10 * MINUTE_MS, forceClassicProtocol: true }
-  const producer = new TransactionalProducer(world.client(), options)
-  await world.settled(producer.init())
-  await producer.begin()
-  await world.settled(producer.send('orders', [{ partition, value: Buffer.from(transactionalId) }]))
-  return producer
+  const producer = new Producer(world.client(), options)
+  const transaction = await world.settled(producer.beginTransaction())
+  await world.settled(transaction.send('orders', [{ partition, value: Buffer.from(transactionalId) }]))
+  return transaction
 }
 
 /** Writes to orders-0 without adding it to a transaction. Only a broker without partition verification accepts it. */

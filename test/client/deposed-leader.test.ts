@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { elect, reassign } from '../../src/client/admin/cluster.ts'
 import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
 import { Consumer } from '../../src/client/consumer/consumer.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
@@ -17,7 +17,7 @@ it('switches to the new leader although the old one still responds', async () =>
   const configs = { 'min.insync.replicas': '2' }
   await simulation.settled(createTopic(writer, { name: TOPIC, partitions: 1, replicationFactor: 3, configs }))
   const described = async () => (await simulation.settled(describePartitions(writer, TOPIC)))[0]
-  const producer = new Producer(writer, { idempotent: true, timeoutMs: 1_000 })
+  const producer = new Producer(writer, { idempotent: true, requestTimeoutMs: 1_000 })
   const send = (text: string) =>
     simulation.settled(producer.send(TOPIC, [{ partition: 0, value: Buffer.from(text) }]))
   const consumer = new Consumer(simulation.client('reader', { requestTimeoutMs: 2_000 }), { topics: [TOPIC] })

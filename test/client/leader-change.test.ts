@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 
@@ -16,7 +16,7 @@ afterAll(() => brokers.close())
 
 test('a producer and an offset lookup switch to the new leader when the old one is dead', async () => {
   const cluster = connectTo(brokers.bootstrap, 15_000)
-  const producer = new Producer(cluster, { idempotent: true })
+  const producer = new Producer(cluster)
   await createTopic(cluster, { name: 'led', partitions: 1, replicationFactor: 3, configs: {} })
   const send = (text: string) => producer.send('led', [{ partition: 0, value: Buffer.from(text) }])
   await send('before')

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { reassign } from '../../src/client/admin/cluster.ts'
 import { addPartitions, createTopic, describePartitions } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 
@@ -20,7 +20,7 @@ it('finds the new leader although the first broker still claims to lead', async 
     ({ leaderId }) => leaderId === 1,
   )
   const partition = led?.partitionIndex ?? -1
-  const producer = new Producer(client, { timeoutMs: 1_000 })
+  const producer = new Producer(client, { requestTimeoutMs: 1_000 })
   const send = () => producer.send('orders', [{ partition, value: Buffer.from('x') }])
   await simulation.settled(send())
   for (const other of ['node-2', 'node-3']) {

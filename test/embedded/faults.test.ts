@@ -1,7 +1,7 @@
 /** Fault injection with real brokers: the responses, what is still executed, and what is unaffected. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { BrokerConnection } from '../../src/client/network/connection.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { type Fault, type StartedCluster, startCluster } from '../../src/embedded/testing.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
@@ -223,7 +223,7 @@ describe('fail', () => {
     const client = ownClient(three.bootstrap)
     await client.refresh(['kept']).catch(() => null)
     const [sent] = await new Producer(client).send('kept', [{ value: Buffer.from('v') }])
-    expect(sent?.baseOffset).toBe(0)
+    expect(sent?.offset).toBe(0)
     await client.close()
   })
 })

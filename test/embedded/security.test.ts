@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { readConfigs } from '../../src/client/admin/configs.ts'
 import { deleteCredential, describeUsers } from '../../src/client/admin/users.ts'
 import { Cluster, type ClusterOptions } from '../../src/client/cluster.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { type StartedCluster, startCluster, startSimulation } from '../../src/embedded/testing.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { scramSha512 } from '../../src/protocol/scram-mechanisms.ts'

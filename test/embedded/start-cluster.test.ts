@@ -1,7 +1,7 @@
 /** An in-process cluster with stock clients, killed nodes and network partitions. */
 import { describe, expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin/topics.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { ownClient, until } from './own-client.ts'

@@ -1,7 +1,7 @@
 /** The simulated cluster has the same controls, and the same seed gives the same history. */
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin/topics.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { startSimulation } from '../../src/embedded/testing.ts'
 
 async function story(
@@ -13,11 +13,11 @@ async function story(
     topics: ['orders'],
     records: { orders: ['a'] },
   })
-  const producer = new Producer(cluster.client('writer', { retryMs: 60_000 }), { idempotent: true })
+  const producer = new Producer(cluster.client('writer', { retryMs: 60_000 }))
   const offsets: number[] = []
   const send = async (): Promise<void> => {
     const [sent] = await cluster.settled(producer.send('orders', [{ value: Buffer.from('x') }]))
-    offsets.push(sent?.baseOffset ?? -1)
+    offsets.push(sent?.offset ?? -1)
   }
   cluster.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
   cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', times: 1, carriedOut: true })
@@ -73,7 +73,7 @@ it('advances by days and applies retention', async () => {
   expect(cluster.nowMs - beganMs).toBeLessThan(8 * 86_400_000 + 1_000)
   const producer = new Producer(cluster.client())
   const [sent] = await cluster.settled(producer.send('week', [{ value: Buffer.from('c') }]))
-  expect(sent?.baseOffset).toBe(2)
+  expect(sent?.offset).toBe(2)
   expect(cluster.history().some((line) => line.includes('leads'))).toBe(false)
 })
 

@@ -14,7 +14,7 @@ import { resetOffsets } from '../../src/client/admin/groups.ts'
 import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { SmallDisk, whyNoDisks } from './loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'
@@ -98,16 +98,12 @@ class FullDiskRun {
     this.#broker = broker
     this.#nonRetrying = connectTo(broker.bootstrap, 0)
     this.#retrying = connectTo(broker.bootstrap, 60_000)
-    const producer = new Producer(this.#nonRetrying)
+    const producer = new Producer(this.#nonRetrying, { idempotent: false, retries: 0 })
     this.#writers = Array.from(
       { length: PARTITIONS },
       (_, partition) => new NumberedWriter(`w${partition}`, partition, senderTo(TOPIC, producer)),
     )
-    this.#retryingWriter = new NumberedWriter(
-      'stubborn',
-      0,
-      senderTo(TOPIC, new Producer(this.#retrying, { idempotent: true })),
-    )
+    this.#retryingWriter = new NumberedWriter('stubborn', 0, senderTo(TOPIC, new Producer(this.#retrying)))
   }
 
   async run(spaceFault: DiskSpaceFault): Promise<void> {

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { Cluster } from '../../src/client/cluster.ts'
 import { EARLIEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
@@ -158,7 +158,7 @@ function sender(kafka: Kafka): { connect(): Promise<void>; send: Send; close(): 
 }
 
 function ownSender(cluster: Cluster): Send {
-  const producer = new Producer(cluster, { idempotent: true })
+  const producer = new Producer(cluster)
   return (partition, values) =>
     producer.send(
       TOPIC,

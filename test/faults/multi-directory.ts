@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import {
   type DescribeLogDirsResponse,
   describeLogDirs,
@@ -92,7 +92,7 @@ class MultiDirectoryRun {
     this.#lost = lost
     this.#nonRetrying = connectTo(broker().bootstrap, 0)
     this.#retrying = connectTo(broker().bootstrap, 60_000)
-    const producer = new Producer(this.#nonRetrying)
+    const producer = new Producer(this.#nonRetrying, { idempotent: false, retries: 0 })
     this.#writers = Array.from(
       { length: PARTITIONS },
       (_, partition) => new NumberedWriter(`w${partition}`, partition, senderTo(TOPIC, producer)),

@@ -14,7 +14,7 @@ import { describeBrokers, quorumOf, reassign, unfinished } from '../../src/clien
 import type { PartitionMove } from '../../src/client/admin/reassignment-plan.ts'
 import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { ClusterLedger } from './support/cluster-ledger.ts'
 import { readPartition } from './support/read-partition.ts'
@@ -46,7 +46,7 @@ class FilledTopic {
 
   constructor(cluster: Cluster, partitions: number) {
     this.#cluster = cluster
-    this.#producer = new Producer(cluster, { idempotent: true })
+    this.#producer = new Producer(cluster)
     this.#acknowledged = Array.from({ length: partitions }, () => 0)
   }
 

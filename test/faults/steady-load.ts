@@ -4,7 +4,7 @@
  *   node test/faults/steady-load.ts --minutes 10
  */
 import { createTopic } from '../../src/client/admin/topics.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { freePort } from '../cluster/support/free-port.ts'
 import { conclude, numberArgument, pause } from './support/script.ts'
@@ -41,7 +41,7 @@ const violations: string[] = []
 let acknowledged = 0
 try {
   await createTopic(client, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3, configs: {} })
-  const producer = new Producer(client, { idempotent: true })
+  const producer = new Producer(client)
   const value = Buffer.alloc(1_024, 'x')
   let previous = await scrape(ports)
   const startMs = performance.now()

@@ -10,7 +10,7 @@
  */
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../faults/support/committed-reader.ts'
@@ -62,7 +62,7 @@ async function runFramework(name: string, nodes: BrokerCluster): Promise<void> {
   const reader = await CommittedReader.start(kafka, output)
   // Not kafkajs: its idempotent producer loses track of its sequences when only some partitions of a send fail.
   const client = connectTo(bootstrap, TIMEOUT_MS)
-  const producer = new Producer(client, { idempotent: true })
+  const producer = new Producer(client)
   let sent = 0
   const sendUntilCopied = async (): Promise<void> => {
     const target = sent + 100

@@ -1,7 +1,7 @@
 /** Concurrent faults on one disk do not cancel each other, and a dead disk loses its cache. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../src/client/admin/topics.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { sizeOf } from '../../src/simulation/cluster-size.ts'
 import { DiskFaults } from '../../src/simulation/nemesis/disk-faults.ts'

@@ -6,7 +6,7 @@
  */
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer.ts'
+import { Producer } from '../../client/producer/producer.ts'
 import type { History, KeyedSend } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
@@ -42,7 +42,7 @@ export class KeyedProducer {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    const producer = new Producer(this.#cluster, { acks: this.#acks, idempotent: this.#acks === -1 })
+    const producer = new Producer(this.#cluster, this.#acks === -1 ? {} : { acks: 1, retries: 0 })
     while (!isOver()) {
       await this.#sendOnce(producer)
       await this.#cluster.pause(this.#random.between(0, PAUSE_MS_MAX))
@@ -64,7 +64,7 @@ export class KeyedProducer {
     }
     this.#history.keyedSends.push(sent)
     try {
-      const [batch] = await producer.send(
+      const [first] = await producer.send(
         this.#topic,
         records.map(({ key, label }) => ({
           partition: 0,
@@ -73,7 +73,7 @@ export class KeyedProducer {
         })),
       )
       if (this.#acks !== -1) return
-      sent.baseOffset = batch?.baseOffset ?? -1
+      sent.baseOffset = first?.offset ?? -1
       sent.endedMs = this.#cluster.world.clock.monotonicMs()
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

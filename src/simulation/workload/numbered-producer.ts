@@ -1,12 +1,11 @@
 /**
- * A producer that sends numbered records to one partition, one batch at a time, and records the results.
+ * A producer that sends numbered records to one partition, and records the results.
  *
- * If it does not retry, some errors prove that the batch was not appended.
+ * An idempotent one sometimes sends a burst without waiting, which puts up to five batches in flight.
  */
-import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer.ts'
-import { type History, pendingSend } from '../history.ts'
+import { DeliveryError, Producer } from '../../client/producer/producer.ts'
+import { type History, pendingSend, type SentRecords } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
 export interface NumberedProducerOptions {
@@ -21,19 +20,15 @@ export interface NumberedProducerOptions {
   readonly pauseMsMax: number
 }
 
-/** Errors that prove that a single attempt appended nothing. */
-const REFUSED: readonly ClientErrorCode[] = [
-  'CONNECTION_FAILED',
-  'LEADER_NOT_AVAILABLE',
-  'NOT_ENOUGH_REPLICAS',
-  'MESSAGE_TOO_LARGE',
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'INVALID_PRODUCER_EPOCH',
-]
+/** Without a limit, the delivery timeout outlasts every fault. */
+const RETRY_OPTIONS = { none: { retries: 0 }, some: { deliveryTimeoutMs: 1_500 }, enough: {} } as const
+const BURST_SHARE = 0.15
+const BURST_SENDS_MAX = 8
+const BURST_PAUSE_MS_MAX = 3
 const RECORDS_MAX = 5
 const PADDING_BYTES_MAX = 300
 const LATE_MS_MAX = 500
-/** The probability of restarting with a new producer id before a send. */
+/** The probability of restarting with a new producer id after a send. */
 const RESTART_SHARE = 0.02
 
 export class NumberedProducer {
@@ -51,17 +46,28 @@ export class NumberedProducer {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    const { acks, idempotent, pauseMsMax } = this.#options
-    const begin = (): Producer => new Producer(this.#cluster, { acks, idempotent })
+    const { acks, idempotent, retries, pauseMsMax } = this.#options
+    const begin = (): Producer => new Producer(this.#cluster, { acks, idempotent, ...RETRY_OPTIONS[retries] })
     let producer = begin()
     while (!isOver()) {
-      if (this.#random.chance(RESTART_SHARE)) producer = begin()
-      await this.#sendOnce(producer)
+      const sends = [this.#sendOnce(producer)]
+      const count =
+        idempotent && this.#random.chance(BURST_SHARE) ? 2 + this.#random.below(BURST_SENDS_MAX - 1) : 1
+      while (sends.length < count) {
+        await this.#cluster.pause(this.#random.between(0, BURST_PAUSE_MS_MAX))
+        sends.push(this.#sendOnce(producer))
+      }
+      const outcomes = await Promise.all(sends)
+      // A send that timed out may still be in flight, and a new producer's records could overtake it.
+      if (idempotent && outcomes.at(-1) === 'acknowledged' && this.#random.chance(RESTART_SHARE)) {
+        await producer.close()
+        producer = begin()
+      }
       await this.#cluster.pause(this.#random.between(0, pauseMsMax))
     }
   }
 
-  async #sendOnce(producer: Producer): Promise<void> {
+  async #sendOnce(producer: Producer): Promise<SentRecords['outcome']> {
     const { name, topic, partition, acks, idempotent, retries } = this.#options
     const count = 1 + this.#random.below(RECORDS_MAX)
     const labels = Array.from({ length: count }, () => `${name}:${this.#next++}`)
@@ -78,15 +84,16 @@ export class NumberedProducer {
       value: Buffer.from(`${label} ${padding}`),
     }))
     try {
-      const [batch] = await producer.send(topic, records)
+      const results = await producer.send(topic, records)
       sent.outcome = 'acknowledged'
-      sent.baseOffset = batch?.baseOffset ?? -1
+      sent.baseOffset = results[0]?.offset ?? -1
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error
-      sent.outcome = retries === 'none' && REFUSED.includes(error.code) ? 'refused' : 'unknown'
+      if (!(error instanceof DeliveryError)) throw error
+      sent.outcome = error.mayHaveBeenWritten ? 'unknown' : 'refused'
       sent.error = { code: error.code, isRetriable: error.retriable }
     }
     sent.endedMs = this.#nowMs()
+    return sent.outcome
   }
 
   #nowMs(): number {

@@ -8,7 +8,7 @@
 import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
 import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer.ts'
+import { Producer } from '../../client/producer/producer.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
@@ -33,7 +33,7 @@ export class SharedTopics {
     this.#cluster = cluster
     this.#history = history
     this.#random = random
-    this.#producer = new Producer(cluster, { acks: -1, idempotent: true })
+    this.#producer = new Producer(cluster)
   }
 
   /** The topics whose creation was confirmed and whose deletion has not begun. */
@@ -67,8 +67,7 @@ export class SharedTopics {
   async #send(topic: string, partition: number): Promise<void> {
     const label = `shared:${this.#next++}`
     try {
-      const [batch] = await this.#producer.send(topic, [{ partition, value: Buffer.from(`${label} `) }])
-      const baseOffset = batch?.baseOffset ?? -1
+      const { offset: baseOffset } = await this.#producer.send(topic, { partition, value: `${label} ` })
       if (topic === PERMANENT)
         this.#history.expectedRecords.push({ topic, partition, baseOffset, labels: [label] })
     } catch (error) {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { readConfigs } from '../../../src/client/admin/configs.ts'
 import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import { CLIENT_PORT, CONTROLLER_PORT, hostOf } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
@@ -40,7 +40,7 @@ function clusterOf(roles: readonly Role[]) {
   /** Creates a topic and writes to it with acks=all. Returns its replication factor and min ISR. */
   async function create(name: string, replicationFactor = -1): Promise<number[]> {
     const layout = await createTopic(client, { name, partitions: 1, replicationFactor, configs: {} })
-    await new Producer(client, { idempotent: true }).send(name, [{ key: null, value: Buffer.from('v') }])
+    await new Producer(client).send(name, [{ key: null, value: Buffer.from('v') }])
     const configs = await readConfigs(client, 'topic', name)
     return [
       layout.replicationFactor,

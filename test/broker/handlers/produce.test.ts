@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { startSimulation } from '../../../src/embedded/testing.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { isCrcValid } from '../../../src/protocol/records/batch.ts'

@@ -1,7 +1,7 @@
 /** How long writes stall when one of three simulated brokers is paused or partitioned. */
 import { expect, it } from 'vitest'
 import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
@@ -13,7 +13,7 @@ async function scene() {
   const configs = { 'min.insync.replicas': '2' }
   const topic = { name: 'orders', partitions: 3, replicationFactor: 3, configs }
   await simulation.settled(createTopic(client, topic))
-  const producer = new Producer(client, { idempotent: true })
+  const producer = new Producer(client)
   const send = (partition: number) =>
     simulation.settled(producer.send('orders', [{ value: Buffer.from('x'), partition }]))
   // Let the leaders learn the followers' usual fetch intervals.

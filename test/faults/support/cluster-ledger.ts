@@ -8,7 +8,7 @@ import { resetOffsets } from '../../../src/client/admin/groups.ts'
 import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { Gate } from './gate.ts'
 import { NumberedWriter, senderTo } from './numbered-writer.ts'
@@ -71,7 +71,9 @@ export class ClusterLedger {
     for (let index = 0; index < WRITERS; index++) {
       const idempotent = index % 2 === 0
       // A non-idempotent producer does not retry, so it must not cause duplicates either.
-      const producer = new Producer(idempotent ? ledger.#retrying : ledger.#nonRetrying, { idempotent })
+      const producer = idempotent
+        ? new Producer(ledger.#retrying)
+        : new Producer(ledger.#nonRetrying, { idempotent, retries: 0 })
       const writer = new NumberedWriter(`w${index}`, (index >> 1) % PARTITIONS, senderTo(TOPIC, producer))
       ledger.#writers.push(writer)
       ledger.#loops.push(

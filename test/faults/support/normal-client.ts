@@ -5,7 +5,7 @@
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { pause } from './script.ts'
 import { connectTo } from './test-client.ts'
 

@@ -3,7 +3,7 @@
  *
  * An acknowledged record must be present once and in send order. A failed send may or may not be present.
  */
-import type { Producer } from '../../../src/client/producer.ts'
+import type { Producer } from '../../../src/client/producer/producer.ts'
 import { outcomeOf } from './test-client.ts'
 
 export interface NumberedRecord {

@@ -5,7 +5,7 @@ import { createTopic, describePartitions } from '../../../src/client/admin/topic
 import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { flushedSegments } from '../../../src/simulation/nemesis/flushed-segments.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'

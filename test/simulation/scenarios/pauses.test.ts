@@ -1,7 +1,7 @@
 /** Process pauses below the configured timeouts must not shrink an ISR, move a leader or start an election. */
 import { expect, it } from 'vitest'
 import { createTopic } from '../../../src/client/admin/topics.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
@@ -40,7 +40,7 @@ async function loadedCluster(seed: number, settings: Readonly<Record<string, str
   await simulation.settled(
     createTopic(client, { name: 'orders', partitions: PARTITIONS, replicationFactor: 3, configs: {} }),
   )
-  const producer = new Producer(client, { idempotent: true })
+  const producer = new Producer(client)
   let sent = 0
   /** Sends for `durationMs` and waits for every acknowledgement. */
   const load = async (durationMs: number): Promise<void> => {

@@ -1,7 +1,7 @@
 /** A read_committed consumer that records everything it reads. */
 import type { Cluster } from '../../../client/cluster.ts'
 import { Consumer } from '../../../client/consumer/consumer.ts'
-import type { PartitionOffset } from '../../../client/transaction-requests.ts'
+import type { PartitionOffset } from '../../../client/types.ts'
 import type { CommittedRead, TransactionHistory } from '../../transaction-history.ts'
 import { labelOf } from '../numbered-producer.ts'
 

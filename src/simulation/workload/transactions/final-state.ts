@@ -3,8 +3,8 @@ import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
 import { decodeRecordSet } from '../../../client/consumer/record-set.ts'
-import type { PartitionOffset } from '../../../client/transaction-requests.ts'
-import { TransactionalProducer } from '../../../client/transactional-producer.ts'
+import { Producer } from '../../../client/producer/producer.ts'
+import type { PartitionOffset } from '../../../client/types.ts'
 import {
   BATCH_HEADER_BYTES,
   batchSizeBytes,
@@ -61,7 +61,7 @@ export async function awaitTimeouts(admin: Cluster, history: TransactionHistory)
 /** Fences every writer, so that a delayed request cannot open another transaction. */
 export async function fenceProducers(admin: Cluster, history: TransactionHistory): Promise<void> {
   for (const transactionalId of new Set(history.transactions.map((one) => one.transactionalId)))
-    await new TransactionalProducer(admin, { transactionalId }).init()
+    await new Producer(admin, { transactionalId }).initTransactions()
 }
 
 /** Runs one more pipeline process until it has processed the whole ledger. Its predecessors must be fenced. */

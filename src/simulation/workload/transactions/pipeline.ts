@@ -7,8 +7,9 @@
  */
 import type { Cluster } from '../../../client/cluster.ts'
 import { committedOffsets } from '../../../client/group/offsets.ts'
-import type { ConsumerGroup, PartitionOffset } from '../../../client/transaction-requests.ts'
-import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
+import type { ProducerOptions } from '../../../client/producer/producer.ts'
+import type { ConsumerGroup } from '../../../client/producer/transaction-requests.ts'
+import type { PartitionOffset } from '../../../client/types.ts'
 import { outputLabel, type TransactionHistory } from '../../transaction-history.ts'
 import { ManualMember } from '../manual-member.ts'
 import { LEDGER, OUTPUTS } from '../topics.ts'
@@ -37,12 +38,7 @@ export class Pipeline {
   readonly #producer: RecordingProducer
   readonly #reader: CommittedReader
 
-  constructor(
-    cluster: Cluster,
-    history: TransactionHistory,
-    name: string,
-    options: TransactionalProducerOptions,
-  ) {
+  constructor(cluster: Cluster, history: TransactionHistory, name: string, options: ProducerOptions) {
     this.#cluster = cluster
     this.#producer = new RecordingProducer(cluster, history, name, options)
     this.#reader = new CommittedReader(cluster, history, name, { maxWaitMs: 200, maxBytes: 64 * 1024 })
@@ -88,7 +84,7 @@ export class Pipeline {
 /** With null `partitions`, the process joins the group. */
 export function pipeline(
   history: TransactionHistory,
-  options: TransactionalProducerOptions,
+  options: ProducerOptions,
   partitions: readonly number[] | null,
 ): ProcessBody {
   return async (cluster, name, random) => {
@@ -105,7 +101,7 @@ export function pipeline(
       const group = {
         groupId: GROUP,
         memberId: member?.memberId ?? '',
-        generationId: member?.generationId ?? -1,
+        generation: member?.generationId ?? -1,
       }
       do {
         await cluster.pause(random.between(0, PAUSE_MS_MAX))

@@ -1,11 +1,8 @@
 /** A transactional producer that records every operation and its result in the history. */
 import { AbortableTransactionError, ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
-import { type ConsumerGroup, TransactionRequests } from '../../../client/transaction-requests.ts'
-import {
-  TransactionalProducer,
-  type TransactionalProducerOptions,
-} from '../../../client/transactional-producer.ts'
+import { Producer, type ProducerOptions, type Transaction } from '../../../client/producer/producer.ts'
+import { type ConsumerGroup, TransactionRequests } from '../../../client/producer/transaction-requests.ts'
 import type {
   RecordedTransaction,
   TransactionalWrite,
@@ -20,25 +17,21 @@ export class RecordingProducer {
   readonly #history: TransactionHistory
   readonly #process: string
   readonly #transactionalId: string
-  readonly #producer: TransactionalProducer
+  readonly #producer: Producer
+  #open: Transaction | null = null
   #count = 0
 
-  constructor(
-    cluster: Cluster,
-    history: TransactionHistory,
-    process: string,
-    options: TransactionalProducerOptions,
-  ) {
+  constructor(cluster: Cluster, history: TransactionHistory, process: string, options: ProducerOptions) {
     this.#cluster = cluster
     this.#history = history
     this.#process = process
-    this.#transactionalId = options.transactionalId
-    this.#producer = new TransactionalProducer(cluster, options)
+    this.#transactionalId = options.transactionalId ?? ''
+    this.#producer = new Producer(cluster, options)
   }
 
   async init(): Promise<void> {
-    await this.#producer.init()
-    const { producerId, producerEpoch } = this.#producer.session
+    await this.#producer.initTransactions()
+    const { producerId, producerEpoch } = this.#producer.transactionSession
     this.#history.inits.push({
       transactionalId: this.#transactionalId,
       producerId,
@@ -52,8 +45,8 @@ export class RecordingProducer {
    * becomes abortable. Throws if the producer is fenced or the outcome is unknown.
    */
   async transact(work: (transaction: RecordedTransaction) => Promise<boolean>): Promise<RecordedTransaction> {
-    await this.#producer.begin()
-    const { producerId, producerEpoch, protocol } = this.#producer.session
+    this.#open = await this.#producer.beginTransaction()
+    const { producerId, producerEpoch, protocol } = this.#producer.transactionSession
     const transaction: RecordedTransaction = {
       name: `${this.#process}:${this.#count++}`,
       process: this.#process,
@@ -97,9 +90,9 @@ export class RecordingProducer {
       isAcknowledged: false,
     }))
     transaction.offsets.push(...offsets)
-    await this.#producer.sendOffsets(
-      group,
+    await this.#current.sendOffsets(
       offsets.map(({ partition, offset }) => ({ topic: LEDGER, partition, offset })),
+      group,
     )
     for (const offset of offsets) offset.isAcknowledged = true
   }
@@ -110,7 +103,7 @@ export class RecordingProducer {
    */
   async repeatEnd(transaction: RecordedTransaction, isCommit: boolean): Promise<void> {
     // A delayed request may have started another transaction in the same epoch.
-    if (this.#producer.needsEpochBump) return
+    if (this.#producer.transactionSession.needsEpochBump) return
     let isResponseLost = false
     const requests = new TransactionRequests(this.#cluster, this.#transactionalId, () => {
       isResponseLost = true
@@ -131,15 +124,20 @@ export class RecordingProducer {
       key: key === null ? null : Buffer.from(key),
       value: Buffer.from(`${label} `),
     }))
-    const [{ baseOffset } = { baseOffset: -1 }] = await this.#producer.send(writes[0]?.topic ?? '', records)
-    if (baseOffset >= 0) for (const [index, write] of writes.entries()) write.offset = baseOffset + index
+    const results = await this.#current.send(writes[0]?.topic ?? '', records)
+    for (const [index, write] of writes.entries()) write.offset = results[index]?.offset ?? -1
   }
 
   async #end(transaction: RecordedTransaction, isCommit: boolean): Promise<void> {
     const end = { isCommit, invokedMs: this.#nowMs, isAcknowledged: false }
     transaction.ends.push(end)
-    await (isCommit ? this.#producer.commit() : this.#producer.abort())
+    await (isCommit ? this.#current.commit() : this.#current.abort())
     end.isAcknowledged = true
+  }
+
+  get #current(): Transaction {
+    if (this.#open === null) throw new Error('no transaction has begun')
+    return this.#open
   }
 
   get #nowMs(): number {

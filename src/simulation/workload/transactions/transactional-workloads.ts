@@ -2,7 +2,7 @@
 import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
+import type { ProducerOptions } from '../../../client/producer/producer.ts'
 import type { History } from '../../history.ts'
 import type { Simulation } from '../../simulation.ts'
 import { TAIL_READER } from '../../transaction-history.ts'
@@ -26,12 +26,13 @@ const READ_PAUSE_MS = 100
 const WATERMARK_INTERVAL_MS = 1_000
 
 /** Even indexes use the classic protocol. */
-export function producerOptions(role: 'writer' | 'pipeline', index: number): TransactionalProducerOptions {
+export function producerOptions(role: 'writer' | 'pipeline', index: number): ProducerOptions {
   return {
     transactionalId: `${role}${index}`,
     transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
     forceClassicProtocol: index % 2 === 0,
-    timeoutMs: CLIENT.requestTimeoutMs,
+    requestTimeoutMs: CLIENT.requestTimeoutMs,
+    deliveryTimeoutMs: CLIENT.retryMs,
   }
 }
 
@@ -87,11 +88,7 @@ export function transactionalWorkloads(simulation: Simulation, history: History)
     clock: simulation.clientClock(),
     spawn: (name: string) => simulation.clientProcess(name, CLIENT),
   }
-  const supervised = (
-    name: string,
-    { transactionalId }: TransactionalProducerOptions,
-    body: ProcessBody,
-  ): Workload => {
+  const supervised = (name: string, { transactionalId = name }: ProducerOptions, body: ProcessBody): Workload => {
     const supervisor = new Supervisor(transactionalId, world, simulation.random.stream(transactionalId), body)
     return { name, isConsumer: false, run: (isOver) => supervisor.run(isOver) }
   }

@@ -3,7 +3,7 @@
  * it ends, and it commits, aborts or outlasts its timeout.
  */
 import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import type { TransactionalProducerOptions } from '../../../client/transactional-producer.ts'
+import type { ProducerOptions } from '../../../client/producer/producer.ts'
 import type { SeededRandom } from '../../seeded-random.ts'
 import type { RecordedTransaction, TransactionHistory } from '../../transaction-history.ts'
 import { BALANCES, LEDGER, LEDGER_PARTITIONS } from '../topics.ts'
@@ -35,7 +35,7 @@ function planWrites(
   })
 }
 
-export function writer(history: TransactionHistory, options: TransactionalProducerOptions): ProcessBody {
+export function writer(history: TransactionHistory, options: ProducerOptions): ProcessBody {
   return async (cluster, name, random) => {
     const producer = new RecordingProducer(cluster, history, name, options)
     const reader = new CommittedReader(cluster, history, name, {

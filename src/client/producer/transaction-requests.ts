@@ -4,43 +4,30 @@
  * The request versions select the protocol. In the classic one the client adds partitions itself and keeps its
  * epoch. In KIP-890's the broker adds them, and every EndTxn returns a new epoch.
  */
-import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
-import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
-import { endTxn } from '../protocol/messages/end-txn.ts'
-import { initProducerId } from '../protocol/messages/init-producer-id.ts'
-import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
-import { brokerError, isOutcomeUnknown } from './client-error.ts'
-import type { Cluster, CoordinatorType } from './cluster.ts'
+import { errorCode as errorCodes } from '../../protocol/errors.ts'
+import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
+import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
+import { endTxn } from '../../protocol/messages/end-txn.ts'
+import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
+import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
+import { brokerError, isOutcomeUnknown } from '../client-error.ts'
+import type { Cluster, CoordinatorType } from '../cluster.ts'
+import type { GroupMetadata, PartitionOffset, TopicPartition } from '../types.ts'
+import type { ProducerEpoch } from './batch-encoder.ts'
 
 export type TransactionProtocol = 'classic' | 'epoch-bump'
-
-export interface ProducerEpoch {
-  readonly producerId: bigint
-  readonly producerEpoch: number
-}
 
 export interface ProducerSession extends ProducerEpoch {
   readonly protocol: TransactionProtocol
 }
 
 /** With a member id and generation, the group coordinator rejects a member that lost its partitions (KIP-447). */
-export interface ConsumerGroup {
-  readonly groupId: string
-  readonly memberId?: string
-  readonly generationId?: number
-}
+export type ConsumerGroup = Pick<GroupMetadata, 'groupId'> & Partial<GroupMetadata>
 
-export interface PartitionOffset {
-  readonly topic: string
-  readonly partition: number
-  /** The offset of the next record to read. */
-  readonly offset: number
-}
-
-/** The newest request versions of each protocol that name topics. */
+/** The newest request versions of each protocol. Later versions of TxnOffsetCommit need topic ids. */
 export const VERSIONS_MAX = {
   classic: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
-  'epoch-bump': { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
+  'epoch-bump': { produce: 13, endTxn: 5, txnOffsetCommit: 5 },
 } as const
 
 /** Later versions are for brokers. */
@@ -77,23 +64,29 @@ export class TransactionRequests {
     })
   }
 
-  addPartition(
+  addPartitions(
     { producerId, producerEpoch }: ProducerEpoch,
-    topic: string,
-    partition: number,
+    partitions: readonly TopicPartition[],
   ): Promise<void> {
     const body = {
       v3AndBelowTransactionalId: this.#transactionalId,
       v3AndBelowProducerId: producerId,
       v3AndBelowProducerEpoch: producerEpoch,
-      v3AndBelowTopics: [{ name: topic, partitions: [partition] }],
+      v3AndBelowTopics: [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+        name,
+        partitions: ofTopic.map(({ partition }) => partition),
+      })),
     }
     return this.#atCoordinator(async (node) => {
       const response = await this.#cluster.request(node, addPartitionsToTxn, body, {
         versionMax: ADD_PARTITIONS_VERSION,
       })
-      for (const { resultsByPartition } of response.resultsByTopicV3AndBelow)
-        for (const { partitionErrorCode } of resultsByPartition) this.#check(partitionErrorCode)
+      const codes = response.resultsByTopicV3AndBelow
+        .flatMap(({ resultsByPartition }) => resultsByPartition)
+        .map(({ partitionErrorCode }) => partitionErrorCode)
+        .filter((code) => code !== 0)
+      // One partition's error leaves the others unattempted.
+      this.#check(codes.find((code) => code !== errorCodes.OPERATION_NOT_ATTEMPTED) ?? codes[0] ?? 0)
     })
   }
 
@@ -109,20 +102,22 @@ export class TransactionRequests {
     group: ConsumerGroup,
     offsets: readonly PartitionOffset[],
   ): Promise<void> {
-    const { groupId, memberId = '', generationId = -1 } = group
+    const { groupId, memberId = '', generation = -1, instanceId = null } = group
     const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, partitions]) => ({
       name,
-      partitions: partitions.map(({ partition, offset }) => ({
+      partitions: partitions.map(({ partition, offset, leaderEpoch = -1, metadata = '' }) => ({
         partitionIndex: partition,
         committedOffset: BigInt(offset),
-        committedMetadata: '',
+        committedLeaderEpoch: leaderEpoch,
+        committedMetadata: metadata,
       })),
     }))
     const body = {
       ...this.#fieldsOf(session),
       groupId,
       memberId,
-      generationIdOrMemberEpoch: generationId,
+      generationIdOrMemberEpoch: generation,
+      groupInstanceId: instanceId,
       topics,
     }
     const versionMax = VERSIONS_MAX[session.protocol].txnOffsetCommit

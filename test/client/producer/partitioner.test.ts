@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { murmur2, partitionOfKey } from '../../src/client/partitioner.ts'
+import { murmur2, partitionOfKey } from '../../../src/client/producer/partitioner.ts'
 
 describe('murmur2', () => {
   // Values from the Java client's tests.

@@ -1,13 +1,13 @@
 /** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
-import { listReassignments, reassign } from '../../src/client/admin/cluster.ts'
-import { createTopic } from '../../src/client/admin/topics.ts'
-import { Consumer } from '../../src/client/consumer/consumer.ts'
-import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
-import { Producer } from '../../src/client/producer.ts'
-import { startSimulation } from '../../src/embedded/start-simulation.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
-import { Simulation } from '../../src/simulation/simulation.ts'
+import { listReassignments, reassign } from '../../../src/client/admin/cluster.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { startSimulation } from '../../../src/embedded/start-simulation.ts'
+import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { Simulation } from '../../../src/simulation/simulation.ts'
 
 it('does not lose an idempotent send that follows one with an unknown outcome', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn })
@@ -16,12 +16,15 @@ it('does not lose an idempotent send that follows one with an unknown outcome', 
   const topic = { name: 'orders', partitions: 1, replicationFactor: 1, configs: {} }
   await simulation.settled(createTopic(admin, topic))
   const client = simulation.client('writer', { retryMs: 0, requestTimeoutMs: 500 })
-  const producer = new Producer(client, { idempotent: true, timeoutMs: 100 })
+  const producer = new Producer(client, { retries: 0, requestTimeoutMs: 100 })
   const send = (text: string) => producer.send('orders', [{ partition: 0, value: Buffer.from(text) }])
   await simulation.settled(send('first'))
   simulation.links.cut('node-1', 'writer')
   const lost = send('its answer is lost')
-  await expect(simulation.settled(lost)).rejects.toMatchObject({ code: 'TIMED_OUT' })
+  await expect(simulation.settled(lost)).rejects.toMatchObject({
+    code: 'TIMED_OUT',
+    mayHaveBeenWritten: true,
+  })
   simulation.links.heal()
   await simulation.settled(send('last'))
 
@@ -45,15 +48,15 @@ it('counts headers towards the batch size', async () => {
   const record = { value: Buffer.alloc(500), headers: [{ key: 'trace', value: Buffer.alloc(500) }] }
   const records = Array.from({ length: 2_000 }, () => record)
   const sent = await world.settled(new Producer(world.client()).send('orders', records))
-  expect(sent.length).toBeGreaterThan(1)
+  expect(sent.at(-1)?.offset).toBe(1_999)
 })
 
 it('keeps the batches of a large send consecutive', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
-  const producer = new Producer(world.client(), { batchSizeBytesMax: 100 })
+  const producer = new Producer(world.client(), { batchBytes: 100 })
   const sends = [2, 1].map((count) => producer.send('orders', Array(count).fill({ value: Buffer.alloc(90) })))
   const sent = await world.settled(Promise.all(sends))
-  expect(sent.map((batches) => batches.map(({ baseOffset }) => baseOffset))).toEqual([[0, 1], [2]])
+  expect(sent.map((batches) => batches.map(({ offset }) => offset))).toEqual([[0, 1], [2]])
 })
 
 it('keeps sends in order when the first retries its metadata lookup', async () => {
@@ -62,7 +65,7 @@ it('keeps sends in order when the first retries its metadata lookup', async () =
   const producer = new Producer(world.client())
   const sends = ['first', 'second'].map((text) => producer.send('orders', [{ value: Buffer.from(text) }]))
   const sent = await world.settled(Promise.all(sends))
-  expect(sent.map(([batch]) => batch?.baseOffset)).toEqual([0, 1])
+  expect(sent.map(([batch]) => batch?.offset)).toEqual([0, 1])
 })
 
 it('finds the new leader with acks=0', async () => {
@@ -89,10 +92,10 @@ it('retries on the new leader after a silent one used up the retry time', async 
   const client = simulation.client('writer', { retryMs: 5_000 })
   const topic = { name: 'orders', partitions: 1, replicationFactor: 3, configs: {} }
   await simulation.settled(createTopic(client, topic))
-  const producer = new Producer(client, { idempotent: true })
+  const producer = new Producer(client)
   const send = () => simulation.settled(producer.send('orders', [{ value: Buffer.from('x') }]))
   await send()
   const leader = await simulation.settled(client.leader('orders', 0))
   simulation.node(leader).freeze(simulation.queue.nowMs + 100_000)
-  expect(await send()).toMatchObject([{ baseOffset: 1 }])
+  expect(await send()).toMatchObject([{ offset: 1 }])
 }, 30_000)

@@ -1,0 +1,297 @@
+/**
+ * The unsettled batches of one partition, in order, and the rules that keep them ordered and free of duplicates.
+ *
+ * - Batches are pipelined only if they have sequence numbers, and only on one connection. After any failure the
+ *   queue waits for all responses, and resumes from its first batch, alone.
+ * - The first batch of an epoch also goes alone. A broker accepts any sequence number from a producer that it does
+ *   not know, so the second batch could otherwise overtake a refused first one.
+ * - A batch keeps its epoch and sequence numbers until the leader proves that it does not have the batch.
+ * - A failed batch leaves a gap in the sequence, or fills it at an unknown time. The next batch without numbers
+ *   starts a new epoch (KIP-360). Brokers check epochs per partition, so the other partitions keep theirs.
+ */
+import type { ClientError, ClientErrorCode } from '../client-error.ts'
+import type { BrokerConnection } from '../network/connection.ts'
+import { BatchEncoder, type ProducerEpoch, RECORD_HEAD_BYTES_MAX } from './batch-encoder.ts'
+import { deliveryTimeout, toClientError } from './delivery-error.ts'
+import { NO_SEQUENCE, ProducerBatch, RECORD_OVERHEAD_BYTES } from './producer-batch.ts'
+import { nextAttemptMs, type ProducerContext } from './producer-context.ts'
+import { Receipt } from './receipt.ts'
+import type { SerializedRecord } from './records.ts'
+
+export const NO_LEADER = -1
+
+/** The errors that prove that an attempt appended nothing. NOT_LEADER_OR_FOLLOWER can follow an append. */
+const REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
+  'CLUSTER_AUTHORIZATION_FAILED',
+  'CONCURRENT_TRANSACTIONS',
+  'CORRUPT_MESSAGE',
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+  'INVALID_RECORD',
+  'INVALID_REQUIRED_ACKS',
+  'INVALID_TIMESTAMP',
+  'INVALID_TOPIC_EXCEPTION',
+  'INVALID_TXN_STATE',
+  'MESSAGE_TOO_LARGE',
+  'NOT_ENOUGH_REPLICAS',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'RECORD_LIST_TOO_LARGE',
+  'TOPIC_AUTHORIZATION_FAILED',
+  'TRANSACTION_ABORTABLE',
+  'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  'UNKNOWN_PRODUCER_ID',
+  'UNSUPPORTED',
+  'UNSUPPORTED_COMPRESSION_TYPE',
+])
+
+export class PartitionQueue {
+  readonly topic: string
+  readonly partition: number
+  readonly batches: ProducerBatch[] = []
+  leaderId = NO_LEADER
+  leaderEpoch = -1
+  /** The end of the back-off after a failure. */
+  retryAtMs = 0
+  /** The last retriable error since the last acknowledgement. */
+  lastError: ClientError | null = null
+  readonly #context: ProducerContext
+  #batchBytes: number
+  /** The size of the last batch, as a guess at the next. */
+  #expectedBytes = 0
+  #failures = 0
+  /** Includes batches that expired in flight. */
+  #inFlight = 0
+  #connection: BrokerConnection | null = null
+  #mayPipeline = false
+  #epoch: ProducerEpoch | null = null
+  #nextSequence = 0
+  /** `gap`: a numbered batch was not written. `unknown`: it may be, even later. `rejected`: the leader has none of the numbered batches. */
+  #sequenceState: 'intact' | 'gap' | 'unknown' | 'rejected' = 'intact'
+
+  constructor(context: ProducerContext, topic: string, partition: number) {
+    this.#context = context
+    this.topic = topic
+    this.partition = partition
+    this.#batchBytes = context.config.batchBytes
+  }
+
+  get name(): string {
+    return `${this.topic}-${this.partition}`
+  }
+
+  /** Returns the last batch if the record fits into it. */
+  openBatchFor(record: SerializedRecord): ProducerBatch | null {
+    const batch = this.batches.at(-1)
+    if (batch === undefined || batch.state !== 'open') return null
+    return batch.encoder.sizeBytes + RECORD_HEAD_BYTES_MAX + record.fieldsBytes <= this.#batchBytes
+      ? batch
+      : null
+  }
+
+  /** `sentMs` is the time of the `send` call, or null for now. */
+  append(record: SerializedRecord, sentMs: number | null): Receipt {
+    const { encoder, receipt } = this.openBatchFor(record) ?? this.#startBatch(sentMs)
+    const sizeBytesBefore = encoder.sizeBytes
+    encoder.append(record)
+    receipt.add(record.timestampMs)
+    this.#context.batchedBytes += encoder.sizeBytes - sizeBytesBefore + RECORD_OVERHEAD_BYTES
+    return receipt
+  }
+
+  /** The batch that may be sent next, apart from linger, back-off and its epoch. */
+  nextBatch(connection: BrokerConnection | null): ProducerBatch | undefined {
+    if (this.#inFlight === 0) return this.batches[0]
+    if (!this.#mayPipeline || connection !== this.#connection) return undefined
+    return this.batches[this.#inFlight]
+  }
+
+  /** Returns the bytes of `nextBatch` and counts it as in flight, or null if it must wait. The sender is woken then. */
+  take(batch: ProducerBatch, connection: BrokerConnection): Buffer | null {
+    if (!this.#assignSequence(batch)) return null
+    this.#compress(batch)
+    const following = this.batches[this.#inFlight + 1]
+    if (following?.state === 'closed') this.#compress(following)
+    if (batch.state !== 'ready') return null
+    batch.state = 'in-flight'
+    this.#inFlight++
+    this.#connection = connection
+    this.#expectedBytes = Math.min(batch.encoder.sizeBytes, this.#batchBytes)
+    return batch.toWire(this.#context.config, this.#epoch)
+  }
+
+  onAcknowledged(batch: ProducerBatch, baseOffset: number, logAppendTimeMs: number): void {
+    this.#inFlight--
+    if (batch.state === 'settled') return
+    if (batch === this.batches[0]) {
+      this.#failures = 0
+      this.lastError = null
+      this.#mayPipeline = this.#epoch !== null && this.#sequenceState === 'intact'
+    }
+    this.#remove(batch)
+    batch.complete(baseOffset, logAppendTimeMs)
+  }
+
+  onAttemptFailed(batch: ProducerBatch, error: ClientError): void {
+    this.#inFlight--
+    this.#mayPipeline = false
+    if (batch.state === 'settled') return
+    batch.state = 'ready'
+    batch.mayHaveBeenWritten ||= !REFUSALS.has(error.code)
+    const { code } = error
+    if (code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || code === 'UNKNOWN_PRODUCER_ID')
+      this.#onSequenceRejected(batch, error)
+    else if ((code === 'MESSAGE_TOO_LARGE' || code === 'RECORD_LIST_TOO_LARGE') && batch.encoder.count > 1)
+      this.#split(batch)
+    // A batch that is corrupt once is corrupt again: Kafka also uses this code for a compacted topic's missing key.
+    else if (error.retriable && code !== 'CORRUPT_MESSAGE') this.#retry(batch, error)
+    else this.#fail(batch, error)
+  }
+
+  /** Reports that nothing could be sent, for lack of a leader, a connection or a producer id. */
+  onBlocked(error: ClientError): void {
+    const [first] = this.batches
+    if (first === undefined || this.#inFlight > 0) return
+    if (error.retriable) this.#retry(first, error)
+    else this.failWhere(() => true, error)
+  }
+
+  /** The topic was deleted and created again, so its new log has none of the earlier batches. */
+  onTopicReplaced(): void {
+    this.leaderEpoch = -1
+    this.#mayPipeline = false
+    if (this.#inFlight === 0 && this.#context.config.transactionalId === null)
+      this.#sequenceState = 'rejected'
+  }
+
+  /** Fails the batches that are past the delivery timeout. Returns when the next one is. */
+  expire(nowMs: number): number {
+    const { deliveryTimeoutMs } = this.#context.config
+    for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
+      if (batch.createdMs + deliveryTimeoutMs > nowMs) return batch.createdMs + deliveryTimeoutMs
+      this.#fail(batch, deliveryTimeout(this.name, deliveryTimeoutMs, this.lastError))
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  failWhere(isAffected: (batch: ProducerBatch) => boolean, error: ClientError): void {
+    for (const batch of this.batches.filter(isAffected)) this.#fail(batch, error)
+  }
+
+  #startBatch(sentMs: number | null): ProducerBatch {
+    const { buffers, cluster } = this.#context
+    this.#closeLastBatch()
+    const encoder = new BatchEncoder(buffers, this.#expectedBytes)
+    const receipt = new Receipt(this.topic, this.partition)
+    const batch = new ProducerBatch(encoder, receipt, sentMs ?? cluster.world.clock.monotonicMs())
+    this.batches.push(batch)
+    this.#context.batchedBytes += batch.bufferedBytes
+    this.#context.wake()
+    return batch
+  }
+
+  #closeLastBatch(): void {
+    const last = this.batches.at(-1)
+    if (last?.state !== 'open') return
+    last.state = 'closed'
+    this.#expectedBytes = Math.min(last.encoder.sizeBytes, this.#batchBytes)
+  }
+
+  #compress(batch: ProducerBatch): void {
+    if (batch.state !== 'open' && batch.state !== 'closed') return
+    const { config, cluster, wake } = this.#context
+    const fail = (error: unknown): void =>
+      this.#fail(batch, toClientError(error, `compression for ${this.name}`))
+    try {
+      batch.compress(config, cluster.world.codecPool)?.then(wake, fail)
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  /** Returns false if the batch must wait for an epoch. */
+  #assignSequence(batch: ProducerBatch): boolean {
+    const { config } = this.#context
+    const epochs = this.#context.epochs()
+    if (epochs === null) return true
+    if (this.#sequenceState === 'rejected') for (const each of this.batches) each.baseSequence = NO_SEQUENCE
+    if (batch.baseSequence !== NO_SEQUENCE) return true
+    if (this.#sequenceState !== 'intact') {
+      if (this.#epoch !== null) epochs.retire(this.#epoch)
+      this.#epoch = null
+      this.#sequenceState = 'intact'
+    }
+    if (this.#epoch === null || config.transactionalId !== null) {
+      const epoch = epochs.epochFor(this)
+      if (epoch === null) return false
+      if (epoch !== this.#epoch) {
+        this.#epoch = epoch
+        this.#nextSequence = 0
+        this.#mayPipeline = false
+      }
+    }
+    // The sequence numbers depend on the count, so the batch cannot grow any more.
+    if (batch.state === 'open') batch.state = 'closed'
+    batch.baseSequence = this.#nextSequence
+    this.#nextSequence = (this.#nextSequence + batch.encoder.count) % 2 ** 31
+    return true
+  }
+
+  #onSequenceRejected(batch: ProducerBatch, error: ClientError): void {
+    // The batch only followed one that awaits its retry.
+    if (batch !== this.batches[0]) return
+    // A delayed request could still append the failed predecessor and then this batch, beside its renumbered copy.
+    const mayDuplicate = this.#sequenceState === 'unknown' && batch.mayHaveBeenWritten
+    // A transaction cannot change its epoch.
+    if (mayDuplicate || this.#epoch === null || this.#context.config.transactionalId !== null) {
+      this.#fail(batch, error)
+      return
+    }
+    const isOwnFailure = this.#sequenceState === 'intact'
+    this.#sequenceState = 'rejected'
+    if (isOwnFailure) this.#retry(batch, error)
+  }
+
+  #split(batch: ProducerBatch): void {
+    const halves = batch.split()
+    this.batches.splice(this.batches.indexOf(batch), 1, ...halves)
+    for (const half of halves) this.#context.batchedBytes += half.bufferedBytes
+    this.#context.batchedBytes -= batch.bufferedBytes
+    // The topic's limit may have been lowered after an earlier attempt appended the whole batch.
+    if (batch.mayHaveBeenWritten && this.#sequenceState !== 'rejected') this.#sequenceState = 'unknown'
+    // One oversized record says nothing about the limit, so it must not shrink later batches to nothing.
+    if (halves.every(({ encoder }) => encoder.sizeBytes > batch.encoder.sizeBytes / 4))
+      this.#batchBytes = Math.min(this.#batchBytes, batch.encoder.sizeBytes >> 1)
+  }
+
+  #retry(batch: ProducerBatch, error: ClientError): void {
+    if (batch.failedAttempts++ >= this.#context.config.retries) {
+      this.#fail(batch, error)
+      return
+    }
+    if (batch !== this.batches[0]) return
+    this.lastError = error
+    this.retryAtMs = nextAttemptMs(this.#context.cluster, ++this.#failures)
+    // A batch expires as a whole, so records that are sent later in an outage get their own.
+    this.#closeLastBatch()
+    this.#context.onRetry(error, this)
+  }
+
+  #fail(batch: ProducerBatch, cause: ClientError): void {
+    if (batch.state === 'settled') return
+    this.#remove(batch)
+    const error = batch.fail(cause)
+    if (batch.baseSequence !== NO_SEQUENCE) {
+      this.#mayPipeline = false
+      if (this.#sequenceState === 'intact' || this.#sequenceState === 'gap')
+        this.#sequenceState = error.mayHaveBeenWritten ? 'unknown' : 'gap'
+    }
+    this.#context.onBatchFailed(error, this)
+    this.#context.wake()
+  }
+
+  #remove(batch: ProducerBatch): void {
+    if (batch === this.batches[0]) this.batches.shift()
+    else this.batches.splice(this.batches.indexOf(batch), 1)
+    this.#context.batchedBytes -= batch.bufferedBytes
+  }
+}

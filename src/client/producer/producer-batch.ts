@@ -1,0 +1,121 @@
+/** A batch from its first record until it is acknowledged or has failed. */
+import { TRANSACTIONAL_BIT } from '../../protocol/records/batch.ts'
+import { codeOfCodec, compress } from '../../protocol/records/compression.ts'
+import type { CodecPool } from '../../runtime/codec-pool.ts'
+import type { ClientError } from '../client-error.ts'
+import type { BatchEncoder, ProducerEpoch } from './batch-encoder.ts'
+import { DeliveryError } from './delivery-error.ts'
+import type { ProducerConfig } from './producer-options.ts'
+import type { Receipt } from './receipt.ts'
+
+export const NO_SEQUENCE = -1
+/** What a record's promise and result cost beside its bytes. It counts towards `bufferBytes`. */
+export const RECORD_OVERHEAD_BYTES = 64
+/** Below this size, the trip to the thread pool costs more than it saves. */
+const POOLED_COMPRESSION_BYTES_MIN = 32 * 1_024
+
+async function compressInPool(
+  pool: CodecPool,
+  codec: 'gzip' | 'zstd',
+  payload: Buffer,
+  level: number | null,
+): Promise<Buffer> {
+  const input = async function* (): AsyncIterable<Buffer> {
+    yield payload
+  }
+  const chunks: Buffer[] = []
+  for await (const chunk of pool.encode(codec, input(), { level, sizeBytes: payload.length }))
+    chunks.push(chunk)
+  return Buffer.concat(chunks)
+}
+
+export class ProducerBatch {
+  readonly encoder: BatchEncoder
+  readonly receipt: Receipt
+  /** When its first record was passed to `send`, on the monotonic clock. */
+  readonly createdMs: number
+  /** Only an open batch accepts records. */
+  state: 'open' | 'closed' | 'compressing' | 'ready' | 'in-flight' | 'settled' = 'open'
+  baseSequence = NO_SEQUENCE
+  failedAttempts = 0
+  /** True once an attempt has ended without proof that the broker appended nothing. */
+  mayHaveBeenWritten = false
+  /** The index of its first record in the receipt, which the parts of a split batch share. */
+  readonly #first: number
+  #compressed: Buffer | null = null
+
+  constructor(encoder: BatchEncoder, receipt: Receipt, createdMs: number, first = 0) {
+    this.encoder = encoder
+    this.receipt = receipt
+    this.createdMs = createdMs
+    this.#first = first
+  }
+
+  get bufferedBytes(): number {
+    return this.encoder.sizeBytes + this.encoder.count * RECORD_OVERHEAD_BYTES
+  }
+
+  /** Makes an open or closed batch ready. Returns a promise if that happens on another thread. */
+  compress(
+    { compression, compressionLevel }: ProducerConfig,
+    pool: CodecPool | undefined,
+  ): Promise<void> | null {
+    this.state = 'ready'
+    if (compression === 'none') return null
+    const { payload } = this.encoder
+    const isSlow = compression === 'gzip' || compression === 'zstd'
+    if (pool === undefined || !isSlow || payload.length < POOLED_COMPRESSION_BYTES_MIN) {
+      this.#compressed = compress(compression, payload, compressionLevel ?? undefined)
+      return null
+    }
+    this.state = 'compressing'
+    return compressInPool(pool, compression, payload, compressionLevel).then((compressed) => {
+      this.#compressed = compressed
+      if (this.state === 'compressing') this.state = 'ready'
+    })
+  }
+
+  toWire({ compression, transactionalId }: ProducerConfig, producer: ProducerEpoch | null): Buffer {
+    const attributes = codeOfCodec(compression) | (transactionalId === null ? 0 : TRANSACTIONAL_BIT)
+    return this.encoder.finish(this.#compressed, attributes, producer, this.baseSequence)
+  }
+
+  /** The halves take over this batch's sequence numbers, so the batches behind it keep theirs. */
+  split(): ProducerBatch[] {
+    let before = 0
+    return this.encoder.split().map((encoder) => {
+      const half = new ProducerBatch(encoder, this.receipt, this.createdMs, this.#first + before)
+      half.state = 'closed'
+      half.mayHaveBeenWritten = this.mayHaveBeenWritten
+      if (this.baseSequence !== NO_SEQUENCE) half.baseSequence = (this.baseSequence + before) % 2 ** 31
+      before += encoder.count
+      return half
+    })
+  }
+
+  complete(baseOffset: number, logAppendTimeMs: number): void {
+    this.state = 'settled'
+    this.receipt.settle({
+      first: this.#first,
+      count: this.encoder.count,
+      baseOffset,
+      logAppendTimeMs,
+      error: null,
+    })
+    // The socket of a failed attempt may still refer to the buffer.
+    if (this.failedAttempts === 0) this.encoder.release()
+  }
+
+  fail(cause: ClientError): DeliveryError {
+    const error = new DeliveryError(cause, this.mayHaveBeenWritten || this.state === 'in-flight')
+    this.state = 'settled'
+    this.receipt.settle({
+      first: this.#first,
+      count: this.encoder.count,
+      baseOffset: -1,
+      logAppendTimeMs: -1,
+      error,
+    })
+    return error
+  }
+}

@@ -1,0 +1,138 @@
+/** The producer's options, with their defaults and validation. */
+import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import { checkOptions, invalidOption, type OptionRules, rule } from '../options.ts'
+import type { Partitioner } from './partitioner.ts'
+
+export interface ProducerOptions {
+  /** Which replicas must have a record before `send` resolves. -1 means `'all'`, the default. */
+  readonly acks?: 'all' | -1 | 0 | 1 | undefined
+  /** Keeps retries from duplicating records. On by default with `acks: 'all'`, which it requires. */
+  readonly idempotent?: boolean | undefined
+  /** How long a batch waits for more records. The default, 0, waits until the end of the event loop's turn. */
+  readonly lingerMs?: number | undefined
+  /** The size at which a batch is full, before compression. The default is 256 KiB. */
+  readonly batchBytes?: number | undefined
+  /** The memory for unacknowledged records. Beyond it sends wait, and beyond twice as much they fail. The default is 32 MiB. */
+  readonly bufferBytes?: number | undefined
+  /** The longest time from `send` to its outcome, with all waits and retries. The default is two minutes. */
+  readonly deliveryTimeoutMs?: number | undefined
+  /** How long the leader waits for its replicas. The producer waits 5 s longer for the response. The default is 30 s. */
+  readonly requestTimeoutMs?: number | undefined
+  /** Limits the retries of a batch. By default only `deliveryTimeoutMs` does. */
+  readonly retries?: number | undefined
+  /** Requests in flight to each broker, at most 5, the default. */
+  readonly maxInFlightRequests?: number | undefined
+  readonly compression?: CompressionCodec | undefined
+  /** For gzip (1 to 9) and zstd (1 to 22). */
+  readonly compressionLevel?: number | undefined
+  /** By default, keys go where Java's producer puts them, and records without a key fill one batch at a time. */
+  readonly partitioner?: Partitioner | undefined
+  /** How soon the producer notices new partitions. The default is five minutes. */
+  readonly metadataMaxAgeMs?: number | undefined
+  /** Enables transactions, and fences earlier producers with the same id. */
+  readonly transactionalId?: string | undefined
+  /** The coordinator aborts a transaction that stays open for longer. The default is one minute. */
+  readonly transactionTimeoutMs?: number | undefined
+  /** Uses the classic transaction protocol even if the cluster's `transaction.version` is 2 or higher. */
+  readonly forceClassicProtocol?: boolean | undefined
+}
+
+export interface ProducerConfig {
+  readonly acks: -1 | 0 | 1
+  readonly idempotent: boolean
+  readonly lingerMs: number
+  readonly batchBytes: number
+  readonly bufferBytes: number
+  readonly deliveryTimeoutMs: number
+  readonly requestTimeoutMs: number
+  readonly retries: number
+  readonly maxInFlightRequests: number
+  readonly compression: CompressionCodec
+  readonly compressionLevel: number | null
+  readonly partitioner: Partitioner | null
+  readonly metadataMaxAgeMs: number
+  readonly transactionalId: string | null
+  readonly transactionTimeoutMs: number
+  readonly forceClassicProtocol: boolean
+}
+
+/** A broker recognizes the retry of a producer's last five batches in each partition. */
+const IN_FLIGHT_MAX = 5
+const LEVELS_MAX: Partial<Record<CompressionCodec, number>> = { gzip: 9, zstd: 22 }
+
+const RULES: OptionRules<ProducerOptions> = {
+  acks: rule.oneOf('all', -1, 0, 1),
+  idempotent: rule.boolean,
+  lingerMs: rule.integer(0),
+  batchBytes: rule.integer(1, 64 * 1_024 * 1_024),
+  bufferBytes: rule.integer(1, Number.MAX_SAFE_INTEGER),
+  deliveryTimeoutMs: rule.integer(1),
+  requestTimeoutMs: rule.integer(1),
+  retries: rule.integer(0),
+  maxInFlightRequests: rule.integer(1, IN_FLIGHT_MAX),
+  compression: rule.oneOf('none', 'gzip', 'snappy', 'lz4', 'zstd'),
+  compressionLevel: rule.integer(1, 22),
+  partitioner: rule.function,
+  metadataMaxAgeMs: rule.integer(1),
+  transactionalId: rule.text,
+  transactionTimeoutMs: rule.integer(1),
+  forceClassicProtocol: rule.boolean,
+}
+
+/** The names of kafkajs, Java and librdkafka that differ from ours by more than their punctuation. */
+const FOREIGN_NAMES = {
+  createPartitioner: 'partitioner',
+  retry: 'retries or deliveryTimeoutMs',
+  timeout: 'requestTimeoutMs',
+  timeoutMs: 'requestTimeoutMs',
+  batchSize: 'batchBytes',
+  'batch.size': 'batchBytes',
+  bufferMemory: 'bufferBytes',
+  'buffer.memory': 'bufferBytes',
+  compressionType: 'compression',
+  'compression.type': 'compression',
+  'compression.codec': 'compression',
+  enableIdempotence: 'idempotent',
+  'enable.idempotence': 'idempotent',
+  'max.block.ms': 'deliveryTimeoutMs',
+  'max.in.flight.requests.per.connection': 'maxInFlightRequests',
+  'message.timeout.ms': 'deliveryTimeoutMs',
+  'partitioner.class': 'partitioner',
+  'queue.buffering.max.kbytes': 'bufferBytes',
+  'queue.buffering.max.ms': 'lingerMs',
+  'key.serializer': 'defineTopic',
+  'value.serializer': 'defineTopic',
+  serializers: 'defineTopic',
+}
+
+/** Throws INVALID_OPTION. */
+export function producerConfig(options: ProducerOptions): ProducerConfig {
+  checkOptions('the producer', options, RULES, FOREIGN_NAMES)
+  const acks = options.acks === undefined || options.acks === 'all' ? -1 : options.acks
+  const config: ProducerConfig = {
+    acks,
+    idempotent: options.idempotent ?? acks === -1,
+    lingerMs: options.lingerMs ?? 0,
+    batchBytes: options.batchBytes ?? 256 * 1_024,
+    bufferBytes: options.bufferBytes ?? 32 * 1_024 * 1_024,
+    deliveryTimeoutMs: options.deliveryTimeoutMs ?? 120_000,
+    requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
+    retries: options.retries ?? Number.POSITIVE_INFINITY,
+    maxInFlightRequests: options.maxInFlightRequests ?? IN_FLIGHT_MAX,
+    compression: options.compression ?? 'none',
+    compressionLevel: options.compressionLevel ?? null,
+    partitioner: options.partitioner ?? null,
+    metadataMaxAgeMs: options.metadataMaxAgeMs ?? 300_000,
+    transactionalId: options.transactionalId ?? null,
+    transactionTimeoutMs: options.transactionTimeoutMs ?? 60_000,
+    forceClassicProtocol: options.forceClassicProtocol ?? false,
+  }
+  if (config.idempotent && acks !== -1) throw invalidOption('an idempotent producer needs acks=all')
+  if (config.transactionalId !== null && !config.idempotent)
+    throw invalidOption('a producer with a transactionalId must be idempotent, with acks=all')
+  if (config.lingerMs >= config.deliveryTimeoutMs)
+    throw invalidOption('lingerMs of the producer must be less than its deliveryTimeoutMs')
+  if ((config.compressionLevel ?? 0) > (LEVELS_MAX[config.compression] ?? 0))
+    throw invalidOption('compressionLevel of the producer must be 1 to 9 with gzip, or 1 to 22 with zstd')
+  return config
+}

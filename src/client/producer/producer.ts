@@ -1,0 +1,273 @@
+/**
+ * The producer.
+ *
+ *     send ─► TopicAccumulator ─► PartitionQueue ─► Sender ─► BrokerChannel
+ *             order, partition    batches, retries  timing    requests
+ */
+import type { Writable } from 'node:stream'
+import { abortable, type CallOptions } from '../abort.ts'
+import { AbortableTransactionError, ClientError, ProducerFencedError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { invalidOption } from '../options.ts'
+import type { Topic } from '../topic.ts'
+import { BufferPool } from './buffer-pool.ts'
+import { DeliveryError, toClientError } from './delivery-error.ts'
+import { IdempotentEpochs } from './idempotent-epochs.ts'
+import type { ProducerContext } from './producer-context.ts'
+import { type ProducerConfig, type ProducerOptions, producerConfig } from './producer-options.ts'
+import { recordWritable } from './record-writable.ts'
+import {
+  type AnyRecord,
+  type AnyTopic,
+  type ProducerRecord,
+  type RecordMetadata,
+  type SerializedRecord,
+  serialize,
+  serializeAll,
+} from './records.ts'
+import { Sender } from './sender.ts'
+import type { TopicAccumulator } from './topic-accumulator.ts'
+import { Transaction } from './transaction.ts'
+import { TransactionManager } from './transaction-manager.ts'
+import type { ProducerSession } from './transaction-requests.ts'
+import type { WaitingSend } from './waiting-send.ts'
+
+export type { ProducerOptions, ProducerRecord, RecordMetadata, Transaction }
+export { DeliveryError }
+
+const TOPIC_NAME_LENGTH_MAX = 249
+
+function closedError(): ClientError {
+  return new ClientError('CLOSED', 'the producer is closed', false)
+}
+
+function nameOf(topic: AnyTopic): string {
+  const name = typeof topic === 'string' ? topic : topic?.name
+  if (typeof name !== 'string')
+    throw invalidOption("send needs a topic's name or a defineTopic() result first, and then the records")
+  if (name.length > 0 && name.length <= TOPIC_NAME_LENGTH_MAX) return name
+  const message = `a topic name has 1 to ${TOPIC_NAME_LENGTH_MAX} characters, not ${name.length}`
+  throw new ClientError('INVALID_TOPIC_EXCEPTION', message, false)
+}
+
+export class Producer {
+  readonly #cluster: Cluster
+  readonly #config: ProducerConfig
+  readonly #sender: Sender
+  readonly #transactions: TransactionManager | null
+  #closing: Promise<void> | null = null
+
+  /** Connects on the first send. */
+  constructor(cluster: Cluster, options: ProducerOptions = {}) {
+    const config = producerConfig(options)
+    const { transactionalId, idempotent } = config
+    const { publish } = cluster.world
+    const ownEpochs = idempotent
+      ? new IdempotentEpochs(cluster, (error) =>
+          error === null ? this.#sender.wake() : this.#sender.onBlocked(error),
+        )
+      : null
+    const context: ProducerContext = {
+      cluster,
+      config,
+      buffers: new BufferPool(config.bufferBytes),
+      epochs: () => this.#transactions ?? ownEpochs,
+      batchedBytes: 0,
+      waitingBytes: 0,
+      wake: () => this.#sender.wake(),
+      onRetry: (error, { topic, partition }) =>
+        publish?.('producer:retry', () => ({ topic, partition, error })),
+      onBatchFailed: (error, { topic, partition }) => {
+        this.#transactions?.onBatchFailed(error)
+        publish?.('producer:error', () => ({ topic, partition, error }))
+      },
+    }
+    this.#cluster = cluster
+    this.#config = config
+    this.#sender = new Sender(context)
+    this.#transactions =
+      transactionalId === null ? null : new TransactionManager(cluster, config, transactionalId, this.#sender)
+  }
+
+  /** The memory of the records that have no outcome yet. */
+  get bufferedBytes(): number {
+    return this.#sender.bufferedBytes
+  }
+
+  /** False while `bufferedBytes` is at least `bufferBytes`. */
+  get hasRoom(): boolean {
+    return this.#sender.hasRoom
+  }
+
+  /** @internal The simulator records these. */
+  get transactionSession(): ProducerSession & { readonly needsEpochBump: boolean } {
+    const { session, needsEpochBump } = this.#transactionManager
+    return { ...session, needsEpochBump }
+  }
+
+  /**
+   * Resolves when the record is acknowledged. Within a partition, records keep the order of their `send` calls, awaited
+   * or not. A missing topic is created if the cluster allows it. Do not modify a buffer until its send has settled.
+   */
+  send(topic: string, record: ProducerRecord, options?: CallOptions): Promise<RecordMetadata>
+  /** If a record fails, the `DeliveryError` has the result of each. If a record is invalid, none is sent. */
+  send(topic: string, records: readonly ProducerRecord[], options?: CallOptions): Promise<RecordMetadata[]>
+  send<Key, Value>(
+    topic: Topic<Key, Value>,
+    record: NoInfer<ProducerRecord<Key, Value>>,
+    options?: CallOptions,
+  ): Promise<RecordMetadata>
+  send<Key, Value>(
+    topic: Topic<Key, Value>,
+    records: NoInfer<readonly ProducerRecord<Key, Value>[]>,
+    options?: CallOptions,
+  ): Promise<RecordMetadata[]>
+  send(
+    topic: AnyTopic,
+    records: AnyRecord | readonly AnyRecord[],
+    options?: CallOptions,
+  ): Promise<RecordMetadata | RecordMetadata[]> {
+    if (this.#transactions === null) return this.#send(topic, records, options)
+    const message = 'a producer with a transactionalId sends only in transactions; use transaction.send'
+    return Promise.reject(new ClientError('INVALID_TXN_STATE', message, false))
+  }
+
+  /** Resolves when the buffer has room. A caller that does not await each send should await this instead. */
+  async ready(options?: CallOptions): Promise<void> {
+    while (this.#closing === null && !this.hasRoom)
+      await abortable(this.#sender.waitForRoom(), options?.signal)
+    if (this.#closing !== null) throw closedError()
+  }
+
+  /** Sends the buffered records at once, and resolves when each has its outcome. Their sends report any failures. */
+  flush(options?: CallOptions): Promise<void> {
+    return abortable(this.#sender.flush(), options?.signal)
+  }
+
+  /** A stream of `ProducerRecord`s that finishes when all are acknowledged. It does not close the producer. */
+  writable<Key, Value>(topic: string | Topic<Key, Value>): Writable {
+    return recordWritable(this, (record) => this.send(topic as AnyTopic as Topic<unknown, unknown>, record))
+  }
+
+  /** Fences earlier producers with the same `transactionalId` and ends their transaction. The first transaction does it too. */
+  async initTransactions(options?: CallOptions): Promise<void> {
+    if (this.#closing !== null) throw closedError()
+    await abortable(this.#transactionManager.init(), options?.signal)
+  }
+
+  /** A producer runs one transaction at a time. */
+  async beginTransaction(options?: CallOptions): Promise<Transaction> {
+    await this.initTransactions(options)
+    const manager = this.#transactionManager
+    const beginning = manager.begin()
+    try {
+      return new Transaction(manager, await abortable(beginning, options?.signal), this.#send)
+    } catch (error) {
+      // After an abort by the signal, the caller has no way to end the transaction.
+      beginning.then((state) => manager.abort(state)).catch(() => {})
+      throw error
+    }
+  }
+
+  /**
+   * Runs `work` in a transaction and commits it, or aborts it and rethrows. A `DeliveryError` with `mayHaveBeenWritten`
+   * means that the coordinator did not confirm the commit. The next transaction repeats that request first.
+   */
+  async transaction<T>(
+    work: (transaction: Transaction) => Promise<T> | T,
+    options?: CallOptions,
+  ): Promise<T> {
+    const transaction = await this.beginTransaction(options)
+    const abortAndThrow = async (error: unknown): Promise<never> => {
+      const failure = await transaction.abort().catch((abortError: unknown) => abortError)
+      // A fenced producer must stop, which matters more to the caller than what failed first.
+      throw failure instanceof ProducerFencedError ? failure : error
+    }
+    let result: T
+    try {
+      result = await abortable(Promise.resolve(work(transaction)), options?.signal)
+    } catch (error) {
+      return abortAndThrow(error)
+    }
+    try {
+      await transaction.commit()
+    } catch (error) {
+      if (error instanceof AbortableTransactionError) return abortAndThrow(error)
+      throw error instanceof ClientError && error.retriable ? new DeliveryError(error, true) : error
+    }
+    return result
+  }
+
+  /** Flushes, aborts an open transaction and disconnects. When `signal` aborts, the remaining sends fail with CLOSED. */
+  close(options?: CallOptions): Promise<void> {
+    this.#closing ??= this.#sender
+      .flush()
+      .then(() => this.#transactions?.close())
+      .then(() => this.#sender.close(closedError()))
+    const closing = this.#closing
+    return abortable(closing, options?.signal).catch(() => this.#sender.close(closedError()))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #transactionManager(): TransactionManager {
+    if (this.#transactions === null)
+      throw invalidOption('transactions need a producer with a transactionalId')
+    return this.#transactions
+  }
+
+  readonly #send = (
+    topic: AnyTopic,
+    records: AnyRecord | readonly AnyRecord[],
+    options?: CallOptions,
+  ): Promise<RecordMetadata | RecordMetadata[]> => {
+    const signal = options?.signal
+    if (signal?.aborted) return Promise.reject(signal.reason)
+    try {
+      const accumulator = this.#admit(nameOf(topic))
+      const nowMs = this.#cluster.world.clock.wallMs()
+      if (Array.isArray(records)) {
+        if (records.length === 0) return Promise.resolve([])
+        const send = accumulator.enqueue(serializeAll(topic, records, nowMs), records.length)
+        return this.#settled(accumulator, send, signal).then(() => send.results())
+      }
+      const record = serialize(topic, records as AnyRecord, nowMs)
+      if (record instanceof Promise || !accumulator.isOpen)
+        return this.#sendLater(accumulator, record, signal)
+      return abortable(accumulator.append(record, null).promiseOfLast(), signal)
+    } catch (error) {
+      return Promise.reject(new DeliveryError(toClientError(error, 'cannot send'), false))
+    }
+  }
+
+  #admit(topic: string): TopicAccumulator {
+    if (this.#closing !== null) throw closedError()
+    if (this.bufferedBytes < 2 * this.#config.bufferBytes) return this.#sender.topic(topic)
+    const message = `topic ${topic}: ${this.bufferedBytes} bytes are buffered, twice bufferBytes; await producer.ready() before each send`
+    throw new ClientError('BUFFER_FULL', message, true)
+  }
+
+  #sendLater(
+    accumulator: TopicAccumulator,
+    record: SerializedRecord | Promise<SerializedRecord>,
+    signal: AbortSignal | undefined,
+  ): Promise<RecordMetadata> {
+    const send = accumulator.enqueue(record instanceof Promise ? record.then((one) => [one]) : [record], 1)
+    return this.#settled(accumulator, send, signal).then(() => send.result())
+  }
+
+  /** An abort withdraws the records that are not in a batch yet. */
+  #settled(
+    accumulator: TopicAccumulator,
+    send: WaitingSend,
+    signal: AbortSignal | undefined,
+  ): Promise<unknown> {
+    if (signal === undefined) return send.settled
+    return abortable(send.settled, signal).catch((reason: unknown) => {
+      accumulator.withdraw(send, toClientError(reason, `topic ${accumulator.name}`))
+      throw reason
+    })
+  }
+}

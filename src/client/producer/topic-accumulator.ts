@@ -1,0 +1,173 @@
+/** Places the records of one topic in the batches of its partitions, in the order of their `send` calls. */
+import type { ClientError } from '../client-error.ts'
+import { DeliveryError, deliveryTimeout, toClientError } from './delivery-error.ts'
+import { NO_LEADER, type PartitionQueue } from './partition-queue.ts'
+import { partitionOfKey } from './partitioner.ts'
+import type { ProducerContext } from './producer-context.ts'
+import { Receipt } from './receipt.ts'
+import type { Bytes, SerializedRecord } from './records.ts'
+import { TopicLeaders } from './topic-leaders.ts'
+import { WAITING_RECORD_OVERHEAD_BYTES, WaitingSend } from './waiting-send.ts'
+
+function toBuffer(bytes: Bytes | null): Buffer | null {
+  if (bytes === null) return null
+  return typeof bytes === 'string'
+    ? Buffer.from(bytes)
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+export class TopicAccumulator {
+  readonly name: string
+  readonly leaders: TopicLeaders
+  /** The partitions that may have batches. The sender removes the empty ones. */
+  readonly active = new Set<PartitionQueue>()
+  /** In the order of the calls. */
+  readonly waiting = new Set<WaitingSend>()
+  readonly #context: ProducerContext
+  #sticky: PartitionQueue | null = null
+
+  constructor(context: ProducerContext, name: string) {
+    this.#context = context
+    this.name = name
+    this.leaders = new TopicLeaders(context, name, (error) => this.failWaiting(error))
+  }
+
+  /** True if a record can go straight into a batch without overtaking another. */
+  get isOpen(): boolean {
+    return this.waiting.size === 0 && this.#canPlace
+  }
+
+  /** The record becomes the last one of the returned receipt. */
+  append(record: SerializedRecord, sentMs: number | null): Receipt {
+    const queue = this.#queueFor(record)
+    if (queue.batches.length === 0) this.active.add(queue)
+    return queue.append(record, sentMs)
+  }
+
+  enqueue(
+    records: readonly SerializedRecord[] | Promise<readonly SerializedRecord[]>,
+    count: number,
+  ): WaitingSend {
+    const send = new WaitingSend(this.#context.cluster.world.clock.monotonicMs(), count)
+    const isFirst = this.waiting.size === 0
+    this.waiting.add(send)
+    this.#charge(send, count * WAITING_RECORD_OVERHEAD_BYTES)
+    this.#context.wake()
+    if (records instanceof Promise) {
+      records.then(
+        (serialized) => this.#onSerialized(send, serialized),
+        (error: unknown) => this.withdraw(send, toClientError(error, `topic ${this.name}`)),
+      )
+      return send
+    }
+    this.#onSerialized(send, records)
+    if (isFirst) this.placeWaiting()
+    return send
+  }
+
+  /** Moves waiting records into batches, as far as their serializers, the metadata and the buffer allow. */
+  placeWaiting(): void {
+    for (const send of this.waiting) {
+      const { records } = send
+      if (records === null) return
+      while (send.placed < send.count) {
+        if (!this.#canPlace) return
+        const record = records[send.placed] as SerializedRecord
+        this.#charge(send, -record.fieldsBytes - WAITING_RECORD_OVERHEAD_BYTES)
+        send.place(this.#appendOrFail(record, send.sentMs))
+      }
+      this.waiting.delete(send)
+    }
+  }
+
+  /** Fails the records of a send that are not in a batch yet. */
+  withdraw(send: WaitingSend, error: ClientError): void {
+    if (!this.waiting.delete(send)) return
+    this.#charge(send, -send.waitingBytes)
+    send.failRest(error)
+    this.#context.wake()
+  }
+
+  failWaiting(error: ClientError): void {
+    for (const send of this.waiting) this.withdraw(send, error)
+  }
+
+  /** Fails the waiting sends that are past the delivery timeout. Returns when the next one is. */
+  expire(nowMs: number): number {
+    const { deliveryTimeoutMs } = this.#context.config
+    for (const send of this.waiting) {
+      if (send.sentMs + deliveryTimeoutMs > nowMs) return send.sentMs + deliveryTimeoutMs
+      this.withdraw(send, deliveryTimeout(`topic ${this.name}`, deliveryTimeoutMs, this.leaders.lastError))
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  get #canPlace(): boolean {
+    return this.leaders.partitionCount > 0 && this.#context.batchedBytes < this.#context.config.bufferBytes
+  }
+
+  #onSerialized(send: WaitingSend, records: readonly SerializedRecord[]): void {
+    if (!this.waiting.has(send)) return
+    send.records = records
+    this.#charge(
+      send,
+      records.reduce((sum, { fieldsBytes }) => sum + fieldsBytes, 0),
+    )
+    this.#context.wake()
+  }
+
+  #charge(send: WaitingSend, bytes: number): void {
+    send.waitingBytes += bytes
+    this.#context.waitingBytes += bytes
+  }
+
+  #appendOrFail(record: SerializedRecord, sentMs: number): Receipt {
+    try {
+      return this.append(record, sentMs)
+    } catch (error) {
+      return Receipt.failed(new DeliveryError(toClientError(error, `topic ${this.name}`), false))
+    }
+  }
+
+  #queueFor(record: SerializedRecord): PartitionQueue {
+    const partition = record.partition ?? this.#customPartition(record)
+    if (partition !== undefined) return this.leaders.queue(partition)
+    if (record.key === null) return this.#stickyQueue(record)
+    return this.leaders.queue(partitionOfKey(record.key, this.leaders.partitionCount))
+  }
+
+  #customPartition({ key, value }: SerializedRecord): number | undefined {
+    const { partitioner } = this.#context.config
+    if (partitioner === null) return undefined
+    const { partitionCount } = this.leaders
+    const partition = partitioner({
+      topic: this.name,
+      key: toBuffer(key),
+      value: toBuffer(value),
+      partitionCount,
+    })
+    if (
+      partition === undefined ||
+      (Number.isInteger(partition) && partition >= 0 && partition < partitionCount)
+    )
+      return partition
+    throw new Error(
+      `the partitioner returned ${String(partition)}, but the partitions are 0 to ${partitionCount - 1}`,
+    )
+  }
+
+  /** Stays with a partition until its batch is full or sent (KIP-480), and skips partitions that are in trouble. */
+  #stickyQueue(record: SerializedRecord): PartitionQueue {
+    if (this.#sticky?.openBatchFor(record)) return this.#sticky
+    const { partitionCount } = this.leaders
+    const last = this.#sticky?.partition ?? this.#context.cluster.world.random.below(partitionCount)
+    this.#sticky = this.leaders.queue((last + 1) % partitionCount)
+    for (let step = 1; step <= partitionCount; step++) {
+      const queue = this.leaders.queue((last + step) % partitionCount)
+      if (queue.leaderId === NO_LEADER || (queue.lastError !== null && queue.batches.length > 0)) continue
+      this.#sticky = queue
+      break
+    }
+    return this.#sticky
+  }
+}

@@ -1,0 +1,153 @@
+/** Keeps the partition count and the leaders of one topic current, with one metadata lookup at a time. */
+import { errorCode } from '../../protocol/errors.ts'
+import { brokerError, ClientError } from '../client-error.ts'
+import type { Leadership, TopicMetadata } from '../cluster.ts'
+import { toClientError } from './delivery-error.ts'
+import { NO_LEADER, PartitionQueue } from './partition-queue.ts'
+import { nextAttemptMs, type ProducerContext } from './producer-context.ts'
+
+/**
+ * How many lookups in a row must miss a topic or partition before it counts as absent: two to four seconds' worth.
+ * Kafka reports a topic as unknown while it creates it, and an isolated broker does not know of new partitions.
+ */
+const MISSES_MAX = 8
+
+export class TopicLeaders {
+  /** 0 while the topic is unknown. */
+  partitionCount = 0
+  /** The error of the last lookup. */
+  lastError: ClientError | null = null
+  readonly #context: ProducerContext
+  readonly #name: string
+  readonly #onUnavailable: (error: ClientError) => void
+  readonly #queues = new Map<number, PartitionQueue>()
+  #metadata: TopicMetadata | undefined
+  #loadedMs = 0
+  #isLookingUp = false
+  #lookUpAtMs = 0
+  /** Lookups in a row that left something unresolved, and those that missed the topic or a partition. */
+  #failures = 0
+  #misses = 0
+
+  /** `onUnavailable` is called when the sends that wait for metadata should fail. */
+  constructor(context: ProducerContext, name: string, onUnavailable: (error: ClientError) => void) {
+    this.#context = context
+    this.#name = name
+    this.#onUnavailable = onUnavailable
+  }
+
+  get topicId(): string | undefined {
+    return this.#metadata?.topicId
+  }
+
+  /** False after any connection of the client was lost, or another of its users found the metadata stale. */
+  get isCurrent(): boolean {
+    return this.#metadata !== undefined && this.#context.cluster.cachedTopic(this.#name) !== undefined
+  }
+
+  queue(partition: number): PartitionQueue {
+    let queue = this.#queues.get(partition)
+    if (queue === undefined) {
+      queue = new PartitionQueue(this.#context, this.#name, partition)
+      this.#queues.set(partition, queue)
+    }
+    return queue
+  }
+
+  /** Starts a lookup if one is needed. Returns the time at which to call again. */
+  update(nowMs: number, isLeaderMissing: boolean): number {
+    const { cluster, config } = this.#context
+    const cached = cluster.cachedTopic(this.#name)
+    if (cached !== undefined && cached !== this.#metadata) {
+      this.#apply(cached)
+      this.#context.wake()
+      return Number.POSITIVE_INFINITY
+    }
+    const isStale =
+      cached === undefined || isLeaderMissing || nowMs - this.#loadedMs >= config.metadataMaxAgeMs
+    if (!isStale || this.#isLookingUp) return Number.POSITIVE_INFINITY
+    if (nowMs < this.#lookUpAtMs) return this.#lookUpAtMs
+    void this.#lookUp()
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** Follows a broker's hint at a newer leader (KIP-951). Without one, the queue waits for a lookup. */
+  onLeaderFailed(queue: PartitionQueue, failedId: number, hint?: Leadership): void {
+    if (hint !== undefined && hint.leaderId >= 0 && hint.leaderEpoch > queue.leaderEpoch) {
+      queue.leaderId = hint.leaderId
+      queue.leaderEpoch = hint.leaderEpoch
+      queue.retryAtMs = 0
+    } else if (queue.leaderId === failedId) queue.leaderId = NO_LEADER
+    this.#context.cluster.forget(this.#name)
+  }
+
+  async #lookUp(): Promise<void> {
+    const { cluster } = this.#context
+    this.#isLookingUp = true
+    cluster.forget(this.#name)
+    try {
+      this.#apply(await cluster.topic(this.#name, true))
+      this.lastError = null
+      this.#reportLeaderless()
+    } catch (error) {
+      this.#onLookUpFailed(toClientError(error, `topic ${this.#name}`))
+    }
+    this.#lookUpAtMs = nextAttemptMs(cluster, Math.max(1, this.#failures))
+    this.#isLookingUp = false
+    this.#context.wake()
+  }
+
+  #apply(metadata: TopicMetadata): void {
+    if (this.#metadata !== undefined && this.#metadata.topicId !== metadata.topicId) {
+      this.partitionCount = 0
+      for (const queue of this.#queues.values()) queue.onTopicReplaced()
+    }
+    this.#metadata = metadata
+    this.#loadedMs = this.#context.cluster.world.clock.monotonicMs()
+    // A topic never shrinks, so a lagging broker must not move keys back to their former partitions.
+    this.partitionCount = Math.max(this.partitionCount, metadata.partitions.length)
+    for (const { partitionIndex, leaderId, leaderEpoch } of metadata.partitions) {
+      const queue = this.queue(partitionIndex)
+      if (leaderEpoch >= 0 && leaderEpoch < queue.leaderEpoch) continue
+      queue.leaderId = leaderId
+      queue.leaderEpoch = leaderEpoch
+    }
+  }
+
+  #reportLeaderless(): void {
+    const blocked = [...this.#queues.values()].filter(
+      ({ leaderId, batches }) => leaderId === NO_LEADER && batches.length > 0,
+    )
+    const isAbsent = ({ partition }: PartitionQueue): boolean => partition >= this.partitionCount
+    this.#failures = blocked.length === 0 ? 0 : this.#failures + 1
+    this.#misses = blocked.some(isAbsent) ? this.#misses + 1 : 0
+    for (const queue of blocked) {
+      if (!isAbsent(queue)) queue.onBlocked(brokerError(errorCode.LEADER_NOT_AVAILABLE, queue.name))
+      else if (this.#misses >= MISSES_MAX) {
+        const message = `topic ${this.#name} has no partition ${queue.partition}`
+        queue.onBlocked(new ClientError('UNKNOWN_TOPIC_OR_PARTITION', message, false))
+      }
+    }
+  }
+
+  #onLookUpFailed(error: ClientError): void {
+    this.lastError = error
+    this.#failures++
+    const isAbsent = error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
+    if (isAbsent && ++this.#misses < MISSES_MAX) return
+    if (isAbsent) {
+      this.#misses = 0
+      this.#failures = 0
+      this.partitionCount = 0
+      this.#metadata = undefined
+      for (const queue of this.#queues.values()) {
+        queue.leaderId = NO_LEADER
+        queue.onTopicReplaced()
+      }
+    }
+    const isFinal = !error.retriable || this.#failures > this.#context.config.retries
+    if (isFinal && this.partitionCount === 0) this.#onUnavailable(error)
+    for (const queue of this.#queues.values())
+      if (queue.leaderId === NO_LEADER || this.#context.config.acks === 0) queue.onBlocked(error)
+  }
+}

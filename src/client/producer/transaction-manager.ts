@@ -1,0 +1,312 @@
+/**
+ * The state of a transactional producer (KIP-98, KIP-890).
+ *
+ * - After an `AbortableTransactionError`, the transaction can only abort.
+ * - After a retriable error from `commit` or `abort`, the outcome is unknown. The same call, or the next `begin`,
+ *   repeats the request.
+ * - After a `ProducerFencedError` or any other error from the coordinator, the producer is unusable.
+ *
+ * The classic protocol uses one epoch for many transactions, so a delayed request can act on the next one. The
+ * producer therefore bumps its epoch after a transaction in which a response was lost or a send failed.
+ */
+import {
+  AbortableTransactionError,
+  ClientError,
+  type ClientErrorCode,
+  ProducerFencedError,
+} from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { PartitionOffset, TopicPartition } from '../types.ts'
+import { toClientError } from './delivery-error.ts'
+import { NO_SEQUENCE } from './producer-batch.ts'
+import type { EpochSource } from './producer-context.ts'
+import type { ProducerConfig } from './producer-options.ts'
+import type { Sender } from './sender.ts'
+import {
+  type ConsumerGroup,
+  type ProducerSession,
+  TransactionRequests,
+  VERSIONS_MAX,
+} from './transaction-requests.ts'
+
+export interface TransactionState {
+  phase: 'open' | 'committing' | 'aborting' | 'committed' | 'aborted'
+  /** The classic protocol's additions to the transaction. */
+  readonly partitions: Map<TopicPartition, 'wanted' | 'added'>
+  readonly groups: Map<string, Promise<void>>
+  isAddingPartitions: boolean
+  /** Sends and coordinator requests. None of them rejects. */
+  readonly pending: Set<Promise<unknown>>
+  /** True once a request may have started the transaction on the coordinator. */
+  mayHaveStarted: boolean
+  failure: AbortableTransactionError | null
+  /** The `commit` or `abort` call in progress. */
+  ending: Promise<void> | null
+}
+
+const FATAL: readonly ClientErrorCode[] = [
+  'INVALID_PRODUCER_ID_MAPPING',
+  'PRODUCER_FENCED',
+  'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  'UNSUPPORTED',
+]
+
+function hasCode(error: unknown, code: ClientErrorCode): boolean {
+  return error instanceof ClientError && error.code === code
+}
+
+export class TransactionManager implements EpochSource {
+  readonly #config: ProducerConfig
+  readonly #subject: string
+  readonly #requests: TransactionRequests
+  readonly #sender: Sender
+  #session: ProducerSession | null = null
+  #initializing: Promise<void> | null = null
+  #current: TransactionState | null = null
+  #isBeginning = false
+  #fatalError: ClientError | null = null
+  #hasUnresolvedRequests = false
+
+  constructor(cluster: Cluster, config: ProducerConfig, transactionalId: string, sender: Sender) {
+    this.#config = config
+    this.#subject = `transaction ${transactionalId}`
+    this.#sender = sender
+    this.#requests = new TransactionRequests(cluster, transactionalId, () => {
+      this.#hasUnresolvedRequests = true
+    })
+  }
+
+  /** Throws before `init`. */
+  get session(): ProducerSession {
+    if (this.#session === null) throw this.#stateError('the producer is not initialized')
+    return this.#session
+  }
+
+  /** True if the next `begin` requests a new epoch. */
+  get needsEpochBump(): boolean {
+    return this.#hasUnresolvedRequests && this.#session?.protocol === 'classic'
+  }
+
+  get produceVersionMax(): number {
+    return VERSIONS_MAX[this.session.protocol].produce
+  }
+
+  async init(): Promise<void> {
+    if (this.#fatalError !== null) throw this.#fatalError
+    if (this.#session !== null) return
+    this.#initializing ??= this.#requestEpoch().finally(() => {
+      this.#initializing = null
+    })
+    await this.#initializing
+  }
+
+  async begin(): Promise<TransactionState> {
+    if (this.#fatalError !== null) throw this.#fatalError
+    const previous = this.#current
+    if (this.#isBeginning || previous?.phase === 'open' || previous?.ending)
+      throw this.#stateError('the previous transaction has not ended; a producer runs one at a time')
+    this.#isBeginning = true
+    try {
+      await this.init()
+      if (previous !== null) await this.#finish(previous)
+      if (this.needsEpochBump) await this.#requestEpoch()
+    } finally {
+      this.#isBeginning = false
+    }
+    this.#current = {
+      phase: 'open',
+      partitions: new Map(),
+      groups: new Map(),
+      isAddingPartitions: false,
+      pending: new Set(),
+      mayHaveStarted: false,
+      failure: null,
+      ending: null,
+    }
+    return this.#current
+  }
+
+  /** Runs a write as part of the transaction. Its failure also fails the commit, so the caller need not await it. */
+  write<T>(transaction: TransactionState, work: () => Promise<T>): Promise<T> {
+    const refusal =
+      this.#fatalError ??
+      (transaction.phase === 'open'
+        ? transaction.failure
+        : this.#stateError(`the transaction is ${transaction.phase}`))
+    if (refusal === null) return this.#track(transaction, work())
+    const refused = Promise.reject(refusal)
+    if (transaction.phase === 'open') refused.catch(() => {})
+    return refused
+  }
+
+  async sendOffsets(
+    transaction: TransactionState,
+    offsets: readonly PartitionOffset[],
+    group: ConsumerGroup,
+  ): Promise<void> {
+    if (offsets.length === 0) return
+    const { session } = this
+    transaction.mayHaveStarted = true
+    if (session.protocol === 'classic') {
+      const addition =
+        transaction.groups.get(group.groupId) ?? this.#requests.addOffsets(session, group.groupId)
+      transaction.groups.set(group.groupId, addition)
+      await addition
+    }
+    await this.#requests.commitOffsets(session, group, offsets)
+  }
+
+  /** Waits for the pending writes, and commits if all of them succeeded. */
+  commit(transaction: TransactionState): Promise<void> {
+    return this.#end(transaction, 'committing', async () => {
+      try {
+        if (transaction.failure !== null) throw transaction.failure
+        await this.#sendEnd(transaction, true)
+      } catch (error) {
+        if (error !== transaction.failure && !hasCode(error, 'TRANSACTION_ABORTABLE'))
+          throw this.#failProducer(error)
+        transaction.phase = 'open'
+        throw this.#failTransaction(transaction, error)
+      }
+    })
+  }
+
+  abort(transaction: TransactionState): Promise<void> {
+    if (transaction.phase === 'aborted') return Promise.resolve()
+    return this.#end(transaction, 'aborting', async () => {
+      try {
+        await this.#sendEnd(transaction, false)
+      } catch (error) {
+        // The failed request may have been the first, and then the coordinator has nothing to abort.
+        const isEmpty =
+          transaction.failure !== null && this.needsEpochBump && hasCode(error, 'INVALID_TXN_STATE')
+        if (!isEmpty) throw this.#failProducer(error)
+        transaction.phase = 'aborted'
+        this.#current = null
+      }
+    })
+  }
+
+  /** Aborts an open transaction, so that it does not hold up consumers until its timeout. Never rejects. */
+  async close(): Promise<void> {
+    await this.#current?.ending?.catch(() => {})
+    if (this.#current?.phase === 'open') await this.abort(this.#current).catch(() => {})
+    this.#fatalError ??= new ClientError('CLOSED', 'the producer is closed', false)
+  }
+
+  epochFor(partition: TopicPartition): ProducerSession | null {
+    const transaction = this.#current
+    // A failed batch may have used its sequence numbers, so no batch may follow it in this epoch.
+    if (transaction === null || transaction.failure !== null) return null
+    transaction.mayHaveStarted = true
+    if (this.session.protocol !== 'classic' || transaction.partitions.get(partition) === 'added')
+      return this.session
+    transaction.partitions.set(partition, 'wanted')
+    if (!transaction.isAddingPartitions) void this.#track(transaction, this.#addPartitions(transaction))
+    return null
+  }
+
+  /** The failure has doomed the transaction, and the next one gets a new epoch from the coordinator. */
+  retire(): void {}
+
+  onBatchFailed(error: ClientError): void {
+    if (this.#current !== null) this.#failTransaction(this.#current, error)
+  }
+
+  async #addPartitions(transaction: TransactionState): Promise<void> {
+    transaction.isAddingPartitions = true
+    // The sender's current run may want more partitions, and one request adds them all.
+    await Promise.resolve()
+    const wanted = [...transaction.partitions].flatMap(([partition, state]) =>
+      state === 'wanted' ? [partition] : [],
+    )
+    await this.#requests.addPartitions(this.session, wanted)
+    for (const partition of wanted) transaction.partitions.set(partition, 'added')
+    transaction.isAddingPartitions = false
+    this.#sender.wake()
+  }
+
+  #track<T>(transaction: TransactionState, work: Promise<T>): Promise<T> {
+    const result = work.catch((error: unknown) => Promise.reject(this.#failTransaction(transaction, error)))
+    const forget = (): boolean => transaction.pending.delete(settled)
+    const settled: Promise<unknown> = result.then(forget, forget)
+    transaction.pending.add(settled)
+    return result
+  }
+
+  /** Repeats the EndTxn request whose outcome is unknown. */
+  async #finish(transaction: TransactionState): Promise<void> {
+    try {
+      if (transaction.phase === 'committing') return await this.commit(transaction)
+    } catch (error) {
+      if (!(error instanceof AbortableTransactionError)) throw error
+    }
+    await this.abort(transaction)
+  }
+
+  #end(
+    transaction: TransactionState,
+    phase: 'committing' | 'aborting',
+    send: () => Promise<void>,
+  ): Promise<void> {
+    if (this.#fatalError !== null) return Promise.reject(this.#fatalError)
+    if (transaction.phase !== 'open' && transaction.phase !== phase)
+      return Promise.reject(this.#stateError(`the transaction is ${transaction.phase}`))
+    transaction.phase = phase
+    const run = async (): Promise<void> => {
+      await this.#sender.flush()
+      while (transaction.pending.size > 0) await Promise.all(transaction.pending)
+      if (this.#fatalError !== null) throw this.#fatalError
+      await send()
+    }
+    transaction.ending ??= run().finally(() => {
+      transaction.ending = null
+    })
+    return transaction.ending
+  }
+
+  async #sendEnd(transaction: TransactionState, committed: boolean): Promise<void> {
+    if (transaction.mayHaveStarted)
+      this.#session = await this.#requests.endTransaction(this.session, committed)
+    transaction.phase = committed ? 'committed' : 'aborted'
+    this.#current = null
+  }
+
+  async #requestEpoch(): Promise<void> {
+    const { transactionTimeoutMs, forceClassicProtocol } = this.#config
+    try {
+      const session = await this.#requests.initProducerId(transactionTimeoutMs, this.#session)
+      this.#session = forceClassicProtocol ? { ...session, protocol: 'classic' } : session
+      this.#hasUnresolvedRequests = false
+    } catch (error) {
+      throw this.#failProducer(error)
+    }
+  }
+
+  /**
+   * Records the failure of a write and returns the error for the caller. A partition's INVALID_PRODUCER_EPOCH is
+   * abortable, as in the Java client: the abort then shows whether the producer is fenced.
+   */
+  #failTransaction(transaction: TransactionState, error: unknown): unknown {
+    const cause = toClientError(error, this.#subject)
+    if (FATAL.includes(cause.code)) this.#failProducer(cause)
+    if (transaction.failure === null) {
+      this.#hasUnresolvedRequests = true
+      transaction.failure = new AbortableTransactionError(cause)
+      this.#sender.failWhere((batch) => batch.baseSequence === NO_SEQUENCE, transaction.failure)
+    }
+    return this.#fatalError ?? (error === cause ? transaction.failure : error)
+  }
+
+  /** Makes the producer unusable, unless the error is retriable. Returns the error for the caller. */
+  #failProducer(error: unknown): unknown {
+    if (!(error instanceof ClientError) || error.retriable) return error
+    const isFenced = error.code === 'PRODUCER_FENCED' || error.code === 'INVALID_PRODUCER_EPOCH'
+    this.#fatalError ??= isFenced ? new ProducerFencedError(error) : error
+    return this.#fatalError
+  }
+
+  #stateError(reason: string): ClientError {
+    return new ClientError('INVALID_TXN_STATE', `${this.#subject}: ${reason}`, false)
+  }
+}
