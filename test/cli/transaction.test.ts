@@ -1,6 +1,6 @@
 /** `sluice transaction …` against a simulated cluster. */
 import { expect, it } from 'vitest'
-import { Producer, type Transaction } from '../../src/client/producer/producer.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
@@ -10,12 +10,16 @@ const MINUTE_MS = 60_000
 const topics = [{ name: 'orders', partitions: 2 }]
 
 /** Leaves a transaction open in one partition. */
-async function open(world: SimulatedCluster, transactionalId: string, partition = 0): Promise<Transaction> {
+async function open(
+  world: SimulatedCluster,
+  transactionalId: string,
+  partition = 0,
+): Promise<{ producerId: bigint; commit(): Promise<void> }> {
   const options = { transactionalId, transactionTimeoutMs: 10 * MINUTE_MS, forceClassicProtocol: true }
   const producer = new Producer(world.client(), options)
   const transaction = await world.settled(producer.beginTransaction())
   await world.settled(transaction.send('orders', [{ partition, value: Buffer.from(transactionalId) }]))
-  return transaction
+  return { ...producer.transactionSession, commit: () => transaction.commit() }
 }
 
 /** Writes to orders-0 without adding it to a transaction. Only a broker without partition verification accepts it. */
@@ -51,7 +55,7 @@ it('lists and describes the transactions of all coordinators', async () => {
     topics,
     configs: { 'transaction.state.log.num.partitions': 3 },
   })
-  const { producerId } = (await open(world, 'a')).session
+  const { producerId } = await open(world, 'a')
   await world.settled((await open(world, 'b', 1)).commit())
   await world.advance(1_000)
   const a = { transactionalId: 'a', producerId: Number(producerId), state: 'Ongoing' }
@@ -93,7 +97,7 @@ it('finds hanging transactions and aborts them, which unblocks read_committed co
   // One producer is unknown to the coordinator. The other's transaction includes only the other partition.
   await writeUntracked(world, 777n)
   await world.advance(15 * MINUTE_MS)
-  const { producerId } = (await open(world, 'partial', 1)).session
+  const { producerId } = await open(world, 'partial', 1)
   await writeUntracked(world, producerId)
   await world.settled((await open(world, 'blocked')).commit())
   await world.advance(5.5 * MINUTE_MS)

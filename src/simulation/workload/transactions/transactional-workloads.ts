@@ -88,7 +88,11 @@ export function transactionalWorkloads(simulation: Simulation, history: History)
     clock: simulation.clientClock(),
     spawn: (name: string) => simulation.clientProcess(name, CLIENT),
   }
-  const supervised = (name: string, { transactionalId = name }: ProducerOptions, body: ProcessBody): Workload => {
+  const supervised = (
+    name: string,
+    { transactionalId = name }: ProducerOptions,
+    body: ProcessBody,
+  ): Workload => {
     const supervisor = new Supervisor(transactionalId, world, simulation.random.stream(transactionalId), body)
     return { name, isConsumer: false, run: (isOver) => supervisor.run(isOver) }
   }
