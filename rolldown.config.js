@@ -2,7 +2,8 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'rolldown'
 
 const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', import.meta.url))
-const TESTING = 'src/embedded/testing.ts'
+/** They share chunks, so that a simulated cluster's errors are instances of the classes that the client exports. */
+const EXPORTS = { client: 'src/client/index.ts', testing: 'src/embedded/testing.ts' }
 
 const shared = {
   platform: 'node',
@@ -22,7 +23,7 @@ const shared = {
 export default defineConfig([
   {
     ...shared,
-    input: { main: 'src/main.ts', testing: TESTING },
+    input: { main: 'src/main.ts', ...EXPORTS },
     output: {
       dir: 'dist',
       format: 'esm',
@@ -34,12 +35,13 @@ export default defineConfig([
   // Without flags, jest can load neither an ES module nor a dynamic import.
   {
     ...shared,
-    input: TESTING,
+    input: EXPORTS,
     output: {
-      file: 'dist/testing.cjs',
+      dir: 'dist',
       format: 'cjs',
       strict: true,
-      codeSplitting: false,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name]-[hash].cjs',
       dynamicImportInCjs: false,
     },
   },

@@ -5,7 +5,12 @@ const LONG_TESTS = 'test/**/*.long.test.ts'
 
 export default defineConfig({
   // The examples import what users import.
-  resolve: { alias: { 'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname } },
+  resolve: {
+    alias: {
+      'sluice/client': new URL('./src/client/index.ts', import.meta.url).pathname,
+      'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname,
+    },
+  },
   test: {
     testTimeout: 60_000,
     hookTimeout: 60_000,

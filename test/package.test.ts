@@ -1,8 +1,10 @@
-/** The manifest, the lock file and the launcher. test/integration/install.test.ts installs the package for real. */
-import { spawnSync } from 'node:child_process'
+/** The manifest, the lock file, the exports and the launcher. test/integration/install.test.ts installs the package for real. */
+import { execFile, spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { startCluster } from '../src/embedded/testing.ts'
 import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
@@ -35,6 +37,61 @@ describe('the lock file', () => {
       ['glibc'],
       ['glibc'],
     ])
+  })
+})
+
+describe.each([
+  { system: 'module', load: (name) => `await import('${name}')`, extension: 'js' },
+  { system: 'commonjs', load: (name) => `require('${name}')`, extension: 'cjs' },
+])('sluice/client as $system', ({ system, load, extension }) => {
+  /** Resolves to the program's output, once it has exited by itself. */
+  async function run(body: string): Promise<string> {
+    const program = `(async () => { const { Client, ClientError } = ${load('sluice/client')}\n${body} })()`
+    const options = { cwd: ROOT, timeout: 20_000 }
+    return (
+      await promisify(execFile)(process.execPath, [`--input-type=${system}`, '-e', program], options)
+    ).stdout.trim()
+  }
+
+  it('loads no broker code', () => {
+    const files = new Set([`client.${extension}`])
+    const modules = new Set<string>()
+    for (const file of files) {
+      const code = readFileSync(join(ROOT, 'dist', file), 'utf8')
+      for (const [, chunk] of code.matchAll(/["']\.\/([\w-]+\.c?js)["']/g)) files.add(chunk)
+      for (const [, module] of code.matchAll(/^\/\/#region src\/([\w-]+)/gm)) modules.add(module)
+    }
+    expect([...modules].sort()).toEqual(['client', 'protocol', 'runtime', 'security'])
+  })
+
+  it('leaves no handle open after close', async () => {
+    await using cluster = await startCluster({ topics: ['t'] })
+    const output = await run(`
+      const client = new Client({ bootstrap: '${cluster.bootstrap}' })
+      await client.admin.listTopics()
+      await client.close()
+      const closedAt = performance.now()
+      process.on('exit', () => console.log(performance.now() - closedAt))`)
+    expect(Number.parseFloat(output)).toBeLessThan(900)
+  })
+
+  it('keeps the process alive while it retries without a connection', async () => {
+    const cluster = await startCluster()
+    await cluster.close()
+    const output = await run(`
+      const client = new Client({ bootstrap: '${cluster.bootstrap}', retryMs: 200 })
+      await client.admin.listTopics().catch((error) => console.log(error.code, error.cause.code))`)
+    expect(output).toBe('CONNECTION_FAILED ECONNREFUSED')
+  })
+
+  it('shares its classes with sluice/testing', async () => {
+    const output = await run(`
+      const cluster = await (${load('sluice/testing')}).startSimulation()
+      const client = new Client(cluster.client())
+      await cluster.settled(client.admin.listOffsets([{ topic: 'none', partition: 0 }], 'latest'))
+        .catch((error) => console.log(error.cause instanceof ClientError, error.code))
+      await cluster.close()`)
+    expect(output).toBe('true UNKNOWN_TOPIC_OR_PARTITION')
   })
 })
 

@@ -1,4 +1,4 @@
-/** Writes the declarations of `sluice/testing` to dist/types, and removes those that its public types do not import. */
+/** Writes the declarations of the package's exports to dist/types, and removes those that their public types do not import. */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -21,6 +21,7 @@ const need = (file) => {
   for (const [, path] of readFileSync(file, 'utf8').matchAll(IMPORT))
     need(resolve(dirname(file), `${path}.d.ts`))
 }
+need(join(TYPES, 'client/index.d.ts'))
 need(join(TYPES, 'embedded/testing.d.ts'))
 
 for (const entry of readdirSync(TYPES, { recursive: true, withFileTypes: true })) {

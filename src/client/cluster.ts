@@ -41,11 +41,11 @@ export interface ClientWorld {
 export interface ClusterOptions {
   /** `host:port`, at least one. */
   readonly bootstrap: readonly string[]
-  readonly clientId?: string
-  readonly connectTimeoutMs?: number
-  readonly requestTimeoutMs?: number
+  readonly clientId?: string | undefined
+  readonly connectTimeoutMs?: number | undefined
+  readonly requestTimeoutMs?: number | undefined
   /** How long to retry retriable errors. */
-  readonly retryMs?: number
+  readonly retryMs?: number | undefined
   /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
   readonly ssl?: boolean | TlsClientOptions | undefined
   readonly sasl?: SaslOptions | undefined

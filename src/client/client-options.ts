@@ -1,0 +1,149 @@
+/** The options of `new Client()`, and their validation. */
+import type { TlsClientOptions } from '../runtime/tls.ts'
+import type { OAuthBearerOptions, PasswordOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
+import type { ClusterOptions } from './cluster.ts'
+import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from './options.ts'
+
+/** PEM text, as `readFileSync` returns it with or without an encoding. */
+export type Pem = string | Uint8Array
+
+export interface SslOptions extends Omit<TlsClientOptions, 'ca' | 'cert' | 'key'> {
+  /** The trusted authorities. Default: those of Node.js. */
+  readonly ca?: Pem | readonly Pem[]
+  /** The certificate chain for mutual TLS. */
+  readonly cert?: Pem
+  readonly key?: Pem
+}
+
+export interface ClientOptions {
+  /** `host:port` of one or more brokers, as a list or separated by commas. */
+  readonly bootstrap: string | readonly string[]
+  /** Names the client in the broker's logs and quotas. Default: `sluice`. */
+  readonly clientId?: string | undefined
+  /** Default: 5,000. */
+  readonly connectTimeoutMs?: number | undefined
+  /** How long a broker has to respond. Default: 30,000. */
+  readonly requestTimeoutMs?: number | undefined
+  /** How long an admin call or a metadata look-up retries retriable errors. Default: 15,000. */
+  readonly retryMs?: number | undefined
+  /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
+  readonly ssl?: boolean | SslOptions | undefined
+  readonly sasl?: SaslOptions | undefined
+}
+
+const ADDRESS = /^(?:\[[0-9a-f:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d{1,5}))?$/i
+const CLIENT_ID_LENGTH_MAX = 1_024
+
+const RULES: OptionRules<ClientOptions> = {
+  bootstrap: rule.anyOf(rule.text, rule.arrayOf(rule.text)),
+  clientId: {
+    expected: `a string of 1 to ${CLIENT_ID_LENGTH_MAX} characters`,
+    accepts: (value) => rule.text.accepts(value) && (value as string).length <= CLIENT_ID_LENGTH_MAX,
+  },
+  connectTimeoutMs: rule.integer(1),
+  requestTimeoutMs: rule.integer(1),
+  retryMs: rule.integer(0),
+  ssl: rule.anyOf(rule.boolean, rule.object),
+  sasl: rule.object,
+}
+
+const FOREIGN_NAMES = {
+  brokers: 'bootstrap',
+  bootstrapBrokers: 'bootstrap',
+  bootstrapServers: 'bootstrap',
+  'bootstrap.servers': 'bootstrap',
+  'metadata.broker.list': 'bootstrap',
+  connectionTimeout: 'connectTimeoutMs',
+  'socket.connection.setup.timeout.ms': 'connectTimeoutMs',
+  retry: 'retryMs',
+  retries: 'retryMs',
+  tls: 'ssl',
+  'security.protocol': 'ssl and sasl',
+  'sasl.mechanism': 'sasl',
+  'sasl.jaas.config': 'sasl',
+  logLevel: 'the diagnostics channels',
+  logCreator: 'the diagnostics channels',
+}
+
+const pem = {
+  expected: 'PEM text (not a path) in a string or a Buffer',
+  accepts: (value: unknown) =>
+    (typeof value === 'string' || ArrayBuffer.isView(value)) && textOf(value as Pem).includes('-----BEGIN '),
+}
+const tlsVersion = rule.oneOf('TLSv1.2', 'TLSv1.3')
+
+const SSL_RULES: OptionRules<SslOptions> = {
+  ca: {
+    expected: `${pem.expected}, or a list of those`,
+    accepts: (value) => [value].flat().length > 0 && [value].flat().every(pem.accepts),
+  },
+  cert: pem,
+  key: pem,
+  passphrase: rule.text,
+  verifyHostName: rule.boolean,
+  minVersion: tlsVersion,
+  maxVersion: tlsVersion,
+  ciphers: rule.text,
+}
+
+function textOf(value: Pem): string {
+  return typeof value === 'string' ? value : Buffer.from(value).toString()
+}
+
+function addressesOf(bootstrap: ClientOptions['bootstrap']): string[] {
+  const addresses = [bootstrap].flat().flatMap((list) => list.split(',').map((address) => address.trim()))
+  if (addresses.length === 0) throw invalidOption('bootstrap of Client must name at least one broker')
+  for (const [index, address] of addresses.entries()) {
+    const match = ADDRESS.exec(address)
+    const port = Number(match?.[1] ?? 1)
+    // The address is not quoted, because a URL may contain a password.
+    if (match === null || port < 1 || port > 65_535)
+      throw invalidOption(`address ${index + 1} in bootstrap of Client must be host:port, without a scheme`)
+  }
+  return addresses
+}
+
+function tlsOptionsOf(ssl: SslOptions): TlsClientOptions {
+  checkOptions('ssl', ssl, SSL_RULES, {
+    rejectUnauthorized: 'ca to trust a private authority; certificates are always verified',
+    checkServerIdentity: 'verifyHostName',
+  })
+  const { ca, cert, key, ...rest } = ssl
+  if (cert !== undefined || key !== undefined) requireOptions('mutual TLS', ssl, 'cert', 'key')
+  return {
+    ...rest,
+    ...(ca === undefined ? {} : { ca: [ca].flat().map(textOf).join('\n') }),
+    ...(cert === undefined || key === undefined ? {} : { cert: textOf(cert), key: textOf(key) }),
+  }
+}
+
+function checkSasl(sasl: SaslOptions): void {
+  const mechanism = rule.oneOf('plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer')
+  if (!mechanism.accepts(sasl.mechanism))
+    throw invalidOption(`mechanism of sasl must be ${mechanism.expected}`)
+  if (sasl.mechanism === 'oauthbearer') {
+    checkOptions<OAuthBearerOptions>('sasl', sasl, { mechanism, oauthBearerProvider: rule.function })
+    requireOptions('sasl', sasl, 'oauthBearerProvider')
+  } else {
+    checkOptions<PasswordOptions>(
+      'sasl',
+      sasl,
+      { mechanism, username: rule.text, password: rule.text },
+      { user: 'username' },
+    )
+    requireOptions('sasl', sasl, 'username', 'password')
+  }
+}
+
+/** Throws INVALID_OPTION. */
+export function clusterOptionsOf(options: ClientOptions): ClusterOptions {
+  checkOptions('Client', options, RULES, FOREIGN_NAMES)
+  requireOptions('Client', options, 'bootstrap')
+  const { bootstrap, ssl, sasl } = options
+  if (sasl !== undefined) checkSasl(sasl)
+  return {
+    ...options,
+    bootstrap: addressesOf(bootstrap),
+    ssl: typeof ssl === 'object' ? tlsOptionsOf(ssl) : ssl,
+  }
+}

@@ -1,0 +1,41 @@
+/** `sluice/client`: a producer, a consumer and an admin client for Sluice and Apache Kafka. */
+
+export type { SaslOptions } from '../security/sasl/sasl-options.ts'
+export type { CallOptions } from './abort.ts'
+export type { Acl, AclFilter, NewAcl } from './admin/acl-names.ts'
+export type { Admin, PartitionSelector } from './admin/admin.ts'
+export { AdminError, type BatchOptions, type ChangeOptions } from './admin/batch.ts'
+export type { Election, NewVoter, Reassignment } from './admin/cluster.ts'
+export type {
+  BrokerDetails,
+  ClusterDetails,
+  FeatureDetails,
+  OngoingReassignment,
+  QuorumDetails,
+  QuorumReplica,
+} from './admin/cluster-details.ts'
+export type { ConfigAlteration, ConfigResource, ResourceConfigs } from './admin/configs.ts'
+export type { FeatureUpdate } from './admin/features.ts'
+export type { PartitionLag } from './admin/group-offsets.ts'
+export type { GroupDetails, GroupListing, GroupMember, MemberIdentity } from './admin/groups.ts'
+export type { LogDir, LogDirReplica, ReplicaLogDir } from './admin/log-dirs.ts'
+export type { ListedOffset, OffsetSpec } from './admin/offsets.ts'
+export type { EntityQuotas, QuotaAlteration, QuotaEntity } from './admin/quotas.ts'
+export type { CreatedTopic, NewPartitions, NewTopic, PartitionDetails, TopicDetails } from './admin/topics.ts'
+export type {
+  ActiveProducer,
+  TransactionDescription,
+  TransactionFilter,
+  TransactionListing,
+} from './admin/transactions.ts'
+export type { NewScramCredential, ScramCredential } from './admin/users.ts'
+export { Client } from './client.ts'
+export {
+  AbortableTransactionError,
+  ClientError,
+  type ClientErrorCode,
+  ProducerFencedError,
+} from './client-error.ts'
+export type { ClientOptions, SslOptions } from './client-options.ts'
+export { defineTopic, type Serializer, type SerializerContext, serializers, type Topic } from './topic.ts'
+export type { GroupMetadata, HeadersInput, PartitionOffset, RecordHeaders, TopicPartition } from './types.ts'
