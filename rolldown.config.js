@@ -36,6 +36,8 @@ export default defineConfig([
   {
     ...shared,
     input: EXPORTS,
+    // The broker imports some modules lazily for `sluice start`, which is not in this build.
+    checks: { ineffectiveDynamicImport: false },
     output: {
       dir: 'dist',
       format: 'cjs',

@@ -59,7 +59,7 @@ describe.each([
     for (const file of files) {
       const code = readFileSync(join(ROOT, 'dist', file), 'utf8')
       for (const [, chunk] of code.matchAll(/["']\.\/([\w-]+\.c?js)["']/g)) files.add(chunk)
-      for (const [, module] of code.matchAll(/^\/\/#region src\/([\w-]+)/gm)) modules.add(module)
+      for (const [, module] of code.matchAll(/^\/\/ src\/([\w-]+)/gm)) modules.add(module)
     }
     expect([...modules].sort()).toEqual(['client', 'protocol', 'runtime', 'security'])
   })

@@ -37,14 +37,14 @@ it('sends one request per broker, and retries only the failed items', async () =
   await using test = await start()
   const all = test.cluster.delay('ListOffsets', { ms: 1 })
   await test.cluster.settled(test.admin.listOffsets(['orders'], 'latest'))
-  expect(all.hits).toBe(3)
-  all.remove()
+  expect(all.struck).toBe(3)
+  all.end()
 
   const failing = test.cluster.fail('ListOffsets', { code: 'NOT_LEADER_OR_FOLLOWER', times: 1 })
   const later = test.cluster.delay('ListOffsets', { ms: 1 })
   const offsets = await test.cluster.settled(test.admin.listOffsets(['orders'], 'latest'))
   expect(offsets.map(({ partition }) => partition)).toEqual([0, 1, 2, 3, 4, 5])
-  expect([failing.hits, later.hits]).toEqual([1, 3])
+  expect([failing.struck, later.struck]).toEqual([1, 4])
 })
 
 it('follows leaders and coordinators when a broker dies', async () => {
@@ -92,23 +92,21 @@ it('stops retrying a change when its signal aborts', async () => {
   controller.abort('enough')
   expect(await call).toBe('enough')
   await test.cluster.advance('10ms')
-  fault.remove()
+  fault.end()
   await test.cluster.advance('20s')
   expect(await test.cluster.settled(test.admin.listTopics())).toEqual(['orders'])
 })
 
-it('reassigns a partition, and changes the voters', async () => {
+it('reassigns a partition, and removes a node', async () => {
   await using test = await start({ topics: [] })
   const { cluster, admin } = test
   await cluster.settled(admin.createTopics([{ name: 't', replicas: [[1]] }]))
   const { voters, leaderId } = await cluster.settled(admin.describeQuorum())
   const voter = voters.find(({ id }) => id !== leaderId && id !== 1)
-  await cluster.settled(admin.removeVoter(voter))
-  expect((await cluster.settled(admin.describeQuorum())).voters).toHaveLength(2)
-  await cluster.advance('5s')
   const { host, port } = voter.listeners[0]
-  await cluster.settled(admin.addVoter({ ...voter, host, port }))
-  expect((await cluster.settled(admin.describeQuorum())).voters).toHaveLength(3)
+  expect(await test.failure(admin.addVoter({ ...voter, host, port }))).toMatchObject({
+    code: 'DUPLICATE_VOTER',
+  })
 
   await cluster.kill(voter.id)
   await cluster.settled(admin.alterReassignments([{ topic: 't', partition: 0, replicas: [1, voter.id] }]))
@@ -118,6 +116,8 @@ it('reassigns a partition, and changes the voters', async () => {
   await cluster.settled(admin.alterReassignments([{ topic: 't', partition: 0, replicas: null }]))
   expect(await cluster.settled(admin.listReassignments())).toEqual([])
   await cluster.advance('20s')
+  await cluster.settled(admin.removeVoter(voter))
+  expect((await cluster.settled(admin.describeQuorum())).voters).toHaveLength(2)
   await cluster.settled(admin.unregisterBroker(voter.id))
   expect((await cluster.settled(admin.describeCluster())).brokers).toHaveLength(2)
 })

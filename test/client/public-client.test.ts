@@ -137,7 +137,10 @@ describe('bootstrapping again', () => {
 
   it("ignores another cluster at a former broker's address", async () => {
     await using own = await startCluster({ topics: ['own'] })
-    await using other = await startCluster({ topics: ['other'] })
+    await using other = await startCluster({
+      topics: ['other'],
+      configs: { 'cluster.id': 'AAAAAAAAQACAAAAAAAAAAQ' },
+    })
     const ports = new Map([['kafka:1', portOf(own)]])
     const { cluster, admin } = clientWith(ports)
     expect(await admin.listTopics()).toEqual(['own'])

@@ -7,6 +7,7 @@ import type { Api } from '../../protocol/schema/message.ts'
 import type { CallOptions } from '../abort.ts'
 import { brokerError, ClientError, type ClientErrorCode, isOutcomeUnknown } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import { anyBroker, type Route } from './routes.ts'
 
@@ -160,10 +161,6 @@ export function resultsByName<R extends Result>(
 ): (name: string) => R {
   const byName = new Map(results.map((result) => [nameOf(result), result]))
   return (name) => checked(byName.get(name), `${kind} ${name}`)
-}
-
-export function partitionName({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
 }
 
 /** Returns a function that looks up a partition's checked result. */

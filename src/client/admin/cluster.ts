@@ -19,13 +19,13 @@ import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import {
   type BatchOptions,
   checked,
   nestByTopic,
   ONCE,
-  partitionName,
   resultsByPartition,
   runBatch,
   TIMEOUT_MS,

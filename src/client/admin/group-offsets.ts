@@ -1,8 +1,9 @@
 /** Admin operations on the committed offsets of a group. As in Kafka, only an empty group's offsets can be altered. */
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
-import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import type { Cluster } from '../cluster.ts'
+import { fetchOffsets } from '../group/offsets.ts'
+import { partitionName } from '../group/partitions.ts'
 import type { PartitionOffset, TopicPartition } from '../types.ts'
 import {
   AdminError,
@@ -10,16 +11,14 @@ import {
   byTopicAndPartition,
   checked,
   nestByTopic,
-  partitionName,
   resultsByPartition,
   runBatch,
 } from './batch.ts'
 import { type ListedOffset, listOffsets } from './offsets.ts'
 import { toCoordinator } from './routes.ts'
 
-/** The last versions that name their topics and, for OffsetFetch, a single group. */
+/** The last version that names its topics. */
 const COMMIT_VERSION_MAX = 9
-const FETCH_VERSION_MAX = 7
 
 export interface PartitionLag extends PartitionOffset {
   /** The high watermark. Null, like `lag`, if the partition's leader does not report it. */
@@ -33,25 +32,8 @@ export async function listGroupOffsets(
   groupId: string,
   options: BatchOptions & { readonly requireStable?: boolean | undefined } = {},
 ): Promise<PartitionOffset[]> {
-  const subject = `group ${groupId}`
-  const send = async (node: number): Promise<PartitionOffset[]> => {
-    const body = { groupId, topics: null, requireStable: options.requireStable }
-    const response = await cluster.request(node, offsetFetch, body, { versionMax: FETCH_VERSION_MAX })
-    return checked(response, subject).topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map((result) => ({
-        topic,
-        partition: result.partitionIndex,
-        offset: Number(checked(result, subject).committedOffset),
-        ...(result.committedLeaderEpoch < 0 ? {} : { leaderEpoch: result.committedLeaderEpoch }),
-        metadata: result.metadata ?? '',
-      })),
-    )
-  }
-  const offsets = await cluster.retrying(
-    () => cluster.atCoordinator(groupId, send),
-    options.retryMs,
-    options.signal,
-  )
+  const attempt = () => fetchOffsets(cluster, groupId, null, options.requireStable ?? false)
+  const offsets = await cluster.retrying(attempt, options.retryMs, options.signal)
   return offsets.filter(({ offset }) => offset >= 0).sort(byTopicAndPartition)
 }
 

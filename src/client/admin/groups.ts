@@ -15,15 +15,9 @@ import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { partitionName } from '../group/partitions.ts'
 import type { PartitionOffset, TopicPartition } from '../types.ts'
-import {
-  type BatchOptions,
-  byTopicAndPartition,
-  checked,
-  partitionName,
-  resultsByName,
-  runBatch,
-} from './batch.ts'
+import { type BatchOptions, byTopicAndPartition, checked, resultsByName, runBatch } from './batch.ts'
 import { alterGroupOffsets, endOffsets, listGroupOffsets } from './group-offsets.ts'
 import { toCoordinator } from './routes.ts'
 
