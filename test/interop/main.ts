@@ -6,6 +6,7 @@
  *
  * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
  * Four clients move a live group to KIP-848 and back (`--only migration`).
+ * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
  * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
  */
 import { execFile, spawn } from 'node:child_process'
@@ -19,6 +20,7 @@ import { connectTo } from '../faults/support/test-client.ts'
 import { runMigration } from './migration.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 import { runSaslClients } from './sasl.ts'
+import { runSharedGroups } from './shared-group.ts'
 
 const TIMEOUT_MS = 180_000
 const CLIENTS = {
@@ -103,6 +105,7 @@ try {
   for (const name of FRAMEWORKS)
     if (cluster !== null && (only ?? name) === name) await runFramework(name, cluster)
   if ((only ?? 'migration') === 'migration') violations.push(...(await runMigration(bootstrap)))
+  if ((only ?? 'shared-group') === 'shared-group') violations.push(...(await runSharedGroups(bootstrap)))
 } finally {
   await cluster?.close()
 }

@@ -46,8 +46,11 @@ export class BackgroundErrors {
     this.#onError()
   }
 
-  onSuccess(activity: object): void {
+  onConnected(): void {
     this.#hasConnected = true
+  }
+
+  onSuccess(activity: object): void {
     this.#failingSinceMs.delete(activity)
     if (this.#pending?.activity === activity) this.#pending = null
   }

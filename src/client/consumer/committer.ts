@@ -18,6 +18,8 @@ const MEMBERSHIP_ERRORS: readonly string[] = [
   'GROUP_ID_NOT_FOUND',
 ]
 const COMMIT_TIMEOUT_MS = 60_000
+/** The coordinator's metadata may lag, but more likely the topic was deleted. */
+const UNKNOWN_TOPIC_TIMEOUT_MS = 1_000
 
 function isMembershipError(error: unknown): boolean {
   return error instanceof ClientError && MEMBERSHIP_ERRORS.includes(error.code)
@@ -131,7 +133,9 @@ export class Committer {
       } catch (error) {
         const membership = this.#membership()
         const mayRecover = isMembershipError(error) && membership !== null && !this.#isClosing
-        const isLate = clock.monotonicMs() - startedMs >= Math.min(timeoutMs, this.#closeTimeoutMs)
+        const isUnknown = error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
+        const limitMs = Math.min(isUnknown ? UNKNOWN_TOPIC_TIMEOUT_MS : timeoutMs, this.#closeTimeoutMs)
+        const isLate = clock.monotonicMs() - startedMs >= limitMs
         if (mayRecover) membership.requestHeartbeat()
         if (isLate || !(mayRecover || isRetriableError(error))) throw error
         // Throws if the partitions are gone.

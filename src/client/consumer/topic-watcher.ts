@@ -89,7 +89,9 @@ export class TopicWatcher implements SubscribedTopics {
       this.#isRequested = false
       try {
         await this.#changed.race(this.#refresh())
+        errors.onConnected()
         errors.onSuccess(this)
+        if (this.#missingSinceMs.size === 0) errors.onSuccess(this.#missingSinceMs)
       } catch (error) {
         if (this.#changed.isClosed) return
         if (error instanceof ClientError && error.code === 'CLOSED') throw error
@@ -127,6 +129,7 @@ export class TopicWatcher implements SubscribedTopics {
         await this.#onTopicError(name, errorCode.UNKNOWN_TOPIC_OR_PARTITION, false)
       else if (!this.#foreignNames.includes(name) || wanted === null) this.#topics.delete(name)
     }
+    for (const name of this.#missingSinceMs.keys()) if (!required.has(name)) this.#missingSinceMs.delete(name)
     this.#namesById = new Map([...this.#topics].map(([name, { topicId }]) => [topicId, name]))
     if (this.pattern !== null)
       this.#names = [...this.#topics.keys()].filter((name) => this.includes(name)).sort()
@@ -153,7 +156,7 @@ export class TopicWatcher implements SubscribedTopics {
       const nowMs = cluster.world.clock.monotonicMs()
       const sinceMs = this.#missingSinceMs.get(name) ?? nowMs
       this.#missingSinceMs.set(name, sinceMs)
-      if (nowMs - sinceMs >= MISSING_GRACE_MS) errors.report(missing)
+      if (nowMs - sinceMs >= MISSING_GRACE_MS) errors.onFailure(this.#missingSinceMs, missing)
     }
   }
 }

@@ -63,8 +63,9 @@ export function isFenced(error: unknown): boolean {
   return error instanceof ClientError && codes.includes(error.code)
 }
 
+/** True if the member must join again, and keeps what it owns. */
 export function isRebalancing(error: unknown): boolean {
-  return error instanceof ClientError && error.code === 'REBALANCE_IN_PROGRESS'
+  return error instanceof ClientError && ['REBALANCE_IN_PROGRESS', 'MEMBER_ID_REQUIRED'].includes(error.code)
 }
 
 export class ClassicMember {
@@ -118,7 +119,9 @@ export class ClassicMember {
     }
     const sentMs = this.#cluster.world.clock.monotonicMs()
     const synced = await this.link.request(syncGroup, body, this.#parkedRequest())
-    this.#check(synced.errorCode)
+    // A migration to or from KIP-848 can change the selected protocol after JoinGroup. The next one settles it.
+    const hasMigrated = synced.errorCode === errorCode.INCONSISTENT_GROUP_PROTOCOL
+    this.#check(hasMigrated ? errorCode.REBALANCE_IN_PROGRESS : synced.errorCode)
     this.#sessionEndMs = sentMs + this.#options.sessionTimeoutMs
     return { generation, protocol: name, leaderId, isLeader, assignment: synced.assignment }
   }

@@ -164,7 +164,8 @@ export class ConsumerMembership implements Membership {
     this.#reported = report
     this.#epoch = response.memberEpoch
     this.#sessionEndMs = sentMs + sessionTimeoutMs
-    this.#heartbeatDueMs = Math.min(this.#heartbeatDueMs, this.#nowMs() + response.heartbeatIntervalMs)
+    const intervalMs = Math.min(response.heartbeatIntervalMs, sessionTimeoutMs / 2)
+    this.#heartbeatDueMs = Math.min(this.#heartbeatDueMs, this.#nowMs() + intervalMs)
     if (response.assignment !== null) this.#setTarget(response.assignment.topicPartitions)
     this.#owner.onContact(null)
     return true

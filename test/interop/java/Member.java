@@ -5,7 +5,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.RoundRobinAssignor;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** Prints the values of a topic until it reads a line. Arguments: bootstrap, topic (also the group), protocol. */
+/** Prints the values of a topic until it reads a line. Arguments: bootstrap, topic (also the group), protocol, and optionally a classic assignor's class. */
 public class Member {
   public static void main(String[] args) throws Exception {
     var properties = new Properties();
@@ -13,7 +13,8 @@ public class Member {
     properties.put("group.id", args[1]);
     properties.put("group.protocol", args[2]);
     properties.put("auto.offset.reset", "earliest");
-    if (args[2].equals("classic")) properties.put("partition.assignment.strategy", RoundRobinAssignor.class.getName());
+    if (args[2].equals("classic"))
+      properties.put("partition.assignment.strategy", args.length > 3 ? args[3] : RoundRobinAssignor.class.getName());
     try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
       consumer.subscribe(List.of(args[1]));
       while (System.in.available() == 0)
