@@ -68,7 +68,10 @@ describe.each([
     await using cluster = await startCluster({ topics: ['t'] })
     const output = await run(`
       const client = new Client({ bootstrap: '${cluster.bootstrap}' })
-      await client.admin.listTopics()
+      await client.producer().send('t', { value: 'a' })
+      await client.consumer({ groupId: 'reader', topics: ['t'] }).poll()
+      await new Promise((resolve) => client.process({ groupId: 'worker', topics: ['t'] }, resolve))
+      await new Promise((resolve) => client.transform({ groupId: 'copier', transactionalId: 'copier', topics: ['t'] }, resolve))
       await client.close()
       const closedAt = performance.now()
       process.on('exit', () => console.log(performance.now() - closedAt))`)

@@ -85,7 +85,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   ],
   storage: [],
   security: ['node:crypto', 'jose', 'jks-js', 'node-forge', 're2js'],
-  client: ['node:stream'],
+  client: ['node:events', 'node:stream'],
   coordination: [],
   broker: ['protobufjs/light.js', 're2js'],
   cli: ['commander'],

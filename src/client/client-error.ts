@@ -16,6 +16,7 @@ export type ClientErrorCode =
   | 'BAD_ANSWER'
   | 'TLS_FAILED'
   | 'INVALID_OPTION'
+  | 'PROCESSING_FAILED'
   | 'CLOSED'
 
 export class ClientError extends Error {

@@ -1,14 +1,39 @@
 /** The entry point for users: one object that holds the connections and creates everything else. */
+import { abortable, type CallOptions, sharedAbortController } from './abort.ts'
 import { Admin } from './admin/admin.ts'
+import { ClientError } from './client-error.ts'
 import { type ClientOptions, clusterOptionsOf } from './client-options.ts'
 import { Cluster } from './cluster.ts'
+import { Consumer } from './consumer/consumer.ts'
+import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { optionRemedies } from './network/remedies.ts'
 import { createNodeClientWorld } from './node-world.ts'
+import { checkOptions, rule } from './options.ts'
+import type { Lifetime } from './processing/lifetime.ts'
+import {
+  checkProcessOptions,
+  checkTransformOptions,
+  type ProcessHandler,
+  type ProcessOptions,
+  type TransformOptions,
+} from './processing/processing-options.ts'
+import { Processor } from './processing/processor.ts'
+import { Transformer, type TransformHandler } from './processing/transformer.ts'
+import { Producer, type ProducerOptions } from './producer/producer.ts'
+
+interface Closable {
+  close(options?: CallOptions): Promise<void>
+}
 
 export class Client implements AsyncDisposable {
   readonly admin: Admin
   readonly #cluster: Cluster
   readonly #ownsCluster: boolean
+  readonly #processing = new Set<Closable>()
+  readonly #consumers = new Set<Closable>()
+  readonly #producers = new Set<Closable>()
+  /** Aborts when a caller of `close` stops waiting. */
+  readonly #abandon = sharedAbortController()
   #closing: Promise<void> | null = null
 
   /**
@@ -24,12 +49,108 @@ export class Client implements AsyncDisposable {
     this.admin = new Admin(this.#cluster)
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#ownsCluster ? this.#cluster.close() : Promise.resolve()
-    return this.#closing
+  producer(options: ProducerOptions = {}): Producer {
+    this.#requireOpen()
+    return own(this.#producers, new Producer(this.#cluster, options))
+  }
+
+  consumer<Key = Buffer, Value = Buffer>(options: ConsumerOptions<Key, Value> = {}): Consumer<Key, Value> {
+    this.#requireOpen()
+    return own(this.#consumers, new Consumer(this.#cluster, options))
+  }
+
+  /**
+   * Runs `handler` on a group's records, concurrently and in key order, and commits only what has finished. Resolves
+   * after `signal` aborts or the client closes. Rejects if a record fails and has no topic left to go to.
+   */
+  async process<Key = Buffer, Value = Buffer>(
+    options: ProcessOptions<Key, Value>,
+    handler: ProcessHandler<Key, Value>,
+  ): Promise<void> {
+    checkProcessOptions(options, handler)
+    await this.#runUntilStopped(options.signal, (lifetime) =>
+      new Processor(this.#cluster, options, handler).run(lifetime),
+    )
+  }
+
+  /**
+   * Runs `handler` on a group's records, one at a time. Its writes and the consumed offsets commit in one transaction,
+   * so each record's output appears exactly once. Resolves after `signal` aborts or the client closes.
+   */
+  async transform<Key = Buffer, Value = Buffer>(
+    options: TransformOptions<Key, Value>,
+    handler: TransformHandler<Key, Value>,
+  ): Promise<void> {
+    checkTransformOptions(options, handler)
+    await this.#runUntilStopped(options.signal, (lifetime) =>
+      new Transformer(this.#cluster, options, handler, lifetime).run(),
+    )
+  }
+
+  /**
+   * Stops the processing, closes the consumers, flushes and closes the producers, and disconnects. When `signal`
+   * aborts, it stops waiting for handlers and deliveries. A handler must not await it.
+   */
+  async close(options: CallOptions = {}): Promise<void> {
+    checkOptions('close', options, { signal: rule.signal })
+    this.#closing ??= this.#close()
+    const closing = this.#closing
+    await abortable(closing, options.signal).catch(() => {
+      if (options.signal?.aborted) this.#abandon.abort()
+      return closing
+    })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  async #close(): Promise<void> {
+    const { signal } = this.#abandon
+    const failures: unknown[] = []
+    // Handlers and rebalance callbacks may still send, so the producers close last.
+    for (const owned of [this.#processing, this.#consumers, this.#producers])
+      await Promise.all(
+        [...owned].map((one) => one.close({ signal }).catch((error: unknown) => failures.push(error))),
+      )
+    if (this.#ownsCluster) await this.#cluster.close()
+    if (failures.length > 0) throw failures[0]
+  }
+
+  async #runUntilStopped(
+    signal: AbortSignal | undefined,
+    run: (lifetime: Lifetime) => Promise<void>,
+  ): Promise<void> {
+    this.#requireOpen()
+    if (signal?.aborted) return
+    const stop = new AbortController()
+    const running = run({ stop: stop.signal, abandon: this.#abandon.signal })
+    const processing = {
+      close: () => {
+        stop.abort()
+        // The caller of `process` or `transform` receives the error.
+        return running.catch(() => {})
+      },
+    }
+    this.#processing.add(processing)
+    signal?.addEventListener('abort', processing.close)
+    try {
+      await running
+    } finally {
+      signal?.removeEventListener('abort', processing.close)
+      this.#processing.delete(processing)
+    }
+  }
+
+  #requireOpen(): void {
+    if (this.#closing !== null) throw new ClientError('CLOSED', 'the client is closed', false)
+  }
+}
+
+/** Keeps `child` in `owned` until it closes, so that a long-lived client does not accumulate closed children. */
+function own<Child extends Closable>(owned: Set<Closable>, child: Child): Child {
+  const close = child.close.bind(child)
+  child.close = (options) => close(options).finally(() => owned.delete(child))
+  owned.add(child)
+  return child
 }

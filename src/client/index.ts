@@ -37,5 +37,40 @@ export {
   ProducerFencedError,
 } from './client-error.ts'
 export type { ClientOptions, SslOptions } from './client-options.ts'
+export type { Consumer, ManualAssignment, SeekPosition } from './consumer/consumer.ts'
+export type { ConsumerOptions, RebalanceCallback } from './consumer/consumer-options.ts'
+export {
+  type ConsumerBatch,
+  type ConsumerRecord,
+  DecodeError,
+  PartitionError,
+  type PartitionProgress,
+} from './consumer/consumer-record.ts'
+export type {
+  Assignor,
+  AssignorInput,
+  GroupAssignment,
+  MemberAssignment,
+  MemberSubscription,
+} from './group/assignor.ts'
+export { assignors } from './group/assignors.ts'
+export { ProcessingError } from './processing/failed-records.ts'
+export type {
+  ProcessContext,
+  ProcessHandler,
+  ProcessOptions,
+  RetryOptions,
+  TransformOptions,
+} from './processing/processing-options.ts'
+export type { TransformHandler } from './processing/transformer.ts'
+export type { Partitioner } from './producer/partitioner.ts'
+export {
+  DeliveryError,
+  type Producer,
+  type ProducerOptions,
+  type ProducerRecord,
+  type RecordMetadata,
+  type Transaction,
+} from './producer/producer.ts'
 export { defineTopic, type Serializer, type SerializerContext, serializers, type Topic } from './topic.ts'
 export type { GroupMetadata, HeadersInput, PartitionOffset, RecordHeaders, TopicPartition } from './types.ts'

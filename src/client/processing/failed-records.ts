@@ -1,0 +1,108 @@
+/** The records of retry and dead letter topics: the original bytes, with headers that name the source and the error. */
+import { Admin } from '../admin/admin.ts'
+import { AdminError } from '../admin/batch.ts'
+import type { Cluster } from '../cluster.ts'
+import { type ConsumerRecord, DecodeError, PartitionError } from '../consumer/consumer-record.ts'
+import type { ProducerRecord } from '../producer/records.ts'
+
+const HEADERS = {
+  topic: 'sluice.source.topic',
+  partition: 'sluice.source.partition',
+  offset: 'sluice.source.offset',
+  timestampMs: 'sluice.source.timestamp',
+  groupId: 'sluice.group',
+  attempts: 'sluice.attempts',
+  errorName: 'sluice.error.name',
+  errorMessage: 'sluice.error.message',
+} as const
+const HEADER_NAMES = new Set<string>(Object.values(HEADERS))
+const ERROR_LENGTH_MAX = 1_000
+
+/** A record could not be decoded or handled, and there is no dead letter topic. `cause` is the original error. */
+export class ProcessingError extends PartitionError {
+  constructor(record: ConsumerRecord, cause: unknown) {
+    const problem =
+      cause instanceof DecodeError ? `cannot decode the record's ${cause.field}` : 'the handler failed'
+    super(
+      'PROCESSING_FAILED',
+      record,
+      record.offset,
+      `${problem}; fix the cause, or set deadLetter to continue past it`,
+    )
+    this.name = 'ProcessingError'
+    this.cause = originalError(cause)
+  }
+}
+
+function originalError(error: unknown): unknown {
+  return error instanceof DecodeError ? error.cause : error
+}
+
+/** The key must stay the same, so the record goes wherever the partitioner puts that key. */
+export function failedRecord(
+  source: ConsumerRecord,
+  groupId: string,
+  attempts: number,
+  error: unknown,
+): ProducerRecord {
+  const textOf = (thrown: unknown, field: 'name' | 'message'): string => {
+    const text =
+      (thrown as Partial<Error> | null | undefined)?.[field] ?? (field === 'name' ? 'Error' : thrown)
+    return typeof text === 'object' ? '' : String(text).slice(0, ERROR_LENGTH_MAX)
+  }
+  const values = {
+    ...source,
+    groupId,
+    attempts,
+    errorName: textOf(error, 'name'),
+    errorMessage: textOf(originalError(error), 'message'),
+  }
+  const added = Object.entries(HEADERS).map(([field, key]) => ({
+    key,
+    value: String(values[field as keyof typeof HEADERS]),
+  }))
+  return { key: source.key, value: source.value, headers: [...ownHeaders(source), ...added] }
+}
+
+function ownHeaders({ headers }: ConsumerRecord): ConsumerRecord['headers'] {
+  return headers.filter(({ key }) => !HEADER_NAMES.has(key))
+}
+
+/** Restores the record that a record of a retry topic stands for. Throws if its headers do not name one. */
+export function sourceRecord(record: ConsumerRecord): ConsumerRecord {
+  const read = (key: string, pattern: RegExp): string => {
+    const text = record.headers.findLast((header) => header.key === key)?.value?.toString()
+    if (text !== undefined && pattern.test(text)) return text
+    throw new DecodeError(record, 'value', new Error(`a record of a retry topic needs a valid ${key} header`))
+  }
+  const number = (key: string): number => Number(read(key, /^-?\d{1,16}$/))
+  return {
+    ...record,
+    topic: read(HEADERS.topic, /^[\w.-]+$/),
+    partition: number(HEADERS.partition),
+    offset: number(HEADERS.offset),
+    leaderEpoch: -1,
+    timestampMs: number(HEADERS.timestampMs),
+    headers: ownHeaders(record),
+  }
+}
+
+/** Creates the missing topics with the broker's defaults. Existing ones need no permission to create. */
+export async function ensureTopics(
+  cluster: Cluster,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const admin = new Admin(cluster)
+  try {
+    await admin.describeTopics(names, { signal })
+  } catch (error) {
+    if (!(error instanceof AdminError)) throw error
+    const other = error.failed.find((failure) => failure.error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+    if (other !== undefined) throw other.error
+    await admin.createTopics(
+      error.failed.map(({ item }) => ({ name: item })),
+      { ifNotExists: true, signal },
+    )
+  }
+}
