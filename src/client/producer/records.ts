@@ -46,6 +46,8 @@ export interface SerializedRecord {
 export type AnyTopic = string | Topic<unknown, unknown>
 export type AnyRecord = ProducerRecord<unknown, unknown>
 
+/** Keeps the zigzag encoding of a difference exact. */
+const TIMESTAMP_MS_LIMIT = 2 ** 52
 const NO_HEADERS: readonly SerializedHeader[] = []
 
 /** The size of a zigzag varint. `value` may be any safe integer. */
@@ -97,7 +99,10 @@ function checkShape(topic: string, record: AnyRecord): void {
   if (partition !== undefined && !((partition | 0) === partition && partition >= 0))
     throw invalidRecord(topic, 'has a partition that is not an integer from 0')
   // -1 is Kafka's "no timestamp", which a copied record may have.
-  if (timestampMs !== undefined && !(Number.isSafeInteger(timestampMs) && timestampMs >= -1))
+  if (
+    timestampMs !== undefined &&
+    !(Number.isInteger(timestampMs) && timestampMs >= -1 && timestampMs < TIMESTAMP_MS_LIMIT)
+  )
     throw invalidRecord(topic, 'has a timestampMs that is not a whole number of milliseconds since 1970')
   if (timestampMs === undefined && 'timestamp' in record)
     throw invalidRecord(topic, 'has the field "timestamp"; use timestampMs')
