@@ -65,7 +65,11 @@ export class PartitionQueue {
   #mayPipeline = false
   #epoch: ProducerEpoch | null = null
   #nextSequence = 0
-  /** `gap`: a numbered batch was not written. `unknown`: it may be, even later. `rejected`: the leader has none of the numbered batches. */
+  /**
+   * - `gap`: a numbered batch has failed and was not written.
+   * - `unknown`: a numbered batch has failed and may be written, even later.
+   * - `rejected`: the leader has none of the numbered batches.
+   */
   #sequenceState: 'intact' | 'gap' | 'unknown' | 'rejected' = 'intact'
 
   constructor(context: ProducerContext, topic: string, partition: number) {
@@ -142,8 +146,7 @@ export class PartitionQueue {
       this.#onSequenceRejected(batch, error)
     else if ((code === 'MESSAGE_TOO_LARGE' || code === 'RECORD_LIST_TOO_LARGE') && batch.encoder.count > 1)
       this.#split(batch)
-    // A batch that is corrupt once is corrupt again: Kafka also uses this code for a compacted topic's missing key.
-    else if (error.retriable && code !== 'CORRUPT_MESSAGE') this.#retry(batch, error)
+    else if (error.retriable) this.#retry(batch, error)
     else this.#fail(batch, error)
   }
 

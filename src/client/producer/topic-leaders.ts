@@ -86,7 +86,7 @@ export class TopicLeaders {
     this.#isLookingUp = true
     cluster.forget(this.#name)
     try {
-      this.#apply(await cluster.topic(this.#name, true))
+      this.#apply(await this.#fetch())
       this.lastError = null
       this.#reportLeaderless()
     } catch (error) {
@@ -95,6 +95,17 @@ export class TopicLeaders {
     this.#lookUpAtMs = nextAttemptMs(cluster, Math.max(1, this.#failures))
     this.#isLookingUp = false
     this.#context.wake()
+  }
+
+  /** `Cluster.topic` alone would retry an outage by itself, also after the producer has closed. */
+  async #fetch(): Promise<TopicMetadata> {
+    const { cluster } = this.#context
+    const { topics } = await cluster.refresh([this.#name], true)
+    const code = topics[0]?.errorCode ?? 0
+    if (code !== 0 && code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      throw brokerError(code, `topic ${this.#name}`)
+    // Returns the cached response, or asks the other brokers for an unknown topic.
+    return cluster.topic(this.#name, true)
   }
 
   #apply(metadata: TopicMetadata): void {
@@ -146,7 +157,10 @@ export class TopicLeaders {
       }
     }
     const isFinal = !error.retriable || this.#failures > this.#context.config.retries
-    if (isFinal && this.partitionCount === 0) this.#onUnavailable(error)
+    if (isFinal && this.partitionCount === 0) {
+      this.#failures = 0
+      this.#onUnavailable(error)
+    }
     for (const queue of this.#queues.values())
       if (queue.leaderId === NO_LEADER || this.#context.config.acks === 0) queue.onBlocked(error)
   }

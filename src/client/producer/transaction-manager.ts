@@ -18,7 +18,6 @@ import {
 import type { Cluster } from '../cluster.ts'
 import type { PartitionOffset, TopicPartition } from '../types.ts'
 import { toClientError } from './delivery-error.ts'
-import { NO_SEQUENCE } from './producer-batch.ts'
 import type { EpochSource } from './producer-context.ts'
 import type { ProducerConfig } from './producer-options.ts'
 import type { Sender } from './sender.ts'
@@ -293,7 +292,7 @@ export class TransactionManager implements EpochSource {
     if (transaction.failure === null) {
       this.#hasUnresolvedRequests = true
       transaction.failure = new AbortableTransactionError(cause)
-      this.#sender.failWhere((batch) => batch.baseSequence === NO_SEQUENCE, transaction.failure)
+      this.#sender.failWhere((batch) => batch.state !== 'in-flight', transaction.failure)
     }
     return this.#fatalError ?? (error === cause ? transaction.failure : error)
   }

@@ -36,7 +36,7 @@ it('lingers until the time is up, the batch is full or the caller flushes', asyn
   expect(counts()).toEqual([])
   await world.advance(150)
   expect(counts()).toEqual([2])
-  for (let count = 0; count < 4; count++) void producer.send('orders', { value: 'x'.repeat(300) })
+  for (let count = 0; count < 4; count++) void producer.send('orders', { value: 'x'.repeat(280) })
   await world.advance(100)
   expect(counts()).toEqual([2, 3])
   const startMs = world.nowMs
