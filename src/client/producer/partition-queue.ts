@@ -218,19 +218,18 @@ export class PartitionQueue {
     if (epochs === null) return true
     if (this.#sequenceState === 'rejected') for (const each of this.batches) each.baseSequence = NO_SEQUENCE
     if (batch.baseSequence !== NO_SEQUENCE) return true
-    if (this.#sequenceState !== 'intact') {
-      if (this.#epoch !== null) epochs.retire(this.#epoch)
-      this.#epoch = null
-      this.#sequenceState = 'intact'
-    }
-    if (this.#epoch === null || config.transactionalId !== null) {
+    const isIntact = this.#sequenceState === 'intact'
+    if (this.#epoch === null || !isIntact || config.transactionalId !== null) {
+      if (this.#epoch !== null && !isIntact) epochs.retire(this.#epoch)
       const epoch = epochs.epochFor(this)
       if (epoch === null) return false
-      if (epoch !== this.#epoch) {
-        this.#epoch = epoch
+      // Only a new epoch starts at 0. Within one, the broker would drop a batch with used numbers as a duplicate.
+      if (epoch.producerId !== this.#epoch?.producerId || epoch.producerEpoch !== this.#epoch.producerEpoch) {
         this.#nextSequence = 0
         this.#mayPipeline = false
       }
+      this.#epoch = epoch
+      this.#sequenceState = 'intact'
     }
     // The sequence numbers depend on the count, so the batch cannot grow any more.
     if (batch.state === 'open') batch.state = 'closed'

@@ -139,6 +139,16 @@ describe.each(['classic', 'epoch-bump'] as const)('with the %s protocol', (proto
     expect(await visible(world)).toEqual(values)
   })
 
+  it('continues its sequence after splitting a batch that was retried', async () => {
+    await using world = await startSimulation({ topics })
+    const producer = producerOf(world)
+    world.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 1 })
+    const values = Array.from({ length: 16 }, (_, index) => String(index).padStart(300, '0'))
+    for (const half of [values.slice(0, 8), values.slice(8)])
+      await world.settled((await write(world, producer, ...half)).commit())
+    expect(await visible(world)).toEqual(values)
+  })
+
   it('keeps a delayed EndTxn request from committing the next transaction', async () => {
     await using world = await startSimulation({ topics })
     const producer = producerOf(world, { requestTimeoutMs: 1_000 })
