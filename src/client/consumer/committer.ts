@@ -132,7 +132,7 @@ export class Committer {
         return await this.#changed.race(request, this.#closeTimeoutMs)
       } catch (error) {
         const membership = this.#membership()
-        const mayRecover = isMembershipError(error) && membership !== null && !this.#isClosing
+        const mayRecover = isMembershipError(error) && membership !== null
         const isUnknown = error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
         const limitMs = Math.min(isUnknown ? UNKNOWN_TOPIC_TIMEOUT_MS : timeoutMs, this.#closeTimeoutMs)
         const isLate = clock.monotonicMs() - startedMs >= limitMs

@@ -7,6 +7,11 @@ export const SESSION_TIMEOUT_MS = 2_000
 
 const EAGER: ConsumerOptions = { protocol: 'classic' }
 const COOPERATIVE: ConsumerOptions = { protocol: 'classic', assignors: [assignors.cooperativeSticky] }
+/**
+ * A coordinator stores only the selected assignor. If that were range, its successor would refuse cooperative
+ * members.
+ */
+const EAGER_STICKY: ConsumerOptions = { assignors: [assignors.cooperativeSticky, assignors.range] }
 const UNIFORM: ConsumerOptions = { protocol: 'consumer' }
 const RANGE: ConsumerOptions = { protocol: 'consumer', serverAssignor: 'range' }
 
@@ -18,5 +23,5 @@ export const PROTOCOL_MIXES: readonly {
   { name: 'eager', choices: [EAGER] },
   { name: 'cooperative', choices: [COOPERATIVE] },
   { name: 'KIP-848', choices: [UNIFORM, RANGE] },
-  { name: 'mixed', choices: [EAGER, COOPERATIVE, UNIFORM] },
+  { name: 'mixed', choices: [EAGER_STICKY, COOPERATIVE, UNIFORM] },
 ]

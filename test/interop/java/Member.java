@@ -1,8 +1,12 @@
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Properties;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.RoundRobinAssignor;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** Prints the values of a topic until it reads a line. Arguments: bootstrap, topic (also the group), protocol, and optionally a classic assignor's class. */
@@ -16,7 +20,18 @@ public class Member {
     if (args[2].equals("classic"))
       properties.put("partition.assignment.strategy", args.length > 3 ? args[3] : RoundRobinAssignor.class.getName());
     try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
-      consumer.subscribe(List.of(args[1]));
+      // A cooperative member keeps consuming after its automatic commit at the start of a rebalance.
+      consumer.subscribe(List.of(args[1]), new ConsumerRebalanceListener() {
+        public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
+
+        public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+          try {
+            consumer.commitSync();
+          } catch (KafkaException e) {
+            System.err.println("The commit on revocation failed: " + e);
+          }
+        }
+      });
       while (System.in.available() == 0)
         for (var record : consumer.poll(Duration.ofMillis(100))) System.out.println(record.value());
     }
