@@ -5,8 +5,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { assignors } from '../../src/client/group/assignors.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { pause, until } from '../faults/support/script.ts'
 import { connectTo } from '../faults/support/test-client.ts'
@@ -58,10 +60,9 @@ async function kafkajsMember(bootstrap: string, topic: string, onValue) {
 /** Returns the violations. */
 async function share(bootstrap: string, name: string, ours, theirs): Promise<string[]> {
   const topic = `shared-${Date.now()}`
-  const kafka = kafkaOf({ bootstrap })
-  const [admin, producer] = [kafka.admin(), kafka.producer()]
-  await admin.createTopics({ topics: [{ topic, numPartitions: PARTITIONS }], waitForLeaders: false })
-  await producer.connect()
+  const admin = connectTo(bootstrap, TIMEOUT_MS)
+  const producer = new Producer(admin)
+  await createTopic(admin, { name: topic, partitions: PARTITIONS, replicationFactor: -1, configs: {} })
   const members = []
   const seen: number[] = []
   let sent = 0
@@ -79,7 +80,7 @@ async function share(bootstrap: string, name: string, ours, theirs): Promise<str
         partition,
         value: String(sent++),
       }))
-      await producer.send({ topic, messages })
+      await producer.send(topic, messages)
       await pause(300)
       const shares = members.map(({ values }) => values.filter((value) => value >= since).length)
       return shares.every((count) => count === PARTITIONS / members.length) || null
@@ -96,7 +97,8 @@ async function share(bootstrap: string, name: string, ours, theirs): Promise<str
       async () => new Set(seen).size >= sent || null,
     )
   } finally {
-    await Promise.all([...members.map(({ stop }) => stop()), admin.disconnect(), producer.disconnect()])
+    await Promise.all([...members.map(({ stop }) => stop()), producer.close()])
+    await admin.close()
   }
   console.log(`shared group, ${name}: ${sent} records sent, none lost, ${seen.length - sent} repeated`)
   return seen.length === sent ? [] : [`${name}: records were repeated`]

@@ -34,6 +34,7 @@ export class Committer {
   /** Counts the commits, and remembers the latest of each partition, so that a retry omits what is superseded. */
   #sequence = 0
   readonly #latest = new Map<string, number>()
+  #identity: GroupMetadata
   #isRequested = false
   #isClosing = false
   #closeTimeoutMs = Number.POSITIVE_INFINITY
@@ -42,18 +43,22 @@ export class Committer {
     this.#context = context
     this.#groupId = groupId
     this.#membership = membership
+    this.#identity = { groupId, memberId: '', generation: -1, instanceId: null }
     this.#changed = new Condition(context.cluster.world.clock)
   }
 
+  /**
+   * A member that has left or was fenced keeps its last identity. The coordinator would accept the transactional
+   * commits of an anonymous one unchecked (KIP-447).
+   */
   get groupMetadata(): GroupMetadata {
-    return (
-      this.#membership()?.metadata ?? {
-        groupId: this.#groupId,
-        memberId: '',
-        generation: -1,
-        instanceId: null,
-      }
-    )
+    this.updateIdentity()
+    return this.#identity
+  }
+
+  updateIdentity(): void {
+    const current = this.#membership()?.metadata
+    if (current !== undefined && current.generation >= 0) this.#identity = current
   }
 
   /** The loop of automatic commits. */

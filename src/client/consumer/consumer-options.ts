@@ -49,7 +49,7 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly fetchMaxWaitMs?: number | undefined
   /** Default: 1. */
   readonly fetchMinBytes?: number | undefined
-  /** Per response. A larger record batch is still returned. Default: 8 MiB. */
+  /** Per response. A larger record batch is still returned. Default: 4,000,000. */
   readonly fetchMaxBytes?: number | undefined
   /** Per partition and response. Default: 1 MiB. */
   readonly partitionFetchMaxBytes?: number | undefined
@@ -187,7 +187,7 @@ const DEFAULTS = {
   maxPollRecords: 500,
   fetchMaxWaitMs: 500,
   fetchMinBytes: 1,
-  fetchMaxBytes: 8 * MiB,
+  fetchMaxBytes: 4_000_000,
   partitionFetchMaxBytes: MiB,
   prefetchBytes: 8 * MiB,
   metadataMaxAgeMs: 30_000,

@@ -102,7 +102,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return this.#context.assignment.states.map(topicPartition)
   }
 
-  /** The member's current identity, for `transaction.sendOffsets`. */
+  /** For `transaction.sendOffsets`. After `onLost` it is stale until the member rejoins, so that commits fail. */
   get groupMetadata(): GroupMetadata {
     return this.#requireGroup('groupMetadata').groupMetadata
   }

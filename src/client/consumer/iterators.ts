@@ -5,16 +5,19 @@ const DONE = { done: true, value: undefined } as const
 
 abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
   protected readonly delivery: Delivery
-  protected readonly signal: AbortSignal
+  /** Mirrors `#ended`, whose getter is too slow to call for every record. */
+  protected isEnded = false
   /** Lets `return` end a pending `next`, as a destroyed stream needs. */
   readonly #ended = new AbortController()
   readonly #outerSignal: AbortSignal | undefined
-  readonly #end = (): void => this.#ended.abort()
+  readonly #end = (): void => {
+    this.isEnded = true
+    this.#ended.abort()
+  }
   #isDone = false
 
   constructor(delivery: Delivery, signal: AbortSignal | undefined) {
     this.delivery = delivery
-    this.signal = this.#ended.signal
     this.#outerSignal = signal
     if (signal?.aborted) this.#end()
     else signal?.addEventListener('abort', this.#end)
@@ -35,7 +38,7 @@ abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
   protected async poll(recordsMax: number, select: (batch: AnyBatch) => T): Promise<IteratorResult<T>> {
     if (this.#isDone) return DONE
     try {
-      const [batch] = await this.delivery.poll(recordsMax, 1, Number.POSITIVE_INFINITY, this.signal)
+      const [batch] = await this.delivery.poll(recordsMax, 1, Number.POSITIVE_INFINITY, this.#ended.signal)
       return batch === undefined ? this.#finish() : { done: false, value: select(batch) }
     } catch (error) {
       this.#finish()
@@ -53,7 +56,7 @@ abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
 
 export class RecordIterator extends DeliveryIterator<AnyRecord> {
   next(): Promise<IteratorResult<AnyRecord>> {
-    const value = this.signal.aborted ? undefined : this.delivery.nextRecord()
+    const value = this.isEnded ? undefined : this.delivery.nextRecord()
     if (value !== undefined) return Promise.resolve({ done: false, value })
     return this.poll(1, ({ records }) => records[0] as AnyRecord)
   }

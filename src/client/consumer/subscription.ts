@@ -142,6 +142,7 @@ export class Subscription {
   #onContact(error: ClientError | null): void {
     if (error !== null) this.#context.errors.onFailure(this, error)
     else this.#context.errors.onSuccess(this)
+    this.#committer?.updateIdentity()
     // A renewed session resumes delivery.
     this.#delivery.notify()
   }

@@ -9,6 +9,7 @@ import {
 } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { FIRST, GROUP, spyOn, start, TOPIC } from './support.ts'
 
@@ -183,6 +184,24 @@ it('detects that an unclean election truncated what it had read', async () => {
   for (const reader of [resetting, strict]) reader.resume()
   expect(await drain(resetting)).toEqual(['x', 'y', 'z'])
   await expect(world.settled(strict.poll())).rejects.toThrow('diverges at offset 1')
+})
+
+it('hides open and aborted transactions, and moves past their markers', async () => {
+  const { world, consumer, drain } = await start()
+  const producer = new Producer(world.client(), { transactionalId: 'writer' })
+  const begin = async (value) => {
+    const transaction = await world.settled(producer.beginTransaction())
+    await world.settled(transaction.send(TOPIC, { value }))
+    return transaction
+  }
+  await world.settled((await begin('committed')).commit())
+  const open = await begin('aborted')
+  const reader = consumer(ALONE)
+  expect(await drain(reader)).toEqual(['committed'])
+  expect(reader.progress()).toMatchObject([{ position: 2, lastStableOffset: 2, highWatermark: 3, lag: 0 }])
+  await world.settled(open.abort())
+  expect([await drain(reader), reader.position(FIRST)]).toEqual([[], 4])
+  expect(await drain(consumer({ ...ALONE, isolation: 'read_uncommitted' }))).toEqual(['committed', 'aborted'])
 })
 
 it('reports a corrupt batch after the records before it', async () => {

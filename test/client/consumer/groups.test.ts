@@ -81,6 +81,8 @@ describe.each(PROTOCOLS)('$name', ({ name, options: protocol }) => {
     const other = member(options)
     await world.advance('20s')
     expect([other.values, stuck.events]).toEqual([['a', 'b'], ['assigned 0']])
+    // An anonymous identity would let the stuck member commit offsets in a transaction.
+    expect(stuck.consumer.groupMetadata.generation).toBeGreaterThan(0)
     await other.close()
     await world.advance('15s')
     expect([stuck.values, stuck.events]).toEqual([['a'], ['assigned 0', 'lost 0', 'assigned 0']])
