@@ -23,7 +23,7 @@ import { VirtualNode } from './virtual-node.ts'
 
 /** A cluster in virtual time. */
 export interface SimulatedCluster extends TestCluster {
-  /** Creates a client that runs in virtual time on its own host. Network partitions do not affect it. */
+  /** Connects from its own host, in virtual time. Pass the result to `new Client()`. Network partitions do not affect it. */
   client(name?: string, options?: Omit<ClusterOptions, 'bootstrap'>): Cluster
   /**
    * Runs the simulation until `work` settles, and returns its result. Throws after two virtual minutes, or if

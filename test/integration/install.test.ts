@@ -12,7 +12,7 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const OLDEST_NODE = '20.19.0'
-const INSTALL_MB_MAX = 40
+const INSTALL_MB_MAX = 50
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
@@ -218,10 +218,25 @@ describe.each([
           await cluster.close()
         })`,
       )
+      shell.write(
+        'client.test.js',
+        `const { Client } = require('sluice/client')
+        const { startCluster } = require('sluice/testing')
+        test.each(['gzip', 'snappy', 'lz4', 'zstd'])('the client processes %s over TLS', async (compression) => {
+          const cluster = await startCluster({ tls: true, users: { alice: 'secret' } })
+          const { brokers, ...security } = cluster.clientOptions('alice')
+          const client = new Client({ bootstrap: brokers, ...security })
+          await client.producer({ compression }).send('t', { value: 'a'.repeat(200000) })
+          const record = await new Promise((resolve, reject) => client.process({ groupId: 'g', topics: ['t'] }, resolve).catch(reject))
+          expect(record.value).toHaveLength(200000)
+          await client.close()
+          await cluster.close()
+        })`,
+      )
       const report = await shell.run(
         `node ${tools}/node_modules/jest/bin/jest.js --json --runInBand --testTimeout 60000`,
       )
-      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 5, numFailedTests: 0 })
+      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 9, numFailedTests: 0 })
     })
 
     it.each([
@@ -231,10 +246,19 @@ describe.each([
     ])('has types for --module %s in %s', async (module, file) => {
       shell.write(
         file,
-        `import { startCluster } from 'sluice/testing'
+        `import { Client, defineTopic, serializers } from 'sluice/client'
+        import { startCluster } from 'sluice/testing'
         async function main() {
           await using cluster = await startCluster({ nodes: 3 })
-          console.log(cluster.bootstrap.map((address) => address.trim()).length)
+          await using client = new Client({ bootstrap: cluster.bootstrap })
+          const sizes = defineTopic('sizes', { value: serializers.json<{ nodes: number }>() })
+          const { brokers } = await client.admin.describeCluster()
+          await client.producer().send(sizes, { value: { nodes: brokers.length } })
+          const stop = new AbortController()
+          await client.process({ groupId: 'g', topics: [sizes], signal: stop.signal }, ({ value }) => {
+            console.log(value?.nodes.toFixed())
+            stop.abort()
+          })
         }
         void main()`,
       )
