@@ -68,7 +68,8 @@ describe.for([
   { name: 'Sluice', start: () => startCluster({ configs: CONFIGS }), skip: false },
   {
     name: 'Apache Kafka',
-    start: () => (KAFKA_BOOTSTRAP ? { bootstrap: KAFKA_BOOTSTRAP.split(','), close() {} } : startKafka(CONFIGS)),
+    start: () =>
+      KAFKA_BOOTSTRAP ? { bootstrap: KAFKA_BOOTSTRAP.split(','), close() {} } : startKafka(CONFIGS),
     skip: !KAFKA_BOOTSTRAP && !hasMaven,
   },
 ])('against $name', ({ start, skip }) => {
@@ -251,7 +252,10 @@ async function migrateFromKafkajs(brokers: string[]): Promise<void> {
   const consumer = kafka.consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100 })
   onTestFinished(() => Promise.all([producer.disconnect(), consumer.disconnect()]))
   await producer.connect()
-  await producer.send({ topic: topic.name, messages: range(7).map((value) => ({ key: `key-${value}`, value: '0' })) })
+  await producer.send({
+    topic: topic.name,
+    messages: range(7).map((value) => ({ key: `key-${value}`, value: '0' })),
+  })
   expect(new Set((await read(topic, 14)).map(({ key, partition }) => `${key} ${partition}`)).size).toBe(7)
 
   await consumer.subscribe({ topic: topic.name })

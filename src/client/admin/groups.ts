@@ -71,7 +71,9 @@ export interface GroupDetails extends GroupListing {
 }
 
 /** A static member by its instance id, or any member by its member id. */
-export type MemberIdentity = { readonly memberId: string } | { readonly instanceId: string }
+export type MemberIdentity =
+  | { readonly memberId: string; readonly instanceId?: string | null }
+  | { readonly memberId?: string; readonly instanceId: string }
 
 const toGroupCoordinator = toCoordinator('group', (groupId: string) => groupId)
 /** Up to this version, DescribeGroups reports every group that is not classic as Dead. */
@@ -259,9 +261,9 @@ export async function removeGroupMembers(
     route: toCoordinator('group', () => groupId),
     doneIfRepeated: 'UNKNOWN_MEMBER_ID',
     async send(node, items) {
-      const leaving = items.map((member) => ({
-        memberId: 'memberId' in member ? member.memberId : '',
-        groupInstanceId: 'instanceId' in member ? member.instanceId : null,
+      const leaving = items.map(({ memberId = '', instanceId = null }) => ({
+        memberId,
+        groupInstanceId: instanceId,
         reason: 'removed by an administrator',
       }))
       const response = await cluster.request(node, leaveGroup, { groupId, members: leaving })

@@ -167,9 +167,7 @@ export class Processor<Key, Value> {
       this.#updatePause(owned)
     })
     this.#updatePause(owned)
-    // The partition may have been lost since the poll.
-    if (without([owned], this.#consumer.assignment).length === 0)
-      this.#consumer.seek({ topic: record.topic, partition: record.partition, offset: record.offset })
+    this.#seekIfOwned(owned, record.offset)
     return true
   }
 
@@ -236,12 +234,25 @@ export class Processor<Key, Value> {
     return partitions.flatMap((partition) => this.#partitions.get(partitionName(partition)) ?? [])
   }
 
-  #onAssigned(partitions: readonly TopicPartition[]): void {
+  async #onAssigned(partitions: readonly TopicPartition[]): Promise<void> {
     for (const partition of partitions) {
       const owned = new OwnedPartition(partition)
       this.#partitions.set(partitionName(partition), owned)
       this.#updatePause(owned)
     }
+    if ((this.#options.consumer?.offsetReset ?? 'earliest') === 'earliest') return
+    // A reset to the end of a retry topic would skip the records that have already failed.
+    const retrying = partitions.filter(({ topic }) => this.#runner.retryTopics.includes(topic))
+    const unread = without(retrying, await this.#consumer.committed(retrying))
+    for (const partition of unread) this.#seekIfOwned(partition, 'earliest')
+  }
+
+  /** The partition may have been lost since the consumer reported it. */
+  #seekIfOwned({ topic, partition }: TopicPartition, offset: number | 'earliest'): void {
+    const isOwned = this.#consumer.assignment.some(
+      (one) => one.topic === topic && one.partition === partition,
+    )
+    if (isOwned) this.#consumer.seek({ topic, partition, offset })
   }
 
   async #onRevoked(partitions: readonly OwnedPartition[]): Promise<void> {

@@ -147,6 +147,17 @@ describe('retry and dead letter topics', () => {
     expect(attempts).toEqual([1, 2])
   })
 
+  it("reads a retry topic from its start although offsetReset is 'latest'", async () => {
+    const { cluster, client, producer, read } = await startWith({})
+    await cluster.settled(producer.send('g.retry.1', { value: 'without the headers of a retry' }))
+    void client.process(
+      { ...GROUP, retry: { delaysMs: [0] }, deadLetter: 'dead', consumer: { offsetReset: 'latest' } },
+      () => {},
+    )
+    await cluster.advance('10s')
+    expect((await read('dead')).map(headersOf)).toMatchObject([{ 'sluice.source.topic': 'g.retry.1' }])
+  })
+
   it('does not commit a record that the dead letter topic refuses', async () => {
     const { cluster, client, committed } = await startWith({ records: 3, keys: 1 })
     cluster.fail('Produce', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: 'dead' })
