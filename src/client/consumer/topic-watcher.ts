@@ -150,7 +150,9 @@ export class TopicWatcher implements SubscribedTopics {
       this.#topics.set(name, await cluster.topic(name))
       this.#missingSinceMs.delete(name)
     } catch (missing) {
-      if (!(missing instanceof ClientError) || missing.code !== error.code) throw missing
+      // A topic also disappears from a pattern's listing when the client loses access to it.
+      const codes = [error.code, 'TOPIC_AUTHORIZATION_FAILED']
+      if (!(missing instanceof ClientError) || !codes.includes(missing.code)) throw missing
       this.#topics.delete(name)
       if (!isRequired || config.waitForTopics) return
       const nowMs = cluster.world.clock.monotonicMs()
