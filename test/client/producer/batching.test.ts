@@ -1,6 +1,7 @@
 /** How records become batches and requests. */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { addPartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -101,6 +102,26 @@ it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)(
     )
   },
 )
+
+it('compresses large batches in the pool, and sends them in order', async () => {
+  await using world = await startSimulation({ topics: ['orders'] })
+  const delaysMs = [300, 100]
+  const pool = {
+    async *encode(_codec: string, chunks: AsyncIterable<Buffer>) {
+      await cluster.pause(delaysMs.shift())
+      for await (const chunk of chunks) yield gzipSync(chunk)
+    },
+  }
+  const { producer, cluster } = observedProducer(world, { compression: 'gzip', batchBytes: 1 }, pool)
+  const values = ['a'.repeat(40_000), 'b'.repeat(40_000), 'small']
+  await world.settled(
+    producer.send(
+      'orders',
+      values.map((value) => ({ value })),
+    ),
+  )
+  expect([await storedValues(world), delaysMs]).toEqual([values, []])
+})
 
 it("reports the broker's time for a topic with LogAppendTime", async () => {
   await using world = await startSimulation({

@@ -1,5 +1,6 @@
 /** What the producer guarantees and reports when requests fail. */
 import { expect, it } from 'vitest'
+import { listReassignments, reassign } from '../../../src/client/admin/cluster.ts'
 import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../../src/embedded/start-simulation.ts'
@@ -46,6 +47,18 @@ it('stores each record once and in order while leaders are killed', async () => 
     await world.advance(5_000)
   }
   expect(await storedValues(world)).toEqual(numbers(61))
+})
+
+it('follows the hint of a former leader without waiting for metadata', async () => {
+  await using world = await startSimulation({ nodes: 2, topics: [{ name: 'orders', replicationFactor: 1 }] })
+  const { producer, requests } = await pipelined(world)
+  const admin = world.client()
+  const former = requests[0].nodeId
+  await world.settled(reassign(admin, [{ topic: 'orders', partition: 0, replicas: [3 - former] }]))
+  while ((await world.settled(listReassignments(admin))).length > 0) await world.advance(100)
+  world.fail('Metadata', { topic: 'orders', code: 'LEADER_NOT_AVAILABLE' })
+  await world.settled(producer.send('orders', { value: '1' }))
+  expect(requests.map(({ nodeId }) => nodeId)).toEqual([former, former, 3 - former])
 })
 
 it('fails only the refused batch, and sends those behind it in a new epoch', async () => {

@@ -27,7 +27,7 @@ export async function storedValues(world: SimulatedCluster, topic = 'orders'): P
 }
 
 /** A producer whose Produce requests and timers can be inspected. */
-export function observedProducer(world: SimulatedCluster, options: ProducerOptions = {}) {
+export function observedProducer(world: SimulatedCluster, options: ProducerOptions = {}, codecPool?: object) {
   const base = world.client().world
   const requests: { nodeId: number; endMs: number; durationMs: number; batches: { records: number }[] }[] = []
   const timers = new Set<object>()
@@ -44,6 +44,6 @@ export function observedProducer(world: SimulatedCluster, options: ProducerOptio
   const publish = (event: string, message: () => object): void => {
     if (event === 'producer:request') requests.push({ ...message(), endMs: clock.monotonicMs() })
   }
-  const cluster = new Cluster({ ...base, clock, publish }, { bootstrap: ['node-1:9092'] })
+  const cluster = new Cluster({ ...base, clock, publish, codecPool }, { bootstrap: ['node-1:9092'] })
   return { producer: new Producer(cluster, options), cluster, requests, timers }
 }
