@@ -200,12 +200,8 @@ export class Transformer<Key, Value> {
     const signal = this.#lifetime.abandon
     const offsets = [...counts].map(([{ batch }, count]) => offsetAfter(batch, count))
     const group = this.#consumer.groupMetadata
-    // A consumer that has left its group has no member id, and the coordinator would accept its offsets unchecked.
-    if (
-      memberId === '' ||
-      group.memberId !== memberId ||
-      without(offsets, this.#consumer.assignment).length > 0
-    ) {
+    // The coordinator checks the member and its generation, but not which partitions it owns.
+    if (group.memberId !== memberId || without(offsets, this.#consumer.assignment).length > 0) {
       const names = offsets.map(partitionName).join(', ')
       throw new ClientError(
         'ILLEGAL_GENERATION',

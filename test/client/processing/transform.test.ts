@@ -80,7 +80,6 @@ describe.each(['classic', 'consumer'])('with the %s protocol', (protocol) => {
     const successor = test.newClient()
     void successor.transform({ ...OPTIONS, transactionalId: 'other', consumer }, copy)
     await untilCommitted(test, 5)
-    // The coordinator accepts offsets without a member id.
     await test.cluster.settled(successor.close())
     stuck.resolve()
     await test.cluster.advance('10s')
