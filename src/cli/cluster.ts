@@ -1,10 +1,13 @@
-/** `sluice cluster …`: info, brokers, quorum, describe, features, upgrade. */
+/** `sluice cluster …`: info, brokers, quorum, health, balance, describe, features, upgrade. */
+
 import type { Command } from 'commander'
 import { describeBrokers, quorumOf } from '../client/admin/cluster.ts'
 import { describeFeatures, upgradeFeatures } from '../client/admin/features.ts'
 import { describeTopics } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { addBalanceCommand } from './balance.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
+import { addHealthCommand } from './health.ts'
 import { printRows, type Row } from './output.ts'
 
 function command(
@@ -72,7 +75,7 @@ async function quorum(cluster: Cluster) {
 }
 
 /** Scripts read the `what` values, so they must not change. */
-async function health(cluster: Cluster) {
+async function summary(cluster: Cluster) {
   const [registered, topics] = [await describeBrokers(cluster), await describeTopics(cluster, null)]
   const { quorum: described } = await quorumOf(cluster)
   const partitions = topics.flatMap((topic) => topic.partitions)
@@ -147,7 +150,9 @@ export function addClusterCommands(program: Command, context: CliContext): void 
   )
   command(parent, context, 'brokers', 'list registered brokers with their leader and replica counts', brokers)
   command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', quorum)
-  command(parent, context, 'describe', 'summarize cluster health', health)
+  addHealthCommand(parent, context)
+  addBalanceCommand(parent, context)
+  command(parent, context, 'describe', 'count brokers, topics and partitions by state', summary)
   command(
     parent,
     context,

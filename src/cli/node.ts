@@ -60,11 +60,13 @@ function addDrain(parent: Command, context: CliContext): void {
           await context.terminal.write(`Uncordoned broker ${node}\n`)
           return
         }
+        // A drain that cannot be planned must not leave the broker cordoned.
+        if (flags.execute === true) await drainPlan(cluster, node)
         if (flags.execute === true && (await cordon(cluster, node, true)) !== 'applied')
           context.terminal.writeError(
             `Warning: broker ${node} is unavailable and was not cordoned. It may receive new replicas if it restarts.\n`,
           )
-        await runReassignmentPlan(cluster, context, flags, await drainPlan(cluster, node))
+        await runReassignmentPlan(cluster, context, flags, await drainPlan(cluster, node), true)
       }),
     )
 }

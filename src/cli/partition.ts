@@ -1,10 +1,17 @@
 /** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
-import type { Command } from 'commander'
-import { elect, listReassignments, reassign } from '../client/admin/cluster.ts'
-import { type PartitionMove, placesOf, planMoves } from '../client/admin/reassignment-plan.ts'
+import { type Command, Option } from 'commander'
+import { describeBrokers, elect, listReassignments, reassign } from '../client/admin/cluster.ts'
+import { parseReassignments } from '../client/admin/reassignment-file.ts'
+import {
+  type PartitionMove,
+  type PlacedPartition,
+  placesOf,
+  planMoves,
+} from '../client/admin/reassignment-plan.ts'
 import { describeTopics } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { errorName } from '../protocol/errors.ts'
+import { decodeProperties } from '../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -12,15 +19,18 @@ import {
   withCluster,
   withClusterFlags,
 } from './context.ts'
-import { countOf, printRows } from './output.ts'
+import { countOf, escapeControls, printRows } from './output.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
+
+const FILE_MIB_MAX = 64
 
 function parseNumberList(text: string): number[] {
   return text.split(',').map((part) => parseWholeNumber(part.trim()))
 }
 
 interface ReassignFlags extends ClusterFlags, ReassignmentFlags {
-  readonly to: number[]
+  readonly to?: number[]
+  readonly file?: string
   readonly partitions?: number[]
   readonly exactly?: boolean
 }
@@ -30,6 +40,8 @@ async function buildPlan(
   topics: readonly string[],
   flags: ReassignFlags,
 ): Promise<PartitionMove[]> {
+  const { to } = flags
+  if (topics.length === 0 || to === undefined) throw new Error('name the topics and --to, or use --file')
   const all = await describeTopics(cluster, null)
   const named = await describeTopics(cluster, topics)
   for (const { name, partitions } of named)
@@ -37,23 +49,59 @@ async function buildPlan(
       if (!partitions.some(({ partitionIndex }) => partitionIndex === wanted))
         throw new Error(`topic ${name} has no partition ${wanted}`)
   const chosen = placesOf(named).filter(({ partition }) => flags.partitions?.includes(partition) ?? true)
-  if (flags.exactly !== true)
-    return planMoves(chosen, flags.to, (broker) => flags.to.includes(broker), placesOf(all))
-  return chosen.map((placed) => ({ ...placed, target: flags.to }))
+  if (flags.exactly !== true) return planMoves(chosen, to, (broker) => to.includes(broker), placesOf(all))
+  return chosen.map((placed) => ({ ...placed, target: to }))
+}
+
+async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string): Promise<PartitionMove[]> {
+  let wanted: PlacedPartition[]
+  try {
+    const chunks: Buffer[] = []
+    let size = 0
+    for await (const chunk of path === '-' ? terminal.readInput() : terminal.readFile(path)) {
+      size += chunk.length
+      if (size > FILE_MIB_MAX * 1024 ** 2) throw new Error(`it is larger than ${FILE_MIB_MAX} MiB`)
+      chunks.push(chunk)
+    }
+    wanted = parseReassignments(decodeProperties(Buffer.concat(chunks)).replace(/^\uFEFF/, ''))
+  } catch (error) {
+    throw new Error(escapeControls(`cannot use ${path}: ${(error as Error).message}`))
+  }
+  const topics = await describeTopics(cluster, [...new Set(wanted.map(({ topic }) => topic))])
+  const current = new Map(placesOf(topics).map((place) => [`${place.partition} ${place.topic}`, place]))
+  const brokers = new Set((await describeBrokers(cluster)).map(({ brokerId }) => brokerId))
+  // Checked here, because the controller would start the valid entries of a file and refuse only the others.
+  return wanted.map(({ topic, partition, replicas }) => {
+    const place = current.get(`${partition} ${topic}`)
+    if (place === undefined) throw new Error(`topic ${topic} has no partition ${partition}`)
+    const unknown = replicas.find((broker) => !brokers.has(broker))
+    if (unknown !== undefined) throw new Error(`broker ${unknown} is not registered`)
+    return { ...place, target: replicas }
+  })
 }
 
 function addReassign(parent: Command, context: CliContext): void {
   const described = parent
-    .command('reassign <topic...>')
+    .command('reassign [topic...]')
     .description('reassign replicas to other brokers; only prints the plan without --execute')
-    .requiredOption('--to <brokers>', 'target broker ids, separated by commas', parseNumberList)
+    .option('--to <brokers>', 'target broker ids, separated by commas', parseNumberList)
     .option('--partitions <numbers>', 'only these partitions', parseNumberList)
     .option('--exactly', 'assign every partition to exactly these brokers, in this order')
+    .addOption(
+      new Option(
+        '--file <path>',
+        "take the plan from Kafka's reassignment JSON; - is standard input",
+      ).conflicts(['to', 'partitions', 'exactly']),
+    )
   withReassignmentFlags(withClusterFlags(described, context)).action(
     (topics: string[], flags: ReassignFlags) =>
-      withCluster(context, flags, async (cluster) =>
-        runReassignmentPlan(cluster, context, flags, await buildPlan(cluster, topics, flags)),
-      ),
+      withCluster(context, flags, async (cluster) => {
+        if (flags.file !== undefined && topics.length > 0) throw new Error('--file names the topics itself')
+        const plan = await (flags.file === undefined
+          ? buildPlan(cluster, topics, flags)
+          : readPlan(cluster, context, flags.file))
+        await runReassignmentPlan(cluster, context, flags, plan)
+      }),
   )
 }
 

@@ -5,6 +5,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { reassign, unfinished } from '../client/admin/cluster.ts'
 import { type ConfigChange, changeConfigs } from '../client/admin/configs.ts'
+import { formatReassignments } from '../client/admin/reassignment-file.ts'
 import type { PartitionMove } from '../client/admin/reassignment-plan.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -15,6 +16,7 @@ export interface ReassignmentFlags {
   readonly execute?: boolean
   readonly wait?: boolean
   readonly throttle?: number
+  readonly kafkaJson?: boolean
 }
 
 const CLEAR_LINE = '\r\x1b[K'
@@ -35,6 +37,7 @@ function parseRate(text: string): number {
 export function withReassignmentFlags(command: Command): Command {
   return command
     .option('--execute', 'execute the plan instead of only printing it')
+    .option('--kafka-json', 'print the plan as kafka-reassign-partitions.sh does')
     .option('--no-wait', 'do not wait for the reassignments to complete')
     .option('--throttle <rate>', 'replication limit per broker in bytes per second, such as 50M', parseRate)
 }
@@ -44,6 +47,7 @@ export async function runReassignmentPlan(
   context: CliContext,
   flags: ClusterFlags & ReassignmentFlags,
   plan: readonly PartitionMove[],
+  isComputed = false,
 ): Promise<void> {
   const rows = plan.map((entry) => ({
     topic: entry.topic,
@@ -51,7 +55,11 @@ export async function runReassignmentPlan(
     before: entry.replicas.join(','),
     after: entry.target.join(','),
   }))
-  await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'before', 'after'])
+  if (flags.kafkaJson === true)
+    await context.terminal.write(
+      formatReassignments(plan.map((move) => ({ ...move, replicas: move.target }))),
+    )
+  else await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'before', 'after'])
   if (plan.length === 0 || flags.execute !== true) {
     if (plan.length > 0)
       context.terminal.writeError(
@@ -65,6 +73,7 @@ export async function runReassignmentPlan(
       cluster,
       plan.map(({ topic, partition, target }) => ({ topic, partition, replicas: target })),
       true,
+      isComputed,
     )
   } catch (error) {
     if (flags.throttle !== undefined)

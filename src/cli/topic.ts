@@ -1,6 +1,7 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { changeConfigs, readConfigs } from '../client/admin/configs.ts'
+import { replicationFactorPlan } from '../client/admin/node-changes.ts'
 import {
   addPartitions,
   createTopic,
@@ -23,6 +24,7 @@ import {
   withClusterFlags,
 } from './context.ts'
 import { printRows } from './output.ts'
+import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 interface CreateFlags extends ClusterFlags {
   readonly partitions?: number
@@ -31,7 +33,8 @@ interface CreateFlags extends ClusterFlags {
   readonly ifNotExists?: boolean
 }
 
-interface AlterFlags extends ClusterFlags {
+interface AlterFlags extends ClusterFlags, ReassignmentFlags {
+  readonly replicationFactor?: number
   readonly set?: Record<string, string>
   readonly unset?: string[]
 }
@@ -178,24 +181,53 @@ function addDelete(topic: Command, context: CliContext): void {
   )
 }
 
+async function alterConfigs(
+  cluster: Cluster,
+  context: CliContext,
+  name: string,
+  flags: AlterFlags,
+): Promise<void> {
+  const sets = Object.entries(flags.set ?? {}).map(([key, value]) => ({
+    kind: 'set' as const,
+    name: key,
+    value,
+  }))
+  const unsets = (flags.unset ?? []).map((key) => ({ kind: 'delete' as const, name: key }))
+  if (sets.length + unsets.length === 0)
+    throw new Error('nothing to change; use --set key=value, --unset key or --replication-factor')
+  await changeConfigs(cluster, 'topic', name, [...sets, ...unsets])
+  await context.terminal.write(`Updated config for topic ${name}\n`)
+}
+
 function addAlter(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('alter <name>').description("change a topic's configs"), context)
+  const command = withClusterFlags(
+    topic.command('alter <name>').description("change a topic's configs or replication factor"),
+    context,
+  )
     .option('--set <key=value>', 'set a config, repeatable', collectPair)
     .option('--unset <key>', 'reset a config to its default, repeatable', collectText)
-    .action((name: string, flags: AlterFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        const sets = Object.entries(flags.set ?? {}).map(([key, value]) => ({
-          kind: 'set' as const,
-          name: key,
-          value,
-        }))
-        const unsets = (flags.unset ?? []).map((key) => ({ kind: 'delete' as const, name: key }))
-        if (sets.length + unsets.length === 0)
-          throw new Error('nothing to change; use --set key=value or --unset key')
-        await changeConfigs(cluster, 'topic', name, [...sets, ...unsets])
-        await context.terminal.write(`Updated config for topic ${name}\n`)
-      }),
+    .addOption(
+      new Option(
+        '-r, --replication-factor <n>',
+        'add or remove replicas; only prints the plan without --execute',
+      )
+        .argParser(parseWholeNumber)
+        .conflicts(['set', 'unset']),
     )
+  withReassignmentFlags(command).action((name: string, flags: AlterFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const factor = flags.replicationFactor
+      if (factor === undefined) return alterConfigs(cluster, context, name, flags)
+      if (factor === 0) throw new Error('the replication factor must be at least 1')
+      await runReassignmentPlan(
+        cluster,
+        context,
+        flags,
+        await replicationFactorPlan(cluster, name, factor),
+        true,
+      )
+    }),
+  )
 }
 
 function addGrow(topic: Command, context: CliContext): void {

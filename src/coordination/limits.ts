@@ -26,6 +26,16 @@ export const coordinationLimits = {
   /** Bounds on the heartbeats of a consumer group while it rebalances. */
   fastHeartbeatIntervalMsMin: 200,
   fastHeartbeatsPerSecondMax: 500,
+  /** Replicas that the balancer copies to one broker at a time. They share its throttle. */
+  balancerCopiesPerBrokerMax: 20,
+  balancerRecordsPerStepMax: 500,
+  /** Time after its move in which a partition does not move for bytes or leader traffic. */
+  balancerCooldownMs: 3_600_000,
+  /** The default segment size. */
+  balancerBytesDifferenceMin: 1024 ** 3,
+  balancerTrafficBytesPerSecondMin: 1_000_000,
+  /** Moves that a Balance response lists. */
+  describedMovesMax: 10_000,
   /** Clients whose usage is tracked for one kind of quota. Beyond it, the oldest start afresh. */
   quotaBucketsMax: 100_000,
   /** Entities that have quotas. */

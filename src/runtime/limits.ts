@@ -291,6 +291,20 @@ export const limits = {
   topicPatternCharactersMax: 4_096,
   topicPatternInstructionsMax: 10_000,
   topicPatternsCachedMax: 1_000,
+  /** Health checks count a voter or a controller as gone after this silence. */
+  quorumSilenceMs: 2_000,
+  quorumCheckMs: 1_500,
+  quorumChecksPerWarning: 20,
+  healthPartitionsListedMax: 100,
+  /** How often the balancer checks its moves and starts further ones. */
+  balancerStepMs: 500,
+  /** Time between plans while an operator waits for the balancer. */
+  balancerRequestedPlanMs: 2_000,
+  loadReportTimeoutMs: 5_000,
+  /** The period over which a partition's write rate is averaged. */
+  loadAverageMs: 600_000,
+  /** A long computation lets other work run after this time. */
+  computationSliceMs: 5,
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

@@ -87,6 +87,7 @@ const CONFIGS = {
   'group.consumer.session.timeout.ms': String(SESSION_TIMEOUT_MS),
   'group.consumer.min.heartbeat.interval.ms': '100',
   'group.consumer.heartbeat.interval.ms': '400',
+  'balancer.interval.ms': '1000',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
   // A broker with a skewed clock must not reject the clients' timestamps.
@@ -107,6 +108,9 @@ const SESSION_MS_MAX = [2_500, 800] as const
 
 const CHECKPOINT_MS = [5_000, 300] as const
 
+/** With the short time the balancer replaces the replicas of a broker that is about to return. */
+const BROKER_LOST_MS = [60_000, 1_000] as const
+
 function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
@@ -116,6 +120,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     ...(lagMs !== null && { 'replica.lag.time.max.ms': String(lagMs) }),
     'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
+    'balancer.broker.lost.ms': String(random.pick(BROKER_LOST_MS)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),

@@ -81,6 +81,7 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'DeleteRecords',
       'OffsetFetch',
       'DescribeGroups',
+      'ConsumerGroupDescribe',
       'DescribeConfigs',
       'AddPartitionsToTxn',
       'DescribeProducers',

@@ -22,7 +22,7 @@ export interface BrokerConfig {
   readonly metadataLogDirectory: string | null
   /** If null, the id comes from the quorum or is generated at the first start. Stored in `meta.properties`. */
   readonly clusterId: string | null
-  /** The endpoint of `/metrics`, `/livez` and `/readyz`, or null if disabled. */
+  /** The endpoint of the metrics and health checks, or null if disabled. */
   readonly observability: Endpoint | null
   /** Every static config, by Kafka's name. */
   readonly statics: ReadonlyMap<string, string>

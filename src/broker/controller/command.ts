@@ -4,6 +4,7 @@
  * Most commands are a pure decision over the metadata image and never see the client's connection. The broker
  * that receives the request forwards it if another node is the active controller (KIP-590).
  */
+
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { QuorumFacts } from '../../coordination/metadata/decide/update-features.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
@@ -15,6 +16,7 @@ import type { Random } from '../../runtime/random.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
+import type { Balancer } from './balancer.ts'
 import type { Requester } from './envelope.ts'
 
 export interface ControllerContext {
@@ -26,6 +28,7 @@ export interface ControllerContext {
   /** Null for a command of a node itself, and if the broker is too old to name its client. */
   readonly requester: Requester | null
   readonly mutationQuotas: MutationQuotas
+  readonly balancer: Balancer
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined

@@ -1,13 +1,24 @@
 /** AlterPartitionReassignments (45), versions 0–1: starts or cancels reassignments (KIP-455). */
 
+import { markReassignments } from '../../coordination/balancer/manual-assignments.ts'
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
+import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { decisionCommand } from '../controller/command.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const alterPartitionReassignmentsCommand = decisionCommand(alterPartitionReassignments, {
-  decide: (image, request, { node }) => decideAlterPartitionReassignments(image, request, node),
+  decide(image, request, { node }) {
+    const isComputed =
+      request._unknownTaggedFields?.some(({ tag }) => tag === computedAssignmentTag.tag) === true
+    return markReassignments(
+      image,
+      request,
+      isComputed,
+      decideAlterPartitionReassignments(image, request, node),
+    )
+  },
   errorResponse: (_request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
     errorCode,

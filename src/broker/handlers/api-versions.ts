@@ -9,6 +9,7 @@
 
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { isExtension, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
@@ -60,7 +61,11 @@ export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, c
   const wrongNode = request.nodeId >= 0 && request.nodeId !== broker.config.nodeId
   call.reply({
     errorCode: wrongCluster || wrongNode ? errorCode.REBOOTSTRAP_REQUIRED : 0,
-    apiKeys: entries(broker.handlers),
+    apiKeys: entries(
+      broker.handlers.filter(
+        ({ api }) => !isExtension(api) || connection.softwareName === SLUICE_SOFTWARE_NAME,
+      ),
+    ),
     throttleTimeMs: 0,
     ...features(broker, apiVersion),
   })

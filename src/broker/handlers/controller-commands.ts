@@ -7,8 +7,10 @@ import {
   brokerRegistrationCommand,
 } from '../controller/broker-lifecycle-commands.ts'
 import { type ControllerCommand, untyped } from '../controller/command.ts'
+import { reportLoadCommand } from '../controller/load-reporter.ts'
 import { alterConfigsCommand } from './alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
+import { balanceCommand } from './balance.ts'
 import { createPartitionsCommand } from './create-partitions.ts'
 import { createTopicsCommand } from './create-topics.ts'
 import { deleteTopicsCommand } from './delete-topics.ts'
@@ -40,6 +42,8 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(brokerRegistrationCommand),
   untyped(brokerHeartbeatCommand),
   untyped(allocateProducerIdsCommand),
+  untyped(reportLoadCommand),
+  untyped(balanceCommand),
   ...scramCommands,
   ...aclCommands,
   ...quotaCommands,

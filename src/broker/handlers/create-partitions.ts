@@ -1,5 +1,6 @@
 /** CreatePartitions (37), versions 0–3. Responds once every live broker serves the new partitions. */
 
+import { markAssignedPartitions } from '../../coordination/balancer/manual-assignments.ts'
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { decisionCommand } from '../controller/command.ts'
@@ -14,7 +15,8 @@ export const createPartitionsCommand = decisionCommand(createPartitions, {
       image,
       requester,
       apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
-      (mutationsAvailable) => decideCreatePartitions(image, request, mutationsAvailable),
+      (mutationsAvailable) =>
+        markAssignedPartitions(image, request, decideCreatePartitions(image, request, mutationsAvailable)),
     ),
   errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,

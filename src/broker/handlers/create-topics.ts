@@ -4,6 +4,7 @@
  */
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
+import { markAssignedTopics } from '../../coordination/balancer/manual-assignments.ts'
 import { decideCreateTopics } from '../../coordination/metadata/decide/create-topics.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -34,12 +35,15 @@ const creation = decisionCommand(createTopics, {
       requester,
       apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
       (mutationsAvailable) =>
-        decideCreateTopics(image, request, {
-          ...node,
-          topicIds: request.topics.map(() => randomUuid(random)),
-          absentBrokers: absentBrokers?.ids ?? [],
-          mutationsAvailable,
-        }),
+        markAssignedTopics(
+          request,
+          decideCreateTopics(image, request, {
+            ...node,
+            topicIds: request.topics.map(() => randomUuid(random)),
+            absentBrokers: absentBrokers?.ids ?? [],
+            mutationsAvailable,
+          }),
+        ),
     ),
   errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,

@@ -7,10 +7,13 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import { AbsentBrokers } from '../controller/absent-brokers.ts'
 import { AlterPartitionManager } from '../controller/alter-partition-manager.ts'
+import { Balancer } from '../controller/balancer.ts'
+import { ClusterHealth } from '../controller/cluster-health.ts'
 import { Controller } from '../controller/controller.ts'
 import { ControllerDuties } from '../controller/controller-duties.ts'
 import { ControllerLease, ownControllerLeaseMs } from '../controller/controller-lease.ts'
 import { IsrChangeLog } from '../controller/isr-change-log.ts'
+import { LoadReporter } from '../controller/load-reporter.ts'
 import { ProducerIdManager } from '../controller/producer-id-manager.ts'
 import { VoterRepairer } from '../controller/voter-repairer.ts'
 import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
@@ -76,16 +79,16 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     security: context.security.interBroker,
     suspectedLeaders,
   })
-  const replication = { controller: proposals, following: fetchers }
   const partitions = new PartitionRegistry(
     config.nodeId,
     storage.logs,
     settings,
     world.clock,
     metrics,
-    replication,
+    { controller: proposals, following: fetchers },
     world.log,
   )
+  const reporter = reportLoad(context, controller, partitions, brokerEpoch)
   const slabs = new SlabPool()
   const services: BrokerServices = {
     world,
@@ -98,10 +101,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     handlers,
     quorum,
     controller,
-    controllerLease: new ControllerLease(
-      () => quorum.appliedOffset,
-      (nowMs, sessionMs) => majority.hasRecentMajority(nowMs, ownControllerLeaseMs(sessionMs)),
-    ),
+    controllerLease: createControllerLease(quorum, majority),
+    health: new ClusterHealth(quorum, config, world),
     partitions,
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
@@ -111,20 +112,61 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     suspectedLeaders,
-    fetchSessions: new FetchSessions(world.random, () =>
-      Math.min(limits.fetchSessionsMax, settings.number('max.incremental.fetch.session.cache.slots')),
-    ),
+    fetchSessions: createFetchSessions(context),
   }
   return {
     services,
     close() {
       services.transactions.close()
       services.groups.close()
+      services.health.close()
+      reporter.close()
       proposals.close()
       fetchers.stop()
       partitions.stop()
     },
   }
+}
+
+function createControllerLease(quorum: ClusterQuorum, majority: MajorityContact): ControllerLease {
+  return new ControllerLease(
+    () => quorum.appliedOffset,
+    (nowMs, sessionMs) => majority.hasRecentMajority(nowMs, ownControllerLeaseMs(sessionMs)),
+  )
+}
+
+function createFetchSessions({ world, settings }: NodeContext): FetchSessions {
+  return new FetchSessions(world.random, () =>
+    Math.min(limits.fetchSessionsMax, settings.number('max.incremental.fetch.session.cache.slots')),
+  )
+}
+
+/** A controller needs a report from each broker when either of them is new. */
+function reportLoad(
+  { config, world, settings, storage, quorum }: NodeContext,
+  controller: Controller,
+  partitions: PartitionRegistry,
+  brokerEpoch: () => bigint,
+): LoadReporter {
+  const { nodeId } = config
+  const reporter = new LoadReporter({
+    nodeId,
+    clock: world.clock,
+    settings,
+    controller,
+    partitions,
+    logs: storage.manager,
+  })
+  const reportIfRegistered = (): void => {
+    if (brokerEpoch() >= 0n) reporter.reportSoon()
+  }
+  quorum.onLeaderKnown((leaderId) => {
+    if (leaderId >= 0) reportIfRegistered()
+  })
+  quorum.listen(async (_image, { brokersChanged }) => {
+    if (brokersChanged.some(({ id, after }) => id === nodeId && after?.fenced === false)) reportIfRegistered()
+  })
+  return reporter
 }
 
 function createAlterPartitionManager(
@@ -174,6 +216,7 @@ function createController({ security, config, world, metrics, settings, quorum }
       quorum,
       node,
       random: world.random,
+      balancer: new Balancer(quorum, node, world, settings),
       mutationQuotas: new MutationQuotas(world.clock, metrics, settings),
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)

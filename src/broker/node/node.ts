@@ -133,7 +133,8 @@ export class Node {
         this.#world.network,
         config.observability,
         this.#metrics,
-        () => this.#ready,
+        config.nodeId,
+        () => (this.#ready ? (this.#parts?.services.health ?? null) : null),
       )
     const { disk } = this.#world
     const stored = checkDirectories(disk, config)
@@ -213,6 +214,7 @@ export class Node {
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     storage.startMaintenance()
+    parts.services.health.watch()
     this.#ready = true
     this.#world.log.info('Broker started', {
       nodeId: config.nodeId,

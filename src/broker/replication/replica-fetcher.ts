@@ -15,9 +15,9 @@ import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { writeFetchSequence } from '../fetch/fetch-sequence-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
-import type { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
+import type { FollowerThrottle } from './follower-throttle.ts'
 import { LeaderConnection } from './leader-connection.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
 import { LeaderSession } from './leader-session.ts'
@@ -51,7 +51,7 @@ export class ReplicaFetcher {
   readonly #outOfRange = new Set<FollowedPartition>()
   readonly #unpersisted = new RecurringSet<FollowedPartition>()
   readonly #backingOff = new Map<FollowedPartition, number>()
-  readonly #throttle: ReplicationThrottle
+  readonly #throttle: FollowerThrottle
   /** Partitions that the throttle last removed from the fetch session. */
   #throttled: ReadonlySet<FollowedPartition> = new Set()
   readonly #slabs: SlabPool
@@ -77,7 +77,7 @@ export class ReplicaFetcher {
     slot: number,
     environment: FetcherEnvironment,
     metrics: ReplicationMetrics,
-    throttle: ReplicationThrottle,
+    throttle: FollowerThrottle,
     slabs: SlabPool,
     nextSequence: () => number,
   ) {
@@ -291,11 +291,11 @@ export class ReplicaFetcher {
   #fetchableNow(): ReadonlySet<FollowedPartition> {
     const { delayMs } = this.#throttle
     if (delayMs === 0 && this.#throttled.size === 0) return this.#fetchable
-    const { nodeId, world } = this.#environment
+    const { world } = this.#environment
     const throttled = new Set<FollowedPartition>()
     if (delayMs > 0)
       for (const followed of this.#fetchable)
-        if (this.#throttle.mustWait(followed.partition, nodeId)) throttled.add(followed)
+        if (this.#throttle.mustWait(followed.partition)) throttled.add(followed)
     // A partition that is no longer throttled must rejoin the session now. The timer may be set for others.
     for (const followed of this.#throttled)
       if (!throttled.has(followed) && this.#fetchable.has(followed)) this.#changed.add(followed)
@@ -328,7 +328,7 @@ export class ReplicaFetcher {
         fetchedBytes += part.records?.length ?? 0
         const followed = this.#partitions.get(keyOf(topic.topicId, part.partitionIndex))
         if (followed === undefined) continue
-        this.#throttle.record(followed.partition, this.#environment.nodeId, part.records?.length ?? 0)
+        this.#throttle.record(followed.partition, part.records?.length ?? 0, part.highWatermark)
         this.#onPartitionResponse(followed, part, memory)
       }
     this.#session.onResponse(response.sessionId)

@@ -7,9 +7,9 @@ import { limits } from '../../runtime/limits.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { ReplicaFollowing } from '../partitions/replica-following.ts'
-import { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import { type FollowedOwner, FollowedPartition } from './followed-partition.ts'
+import { FollowerThrottle } from './follower-throttle.ts'
 import { type LeaderEndpoint, ReplicaFetcher } from './replica-fetcher.ts'
 import { ReplicationMetrics } from './replication-metrics.ts'
 
@@ -20,7 +20,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
   readonly #fetcherOf = new Map<FollowedPartition, ReplicaFetcher>()
   /** Keyed by leader and slot. */
   readonly #fetchers = new Map<string, ReplicaFetcher>()
-  readonly #throttle: ReplicationThrottle
+  readonly #throttle: FollowerThrottle
   /** Receive buffers, shared by all fetchers. */
   readonly #slabs = new SlabPool()
   /** The sequence number of the last fetch, across all fetchers. */
@@ -30,7 +30,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
 
   constructor(environment: FetcherEnvironment) {
     this.#environment = environment
-    this.#throttle = new ReplicationThrottle('follower', environment.nodeId, environment.world.clock)
+    this.#throttle = new FollowerThrottle(environment)
     this.#metrics = new ReplicationMetrics(environment.metrics, {
       maxLag: () => this.maxLag,
       failedPartitions: () => this.#failedCount(),

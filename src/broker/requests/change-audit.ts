@@ -3,6 +3,7 @@
 import { formatAcl } from '../../coordination/acls/acl.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
+import { balance, balanceAction } from '../../protocol/extensions/balance.ts'
 import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
@@ -67,6 +68,11 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
   audited(incrementalAlterConfigs, ({ resources }) => resources.map(configNames)),
   audited(deleteGroups, ({ groupsNames }) => groupsNames.map((name) => `group ${name}`)),
   audited(offsetDelete, (request) => [`group ${request.groupId}`, ...topicNames(request)]),
+  audited(balance, ({ action, topics }) =>
+    action === balanceAction.describe
+      ? []
+      : [`${Object.keys(balanceAction)[action]} ${topics.join(', ')}`.trim()],
+  ),
   audited(unregisterBroker, ({ brokerId }) => [`broker ${brokerId}`]),
   audited(addRaftVoter, ({ voterId }) => [`voter ${voterId}`]),
   audited(removeRaftVoter, ({ voterId }) => [`voter ${voterId}`]),
@@ -106,12 +112,14 @@ export function changeAudit(audit: Pick<AuditLog, 'changed'>): RequestIntercepto
       if (describe === undefined || (request as { readonly validateOnly?: boolean }).validateOnly) return body
       const codes = new Set(resultCodes(body))
       // Refused requests stay out, so that a client without rights cannot use up the rate limit.
-      if (codes.has(errorCode.NONE) || codes.has(errorCode.REQUEST_TIMED_OUT))
+      const mayHaveChanged = codes.has(errorCode.NONE) || codes.has(errorCode.REQUEST_TIMED_OUT)
+      const resources = mayHaveChanged ? describe(request, body) : []
+      if (resources.length > 0)
         audit.changed({
           principal,
           address: clientAddress,
           api: api.name,
-          resources: describe(request, body).join('; '),
+          resources: resources.join('; '),
           result: [...codes].map(errorName).join(', '),
         })
       return body

@@ -4,7 +4,9 @@
  * Each call resolves when the controller has applied the change, or throws a `ClientError` with the
  * controller's message. `reassign` only starts reassignments, and `listReassignments` reports their progress.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
 import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { type DescribeClusterResponse, describeCluster } from '../../protocol/messages/describe-cluster.ts'
@@ -77,11 +79,18 @@ export interface Reassignment extends TopicPartition {
   readonly replicas: readonly number[] | null
 }
 
-/** Starts reassignments. With `ignoreDeleted`, a partition that no longer exists is not an error. */
+export interface ReassignmentOptions extends BatchOptions {
+  /** A partition that no longer exists is not an error. */
+  readonly ignoreDeleted?: boolean
+  /** A tool chose the brokers, so the balancer may move the partitions again. Otherwise it leaves them alone. */
+  readonly isComputed?: boolean
+}
+
+/** Starts reassignments. */
 export async function alterReassignments(
   cluster: Cluster,
   reassignments: readonly Reassignment[],
-  options: BatchOptions & { readonly ignoreDeleted?: boolean } = {},
+  options: ReassignmentOptions = {},
 ): Promise<void> {
   await runBatch(cluster, reassignments, options, {
     async send(node, items) {
@@ -92,6 +101,7 @@ export async function alterReassignments(
       const response = await cluster.request(node, alterPartitionReassignments, {
         timeoutMs: TIMEOUT_MS,
         topics,
+        ...(options.isComputed && { _unknownTaggedFields: [computedAssignmentTag] }),
       })
       const resultOf = resultsByPartition(checked(response, 'the reassignments').responses)
       return (item) => {
@@ -111,8 +121,9 @@ export function reassign(
   cluster: Cluster,
   moves: readonly Reassignment[],
   ignoreDeleted = false,
+  isComputed = false,
 ): Promise<void> {
-  return alterReassignments(cluster, moves, { ...ONCE, ignoreDeleted })
+  return alterReassignments(cluster, moves, { ...ONCE, ignoreDeleted, isComputed })
 }
 
 export async function listReassignments(cluster: Cluster): Promise<OngoingReassignments> {

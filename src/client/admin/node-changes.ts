@@ -16,7 +16,13 @@ import {
   unregister,
 } from './cluster.ts'
 import { type ConfigChange, changeConfigs } from './configs.ts'
-import { type PartitionMove, type PlacedPartition, placesOf, planMoves } from './reassignment-plan.ts'
+import {
+  type PartitionMove,
+  type PlacedPartition,
+  placesOf,
+  planMoves,
+  planReplicationFactor,
+} from './reassignment-plan.ts'
 import { describeTopics } from './topics.ts'
 
 const POLL_MS = 50
@@ -60,12 +66,47 @@ export async function cordon(
  */
 export async function drainPlan(cluster: Cluster, node: number): Promise<PartitionMove[]> {
   const placed = await targetPlacements(cluster)
-  const others: number[] = []
-  for (const { brokerId, isFenced } of await describeBrokers(cluster))
-    if (brokerId !== node && !isFenced && !(await isCordoned(cluster, brokerId))) others.push(brokerId)
+  const registered = await describeBrokers(cluster)
+  const others = await takingReplicas(
+    cluster,
+    registered.filter(({ brokerId }) => brokerId !== node),
+  )
   const held = placed.filter(({ replicas }) => replicas.includes(node))
   // Replace only this node. The other replicas stay, even on cordoned brokers.
   return planMoves(held, others, (broker) => broker !== node, placed)
+}
+
+/** Plans a topic's change to `factor` replicas, assuming that the reassignments in progress complete. */
+export async function replicationFactorPlan(
+  cluster: Cluster,
+  topic: string,
+  factor: number,
+): Promise<PartitionMove[]> {
+  // Throws if the topic does not exist.
+  await describeTopics(cluster, [topic])
+  const placed = await targetPlacements(cluster)
+  const registered = await describeBrokers(cluster)
+  const racks = new Map(registered.map(({ brokerId, rack }) => [brokerId, rack]))
+  const brokers = {
+    candidates: await takingReplicas(cluster, registered),
+    rackOf: (broker: number) => racks.get(broker) ?? null,
+  }
+  return planReplicationFactor(
+    placed.filter((place) => place.topic === topic),
+    factor,
+    brokers,
+    placed,
+  )
+}
+
+async function takingReplicas(
+  cluster: Cluster,
+  brokers: readonly { readonly brokerId: number; readonly isFenced: boolean }[],
+): Promise<number[]> {
+  const ids: number[] = []
+  for (const { brokerId, isFenced } of brokers)
+    if (!isFenced && !(await isCordoned(cluster, brokerId))) ids.push(brokerId)
+  return ids
 }
 
 /** The replicas of every partition after the reassignments in progress complete. */

@@ -70,6 +70,46 @@ export function planMoves(
   return moves
 }
 
+/**
+ * Gives each partition `factor` replicas, and omits those that have them. `candidates` may receive replicas, and
+ * `rackOf` knows every broker. The preferred leader stays. Throws `TooFewBrokers`.
+ */
+export function planReplicationFactor(
+  partitions: readonly PlacedPartition[],
+  factor: number,
+  brokers: { readonly candidates: readonly number[]; rackOf(broker: number): string | null },
+  all: readonly PlacedPartition[],
+): PartitionMove[] {
+  const changing = partitions.filter(({ replicas }) => replicas.length !== factor)
+  const kept = new Set(changing.map(({ topic, partition }) => `${partition} ${topic}`))
+  // Followers that may be dropped count only once they are chosen.
+  const held = new Counts(
+    all.flatMap(({ topic, partition, replicas }) =>
+      kept.has(`${partition} ${topic}`) && replicas.length > factor ? replicas.slice(0, 1) : replicas,
+    ),
+  )
+  return changing.map((placed) => {
+    const { topic, partition, replicas } = placed
+    const isGrowing = replicas.length < factor
+    const target = isGrowing ? [...replicas] : replicas.slice(0, 1)
+    while (target.length < factor) {
+      const free = (isGrowing ? brokers.candidates : replicas).filter((broker) => !target.includes(broker))
+      if (free.length === 0)
+        throw new TooFewBrokers(
+          `${topic}-${partition} cannot have ${factor} replicas on ${target.length} available brokers`,
+        )
+      const usable = preferring(free, (broker) => brokers.candidates.includes(broker))
+      const racks = target.map((broker) => brokers.rackOf(broker))
+      target.push(held.addToLeast(preferring(usable, (broker) => !racks.includes(brokers.rackOf(broker)))))
+    }
+    return { ...placed, target }
+  })
+}
+
+function preferring(brokers: readonly number[], isPreferred: (broker: number) => boolean): readonly number[] {
+  return brokers.some(isPreferred) ? brokers.filter(isPreferred) : brokers
+}
+
 /** A counter per broker. */
 class Counts {
   readonly #of = new Map<number, number>()

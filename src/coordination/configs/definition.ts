@@ -138,9 +138,18 @@ const ownDefaults: Readonly<Record<string, string>> = {
   'broker.session.timeout.ms': '2500',
 }
 
+/** Broker configs that Kafka does not have. `brokerLayers` supplies another default for `balancer.enable`. */
+const ownConfigs: Readonly<Record<string, RawDefinition>> = {
+  'balancer.broker.lost.ms': { type: 'LONG', default: '1800000', valid: '[-1,...]' },
+  'balancer.disk.max.percent': { type: 'INT', default: '90', valid: '[20,...,100]' },
+  'balancer.enable': { type: 'BOOLEAN', default: 'false' },
+  'balancer.interval.ms': { type: 'INT', default: '30000', valid: '[500,...]' },
+  'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
+}
+
 /** Includes the dynamic-only configs. */
 export const brokerDefinitions = withOwnDefaults(
-  definitionsOf({ ...brokerJson.configs, ...brokerJson.dynamicOnly }, true),
+  definitionsOf({ ...brokerJson.configs, ...brokerJson.dynamicOnly, ...ownConfigs }, true),
 )
 
 /** The configs that can only be set dynamically: the replication quotas. */

@@ -10,6 +10,14 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'advertised.listeners': 'Addresses returned to clients, by listener name.',
   'auto.create.topics.enable': 'Creates a topic when a client first requests its metadata.',
   'auto.leader.rebalance.enable': 'Periodically moves leadership back to preferred replicas.',
+  'balancer.broker.lost.ms':
+    'Absence after which the replicas of a broker are re-created elsewhere; -1 means never.',
+  'balancer.disk.max.percent': 'Disk usage above which replicas move away from a broker.',
+  'balancer.enable':
+    'Moves replicas and leaders automatically. A cluster created after release 0.1.0 defaults to `true`.',
+  'balancer.interval.ms': 'Time between load reports, and between plans.',
+  'balancer.throttle.bytes.per.second':
+    'Rate at which a broker copies the replicas that the balancer moves to it.',
   'broker.heartbeat.interval.ms': "Time between a broker's heartbeats to the controller.",
   'broker.id': 'Older name of `node.id`.',
   'broker.rack': 'Failure domain across which replicas are spread.',
@@ -67,7 +75,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'node.id': 'Id of this node, unique in the cluster.',
   'num.partitions': 'Partition count of topics created without one.',
   'num.replica.fetchers': 'Parallel fetchers from a follower to each leader.',
-  'observability.listener': '`HOST:PORT` that serves `/metrics`, `/livez` and `/readyz`.',
+  'observability.listener': '`HOST:PORT` that serves `/metrics` and the health checks.',
   'offset.metadata.max.bytes': 'Largest metadata string in an offset commit.',
   'offsets.commit.timeout.ms': 'Time an offset commit waits for replication.',
   'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',

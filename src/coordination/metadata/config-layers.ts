@@ -3,6 +3,7 @@
  *
  * Every decision uses the same precedence (`configs/resolve.ts`). Some defaults depend on the cluster size.
  */
+import { hasFlag } from '../balancer/marks.ts'
 import {
   brokerDefinition,
   configResourceType,
@@ -22,7 +23,15 @@ import { configsOf, type MetadataImage } from './image/image.ts'
 /** The default replication factor of a cluster with at least this many brokers. */
 export const DEFAULT_REPLICAS = 3
 
-const replicatedDefaults: ConfigLookup = new Map([['default.replication.factor', String(DEFAULT_REPLICAS)]])
+function clusterDefaults(image: MetadataImage): ConfigLookup {
+  return {
+    get(name) {
+      if (name === 'balancer.enable') return hasFlag(image, 'default') ? 'true' : undefined
+      const isReplicated = name === 'default.replication.factor' && image.brokers.size >= DEFAULT_REPLICAS
+      return isReplicated ? String(DEFAULT_REPLICAS) : undefined
+    },
+  }
+}
 
 /** The node that handles the request, and its static configs. */
 export interface NodeFacts {
@@ -35,7 +44,7 @@ export function brokerLayers(image: MetadataImage, node: NodeFacts): BrokerConfi
     dynamic: configsOf(image, { type: configResourceType.broker, name: String(node.nodeId) }),
     dynamicDefault: configsOf(image, { type: configResourceType.broker, name: '' }),
     static: node.statics,
-    defaults: image.brokers.size >= DEFAULT_REPLICAS ? replicatedDefaults : undefined,
+    defaults: clusterDefaults(image),
   }
 }
 

@@ -31,13 +31,9 @@ export function unreplicatedTopicWarnings(image: MetadataImage, node: NodeFacts)
     .filter(({ name, partitions }) => !isInternalTopic(name) && partitions.get(0)?.replicas.length === 1)
     .map(({ name }) => name)
   if (topics.length === 0 || image.brokers.size < DEFAULT_REPLICAS) return []
-  const brokers = [...image.brokers.values()]
-    .slice(0, DEFAULT_REPLICAS)
-    .map(({ id }) => id)
-    .join()
   return [
     `Topics with replication factor 1 lose their records if one disk fails: ${listTopics(topics)}. ` +
-      `To add replicas, run: sluice partition reassign TOPIC --to ${brokers} --exactly --execute`,
+      `To add replicas, run: sluice topic alter TOPIC --replication-factor ${DEFAULT_REPLICAS} --execute`,
   ]
 }
 

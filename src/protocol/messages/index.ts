@@ -2,6 +2,7 @@
  * All APIs of Kafka 4.4, by key and by name. Keys 4 to 7 were used only with ZooKeeper and have no versions
  * left.
  */
+import { extensionApis } from '../extensions/index.ts'
 import type { Api } from '../schema/message.ts'
 import { addOffsetsToTxn } from './add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from './add-partitions-to-txn.ts'
@@ -198,8 +199,8 @@ export const allApis: readonly Api[] = [
   unregisterController,
 ]
 
-const byKey = new Map(allApis.map((api) => [api.key, api]))
-const byName = new Map(allApis.map((api) => [api.name, api]))
+const byKey = new Map([...allApis, ...extensionApis].map((api) => [api.key, api]))
+const byName = new Map([...allApis, ...extensionApis].map((api) => [api.name, api]))
 
 export function apiByKey(key: number): Api | undefined {
   return byKey.get(key)

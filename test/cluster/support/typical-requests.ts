@@ -6,6 +6,8 @@
 import { everyAcl } from '../../../src/coordination/acls/acl-filter.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
+import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
@@ -232,6 +234,8 @@ const groupRequests: readonly TypicalRequest[] = [
 ]
 
 const adminRequests: readonly TypicalRequest[] = [
+  typical(describeHealth, () => ({})),
+  typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),
   typical(metadata, (version, { topic }) => ({
     topics: [{ name: topic }],

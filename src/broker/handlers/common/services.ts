@@ -5,6 +5,7 @@ import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { ControllerLease } from '../../controller/controller-lease.ts'
 import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
@@ -34,6 +35,7 @@ export interface BrokerServices {
   readonly quorum: MetadataQuorum
   readonly controller: Controller
   readonly controllerLease: ControllerLease
+  readonly health: ClusterHealth
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager

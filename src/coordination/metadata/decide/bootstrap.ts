@@ -4,7 +4,9 @@
  * A feature is finalized only if Sluice implements it, because clients choose their protocol by the finalized
  * levels. An unlisted feature is at level 0. The records form one metadata transaction.
  */
+
 import type { UserScramCredentialRecord } from '../../../protocol/stored/metadata/config-records.ts'
+import { flagRecords } from '../../balancer/marks.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { FeatureLevel } from '../feature-support.ts'
 import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../features.ts'
@@ -40,6 +42,7 @@ export function bootstrapRecords(
     ...levels,
     ...(keepsEligible ? elrConfigRecords(emptyImage, node) : []),
     ...firstUserRecords(emptyImage, initialUsers),
+    ...flagRecords(emptyImage, 'default', true),
     { type: 'EndTransactionRecord', value: {} },
   ]
 }

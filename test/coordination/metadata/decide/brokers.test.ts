@@ -275,6 +275,7 @@ describe('bootstrapRecords', () => {
       'BeginTransactionRecord',
       'FeatureLevelRecord',
       'FeatureLevelRecord',
+      'ConfigRecord',
       'EndTransactionRecord',
     ])
     expect(more[1]?.value).toMatchObject({ name: 'metadata.version' })

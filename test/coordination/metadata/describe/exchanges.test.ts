@@ -88,11 +88,14 @@ function withKafkasDefaults(
 ): ReturnType<typeof describeConfigs> {
   const results = response.results.map((result) => ({
     ...result,
-    configs: result.configs.map((row) => {
-      const value = KAFKAS_DEFAULTS[row.name]
-      if (value === undefined) return row
-      return { ...row, value, synonyms: (row.synonyms ?? []).map((synonym) => ({ ...synonym, value })) }
-    }),
+    // Kafka has no balancer.
+    configs: result.configs
+      .filter(({ name }) => !name.startsWith('balancer.'))
+      .map((row) => {
+        const value = KAFKAS_DEFAULTS[row.name]
+        if (value === undefined) return row
+        return { ...row, value, synonyms: (row.synonyms ?? []).map((synonym) => ({ ...synonym, value })) }
+      }),
   }))
   return { ...response, results }
 }

@@ -1,0 +1,38 @@
+/** Combines the operator's throttle (KIP-73) and the balancer's for the replica fetchers. */
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { ReplicationThrottle } from '../partitions/replication-throttle.ts'
+import type { FetcherEnvironment } from './fetcher-environment.ts'
+import { MoveThrottle } from './move-throttle.ts'
+
+export class FollowerThrottle {
+  readonly #nodeId: number
+  readonly #configured: ReplicationThrottle
+  readonly #moves: MoveThrottle
+
+  constructor({ nodeId, world, settings }: FetcherEnvironment) {
+    this.#nodeId = nodeId
+    this.#configured = new ReplicationThrottle('follower', nodeId, world.clock)
+    this.#moves = new MoveThrottle(nodeId, world.clock, settings)
+  }
+
+  applyConfigs(image: MetadataImage): void {
+    this.#configured.applyConfigs(image)
+    this.#moves.image = image
+  }
+
+  /** The time until the next throttled partition may fetch again, or 0 if none has to wait. */
+  get delayMs(): number {
+    const [configuredMs, movesMs] = [this.#configured.delayMs, this.#moves.delayMs]
+    return Math.min(configuredMs, movesMs) || Math.max(configuredMs, movesMs)
+  }
+
+  mustWait(partition: Partition): boolean {
+    return this.#configured.mustWait(partition, this.#nodeId) || this.#moves.mustWait(partition)
+  }
+
+  record(partition: Partition, sizeBytes: number, leaderHighWatermark: bigint): void {
+    this.#configured.record(partition, this.#nodeId, sizeBytes)
+    this.#moves.record(partition, sizeBytes, leaderHighWatermark)
+  }
+}

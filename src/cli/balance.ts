@@ -1,0 +1,126 @@
+/** `sluice cluster balance`: shows the balancer's plan, runs it, and pauses or resumes the balancer. */
+import { type Command, Option } from 'commander'
+import { callBalancer } from '../client/admin/balancer.ts'
+import { changeConfigs } from '../client/admin/configs.ts'
+import type { Cluster } from '../client/cluster.ts'
+import type { BalanceResponse } from '../protocol/extensions/balance.ts'
+import type { Terminal } from '../runtime/terminal.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
+import { countOf, table } from './output.ts'
+
+interface BalanceFlags extends ClusterFlags {
+  readonly execute?: true
+  readonly wait: boolean
+  readonly pause?: true
+  readonly resume?: true
+  readonly release?: string[]
+}
+
+const POLL_INTERVAL_MS = 1_000
+/** How long `--execute` waits for a broker that is restarting, before it reports the obstacle. */
+const OBSTACLE_MS_MAX = 60_000
+const CLEAR_LINE = '\r\x1b[K'
+
+function sizeText(bytes: bigint): string {
+  const exponent = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3))
+  return `${Number((Number(bytes) / 1_000 ** exponent).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][exponent]}`
+}
+
+function progressText({ runningCount, plannedCount, remainingBytes }: BalanceResponse): string {
+  return `${countOf(runningCount, 'move')} running and ${plannedCount} planned, ${sizeText(remainingBytes)} to copy`
+}
+
+function statusText(status: BalanceResponse): string {
+  const { brokers, moves, obstacles, manualTopics } = status
+  const change = (before: unknown, after: unknown): string =>
+    before === after ? `${before}` : `${before} -> ${after}`
+  const brokerRows = brokers.map(({ brokerId, before, after }) => ({
+    broker: brokerId,
+    replicas: change(before.replicas, after.replicas),
+    leaders: change(before.leaders, after.leaders),
+    size: change(sizeText(before.bytes), sizeText(after.bytes)),
+  }))
+  const moveRows = moves.map(({ topic, partition, before, after, reason, sizeBytes }) => ({
+    topic,
+    partition,
+    before: before.join(),
+    after: after.join(),
+    reason,
+    copy: sizeText(sizeBytes),
+  }))
+  const summary =
+    moves.length > 0 ? `${progressText(status)}.` : obstacles.length === 0 ? 'Nothing needs to move.' : ''
+  const notes = [
+    `The balancer is ${status.isEnabled ? 'on' : 'off'}. ${summary}`.trim(),
+    ...obstacles,
+    ...(manualTopics.length > 0
+      ? [`Manual assignments stay until --release: ${manualTopics.join(', ')}`]
+      : []),
+  ]
+  return [
+    table(brokerRows, ['broker', 'replicas', 'leaders', 'size']),
+    ...(moves.length > 0
+      ? [table(moveRows, ['topic', 'partition', 'before', 'after', 'reason', 'copy'])]
+      : []),
+    `${notes.join('\n')}\n`,
+  ].join('\n')
+}
+
+function print(terminal: Terminal, { output }: BalanceFlags, status: BalanceResponse): Promise<void> {
+  if (output === 'table') return terminal.write(statusText(status))
+  const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = status
+  const json = JSON.stringify(
+    fields,
+    (_key, value) => (typeof value === 'bigint' ? Number(value) : value),
+    output === 'json' ? 2 : 0,
+  )
+  return terminal.write(`${json}\n`)
+}
+
+async function awaitBalance(cluster: Cluster, terminal: Terminal): Promise<void> {
+  let blockedMs = 0
+  let shown = ''
+  for (;;) {
+    const status = await callBalancer(cluster, 'describe')
+    const isIdle = status.runningCount + status.plannedCount === 0
+    if (!status.isRequested && !isIdle && !status.isEnabled)
+      throw new Error('the balancer was paused before it was done')
+    if (!status.isRequested && isIdle) break
+    blockedMs = isIdle && status.obstacles.length > 0 ? blockedMs + POLL_INTERVAL_MS : 0
+    if (blockedMs >= OBSTACLE_MS_MAX)
+      throw new Error(`the balancer is waiting. ${status.obstacles.join(' ')}`)
+    const text = blockedMs > 0 ? status.obstacles.join(' ') : progressText(status)
+    if (text !== shown) terminal.writeError(terminal.errorIsTerminal ? CLEAR_LINE + text : `${text}\n`)
+    shown = text
+    await cluster.pause(POLL_INTERVAL_MS)
+  }
+  terminal.writeError(`${terminal.errorIsTerminal ? CLEAR_LINE : ''}The cluster is balanced\n`)
+}
+
+async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFlags): Promise<void> {
+  if (flags.release !== undefined) await callBalancer(cluster, 'release', flags.release)
+  if (flags.pause || flags.resume)
+    await changeConfigs(cluster, 'broker', '', [
+      { kind: 'set', name: 'balancer.enable', value: String(flags.resume === true) },
+    ])
+  const status = await callBalancer(cluster, flags.pause ? 'stop' : 'describe')
+  await print(terminal, flags, status)
+  if (flags.execute) {
+    await callBalancer(cluster, 'run')
+    if (flags.wait) await awaitBalance(cluster, terminal)
+  } else if (!status.isEnabled && !status.isRequested && status.plannedCount > 0)
+    terminal.writeError('To execute this plan, repeat the command with --execute.\n')
+}
+
+export function addBalanceCommand(parent: Command, context: CliContext): void {
+  withClusterFlags(
+    parent.command('balance').description('show how the balancer would move replicas and leaders'),
+    context,
+  )
+    .option('--execute', 'run the plan now, and show its progress until the cluster is balanced')
+    .option('--no-wait', 'with --execute, do not wait')
+    .addOption(new Option('--pause', 'start no further moves').conflicts(['execute', 'resume']))
+    .option('--resume', 'turn automatic balancing on')
+    .option('--release <topic...>', "let the balancer move these topics' manually assigned partitions")
+    .action((flags: BalanceFlags) => withCluster(context, flags, (cluster) => run(cluster, context, flags)))
+}

@@ -1,0 +1,74 @@
+/** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
+import type { Command } from 'commander'
+import { clusterHealth } from '../client/admin/health.ts'
+import type { DescribeHealthResponse } from '../protocol/extensions/describe-health.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
+import { countOf, escapeControls, table } from './output.ts'
+
+/** With the start of the process, the verdict comes within 5 s. */
+const TIMEOUT_MS = 4_000
+
+function problemsOf(health: DescribeHealthResponse): string[] {
+  const partitions = (count: number, text: string): string[] =>
+    count === 0 ? [] : [`${countOf(count, 'partition')} ${count === 1 ? 'is' : 'are'} ${text}.`]
+  return [
+    ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
+    ...health.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => `Node ${nodeId} is down.`),
+    ...partitions(health.offlineCount, 'offline'),
+    ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
+    ...partitions(health.underReplicatedCount, 'under-replicated'),
+  ]
+}
+
+function healthText(health: DescribeHealthResponse, problems: readonly string[]): string {
+  const nodes = health.nodes.map((node) => ({
+    node: node.nodeId,
+    roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
+    state: `${node.isUp ? 'up' : 'down'}${node.isCordoned ? ', cordoned' : ''}`,
+    outOfSync: node.outOfSyncCount,
+    safeToRestart: node.restartObstacle === null ? 'yes' : `no: ${node.restartObstacle}`,
+  }))
+  const partitions = health.partitions.map(({ topic, partition, state, replicas, isr }) => ({
+    topic,
+    partition,
+    state,
+    replicas: replicas.join(),
+    isr: isr.join(),
+  }))
+  const omitted =
+    health.offlineCount + health.underMinIsrCount + health.underReplicatedCount - partitions.length
+  const verdict = [
+    problems.length === 0 ? 'Healthy' : 'Unhealthy',
+    ...problems.map((problem) => `- ${escapeControls(problem)}`),
+    ...(health.quorumProblem === null
+      ? []
+      : [`The metadata of node ${health.reportingNodeId} may be stale.`]),
+  ]
+  return [
+    `${verdict.join('\n')}\n`,
+    table(nodes, ['node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
+    ...(partitions.length > 0 ? [table(partitions, ['topic', 'partition', 'state', 'replicas', 'isr'])] : []),
+    ...(omitted > 0 ? [`${countOf(omitted, 'partition')} not listed\n`] : []),
+  ].join('\n')
+}
+
+export function addHealthCommand(parent: Command, context: CliContext): void {
+  const { terminal } = context
+  withClusterFlags(
+    parent.command('health').description('check the quorum, nodes and partitions; exits with 1 if unhealthy'),
+    context,
+  ).action((flags: ClusterFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const health = await clusterHealth(cluster, TIMEOUT_MS)
+      const problems = problemsOf(health)
+      const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
+      const json = { isHealthy: problems.length === 0, problems, ...fields }
+      await terminal.write(
+        flags.output === 'table'
+          ? healthText(health, problems)
+          : `${JSON.stringify(json, null, flags.output === 'json' ? 2 : 0)}\n`,
+      )
+      if (problems.length > 0) terminal.setExitCode(1)
+    }),
+  )
+}

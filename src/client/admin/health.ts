@@ -1,0 +1,19 @@
+/** Asks a Sluice broker for the health of its cluster. */
+import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
+import { brokerError, ClientError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+
+/** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
+export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
+  const late = Promise.withResolvers<never>()
+  const timer = cluster.world.clock.schedule(timeoutMs, () =>
+    late.reject(new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true)),
+  )
+  try {
+    const response = await Promise.race([cluster.request(null, describeHealth, {}), late.promise])
+    if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
+    return response
+  } finally {
+    timer.cancel()
+  }
+}

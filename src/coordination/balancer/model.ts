@@ -1,0 +1,198 @@
+/** The balancer's working copy of the cluster. Goals move replicas in it, and the plan is the difference to the start. */
+
+export interface BrokerFacts {
+  readonly id: number
+  readonly rack: string | null
+  /** Only an `available` broker receives replicas or leaderships. A `lost` one has been away for too long. */
+  readonly state: 'available' | 'unavailable' | 'lost'
+  /** Over all log directories, including other users of the disks. The capacity is infinite if it is unknown. */
+  readonly capacityBytes: number
+  readonly usedBytes: number
+}
+
+export interface PartitionFacts {
+  readonly topicId: string
+  readonly partition: number
+  /** The preferred leader comes first. */
+  readonly replicas: readonly number[]
+  readonly sizeBytes: number
+  readonly bytesInPerSecond: number
+  /** `repair`: only replicas on lost brokers may move. `essential`: not for bytes or traffic, as after a recent move. */
+  readonly mobility: 'none' | 'repair' | 'essential' | 'any'
+}
+
+export type MoveReason = 'lost broker' | 'rack' | 'disk' | 'replica count' | 'bytes' | 'leader'
+
+export interface ModelPartition {
+  readonly facts: PartitionFacts
+  readonly replicas: number[]
+  /** The first goal that changed the partition. */
+  reason: MoveReason | null
+  /** Orders partitions of equal size so that neighbours belong to different topics. */
+  readonly shuffle: number
+}
+
+export interface ModelBroker {
+  readonly facts: BrokerFacts
+  /** By size, ascending. */
+  readonly partitions: ModelPartition[]
+  replicaBytes: number
+  usedBytes: number
+}
+
+export interface BalancerLimits {
+  /** A fuller disk is relieved. */
+  readonly diskShareMax: number
+  /** False while the reported usage may still include replicas that have moved away. */
+  readonly relievesDisks: boolean
+  /** Brokers that differ by fewer bytes are even, because segments come and go in such steps. */
+  readonly bytesDifferenceMin: number
+  /** Below this total, leaders are balanced by count. */
+  readonly trafficBytesPerSecondMin: number
+  readonly movesLeaders: boolean
+}
+
+/** A disk is relieved to one margin below the limit, and is filled to two margins below, so that nothing moves back. */
+export const DISK_MARGIN = 0.05
+/** The difference, as a share of the mean, at which a goal starts to act. */
+export const TOLERANCE = 0.1
+
+/** A goal yields between steps, so that its host can run it in slices. */
+export type Goal = (model: ClusterModel) => Generator<void, void>
+
+function bySize(a: ModelPartition, b: ModelPartition): number {
+  return a.facts.sizeBytes - b.facts.sizeBytes || a.shuffle - b.shuffle
+}
+
+export class ClusterModel {
+  readonly limits: BalancerLimits
+  readonly brokers: ReadonlyMap<number, ModelBroker>
+  readonly available: readonly ModelBroker[]
+  readonly partitions: ModelPartition[] = []
+  changeCount = 0
+
+  constructor(brokers: readonly BrokerFacts[], limits: BalancerLimits) {
+    this.limits = limits
+    this.brokers = new Map(
+      brokers.map((facts) => [
+        facts.id,
+        { facts, partitions: [], replicaBytes: 0, usedBytes: facts.usedBytes },
+      ]),
+    )
+    this.available = [...this.brokers.values()].filter(({ facts }) => facts.state === 'available')
+  }
+
+  /** Every replica must be on one of the model's brokers. */
+  *load(partitions: Iterable<PartitionFacts>): Generator<void, void> {
+    for (const facts of partitions) {
+      const shuffle = Math.imul(this.partitions.length + 1, 0x9e3779b1)
+      const partition = { facts, replicas: [...facts.replicas], reason: null, shuffle }
+      this.partitions.push(partition)
+      for (const broker of facts.replicas.map((id) => this.broker(id))) {
+        broker.partitions.push(partition)
+        broker.replicaBytes += facts.sizeBytes
+      }
+      yield
+    }
+    for (const broker of this.brokers.values()) {
+      broker.partitions.sort(bySize)
+      yield
+    }
+  }
+
+  broker(id: number): ModelBroker {
+    const broker = this.brokers.get(id)
+    if (broker === undefined) throw new Error(`The balancer's model lacks broker ${id}`)
+    return broker
+  }
+
+  /** Whether another replica of the partition than the one on `from` is in the broker's rack. */
+  sharesRack(partition: ModelPartition, from: ModelBroker, { facts: { rack } }: ModelBroker): boolean {
+    return (
+      rack !== null &&
+      partition.replicas.some((id) => id !== from.facts.id && this.broker(id).facts.rack === rack)
+    )
+  }
+
+  /** Whether the broker lacks the partition, and stays `margins` below the disk limit with `addedBytes` more. */
+  accepts(
+    to: ModelBroker,
+    partition: ModelPartition,
+    margins: number,
+    addedBytes = partition.facts.sizeBytes,
+  ): boolean {
+    const bytesMax = to.facts.capacityBytes * (this.limits.diskShareMax - margins * DISK_MARGIN)
+    return to.usedBytes + addedBytes <= bytesMax && !partition.replicas.includes(to.facts.id)
+  }
+
+  /** Whether the move keeps what the goals for racks and disks have achieved. */
+  mayMove(partition: ModelPartition, from: ModelBroker, to: ModelBroker): boolean {
+    const { mobility } = partition.facts
+    if (mobility === 'none' || mobility === 'repair' || !this.accepts(to, partition, 2)) return false
+    return !this.sharesRack(partition, from, to) || this.sharesRack(partition, from, from)
+  }
+
+  /** The new replica takes the place of the old one in the list. */
+  move(partition: ModelPartition, from: ModelBroker, to: ModelBroker, reason: MoveReason): void {
+    const { sizeBytes } = partition.facts
+    partition.replicas[partition.replicas.indexOf(from.facts.id)] = to.facts.id
+    from.partitions.splice(from.partitions.indexOf(partition, firstOfSize(from, sizeBytes)), 1)
+    to.partitions.splice(
+      firstWhere(to, (other) => bySize(other, partition) >= 0),
+      0,
+      partition,
+    )
+    from.replicaBytes -= sizeBytes
+    from.usedBytes -= sizeBytes
+    to.replicaBytes += sizeBytes
+    to.usedBytes += sizeBytes
+    this.#changed(partition, reason)
+  }
+
+  prefer(partition: ModelPartition, leader: number): void {
+    partition.replicas.unshift(...partition.replicas.splice(partition.replicas.indexOf(leader), 1))
+    this.#changed(partition, 'leader')
+  }
+
+  #changed(partition: ModelPartition, reason: MoveReason): void {
+    partition.reason ??= reason
+    this.changeCount++
+  }
+
+  /** Over the available brokers. */
+  mean(load: (broker: ModelBroker) => number): number {
+    return this.available.reduce((sum, broker) => sum + load(broker), 0) / Math.max(1, this.available.length)
+  }
+}
+
+function firstWhere({ partitions }: ModelBroker, holds: (partition: ModelPartition) => boolean): number {
+  let [low, high] = [0, partitions.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (holds(partitions[middle] as ModelPartition)) high = middle
+    else low = middle + 1
+  }
+  return low
+}
+
+function firstOfSize(broker: ModelBroker, sizeBytes: number): number {
+  return firstWhere(broker, ({ facts }) => facts.sizeBytes >= sizeBytes)
+}
+
+/** The broker's acceptable partition whose size is closest to `sizeBytes`. */
+export function closestInSize(
+  broker: ModelBroker,
+  sizeBytes: number,
+  isAcceptable: (partition: ModelPartition) => boolean,
+): ModelPartition | null {
+  const { partitions } = broker
+  let above = firstOfSize(broker, sizeBytes)
+  let below = above - 1
+  const distance = (index: number): number =>
+    Math.abs((partitions[index]?.facts.sizeBytes ?? Number.POSITIVE_INFINITY) - sizeBytes)
+  while (below >= 0 || above < partitions.length) {
+    const partition = partitions[distance(above) <= distance(below) ? above++ : below--] as ModelPartition
+    if (isAcceptable(partition)) return partition
+  }
+  return null
+}

@@ -1,0 +1,54 @@
+/** Finds the partitions that are not fully replicated, and what stopping a broker would do to them. */
+import { numberValue } from '../../configs/typed-value.ts'
+import { type NodeFacts, topicConfig } from '../config-layers.ts'
+import type { MetadataImage, PartitionImage } from '../image/image.ts'
+import { NO_LEADER } from '../partitions/partition-change.ts'
+
+/** From the worst to the mildest. */
+export const partitionStates = ['offline', 'under-min-isr', 'under-replicated'] as const
+export type PartitionState = (typeof partitionStates)[number]
+
+export interface UnhealthyPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly state: PartitionState
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+}
+
+export interface PartitionHealth {
+  /** The worst first. */
+  readonly unhealthy: readonly UnhealthyPartition[]
+  /** By broker: its replicas that are not in the ISR. */
+  readonly outOfSyncCounts: ReadonlyMap<number, number>
+  /** By broker: the partitions that need it to keep their min ISR, until other replicas catch up. */
+  readonly dependentCounts: ReadonlyMap<number, number>
+}
+
+/** A replica that a reassignment is still filling is not missing. */
+function missingReplicas({ replicas, isr, addingReplicas }: PartitionImage): number[] {
+  return replicas.filter((id) => !isr.includes(id) && !addingReplicas.includes(id))
+}
+
+export function partitionHealth(image: MetadataImage, node: NodeFacts): PartitionHealth {
+  const unhealthy: UnhealthyPartition[] = []
+  const [outOfSyncCounts, dependentCounts] = [new Map<number, number>(), new Map<number, number>()]
+  const count = (counts: Map<number, number>, ids: readonly number[]): void => {
+    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1)
+  }
+  for (const { name, partitions } of image.topics.values())
+    for (const [index, partition] of partitions) {
+      const { replicas, isr, leader, addingReplicas } = partition
+      const missing = missingReplicas(partition)
+      if (leader !== NO_LEADER && missing.length === 0) continue
+      const configured = numberValue(topicConfig(image, node, name, 'min.insync.replicas'))
+      const insyncMin = Math.min(configured, replicas.length - addingReplicas.length)
+      const state =
+        leader === NO_LEADER ? 'offline' : isr.length < insyncMin ? 'under-min-isr' : 'under-replicated'
+      unhealthy.push({ topic: name, partition: index, state, replicas, isr })
+      count(outOfSyncCounts, missing)
+      if (leader !== NO_LEADER && isr.length <= insyncMin) count(dependentCounts, isr)
+    }
+  unhealthy.sort((a, b) => partitionStates.indexOf(a.state) - partitionStates.indexOf(b.state))
+  return { unhealthy, outOfSyncCounts, dependentCounts }
+}

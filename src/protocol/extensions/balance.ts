@@ -1,0 +1,62 @@
+/** Balance (1001): describes the balancer's plan and progress, after an optional action. */
+import {
+  array,
+  bool,
+  type Input,
+  int8,
+  int16,
+  int32,
+  int64,
+  string,
+  struct,
+  type Value,
+} from '../schema/field.ts'
+import { api } from '../schema/message.ts'
+
+/**
+ * `run` executes plans until the cluster is balanced, even if the balancer is off, and `stop` withdraws that.
+ * `release` lets the balancer move the manually assigned partitions of `topics`.
+ */
+export const balanceAction = { describe: 0, run: 1, stop: 2, release: 3 } as const
+
+const share = struct({ replicas: int32(), leaders: int32(), bytes: int64() })
+
+export const balance = api({
+  key: 1_001,
+  name: 'Balance',
+  versions: [0, 0],
+  flexibleSince: 0,
+  listeners: ['broker'],
+  request: { action: int8(), topics: array(string()) },
+  response: {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    errorMessage: string({ nullable: true }),
+    isEnabled: bool({ default: false }),
+    isRequested: bool({ default: false }),
+    // What keeps the balancer from doing more.
+    obstacles: array(string(), { default: [] }),
+    manualTopics: array(string(), { default: [] }),
+    // These also count the moves that the list omits.
+    runningCount: int32({ default: 0 }),
+    plannedCount: int32({ default: 0 }),
+    remainingBytes: int64({ default: 0n }),
+    moves: array(
+      struct({
+        topic: string(),
+        partition: int32(),
+        before: array(int32()),
+        after: array(int32()),
+        reason: string(),
+        sizeBytes: int64(),
+        isRunning: bool(),
+      }),
+      { default: [] },
+    ),
+    brokers: array(struct({ brokerId: int32(), before: share, after: share }), { default: [] }),
+  },
+})
+
+export type BalanceRequest = Value<typeof balance.request>
+export type BalanceResponse = Value<typeof balance.response>
+export type BalanceResponseInput = Input<typeof balance.response>

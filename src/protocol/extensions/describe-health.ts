@@ -1,0 +1,47 @@
+/** DescribeHealth (1002): the health of the cluster as the broker sees it, also without a quorum. */
+import { array, bool, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { api } from '../schema/message.ts'
+
+export const describeHealth = api({
+  key: 1_002,
+  name: 'DescribeHealth',
+  versions: [0, 0],
+  flexibleSince: 0,
+  listeners: ['broker'],
+  request: {},
+  response: {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    errorMessage: string({ nullable: true }),
+    reportingNodeId: int32({ default: -1 }),
+    quorumProblem: string({ nullable: true, default: null }),
+    nodes: array(
+      struct({
+        nodeId: int32(),
+        isBroker: bool(),
+        isVoter: bool(),
+        isUp: bool(),
+        isCordoned: bool(),
+        outOfSyncCount: int32(),
+        restartObstacle: string({ nullable: true }),
+      }),
+      { default: [] },
+    ),
+    // Each partition counts once, in its worst state. These also count the ones that the list omits.
+    offlineCount: int32({ default: 0 }),
+    underMinIsrCount: int32({ default: 0 }),
+    underReplicatedCount: int32({ default: 0 }),
+    partitions: array(
+      struct({
+        topic: string(),
+        partition: int32(),
+        state: string(),
+        replicas: array(int32()),
+        isr: array(int32()),
+      }),
+      { default: [] },
+    ),
+  },
+})
+
+export type DescribeHealthResponse = Value<typeof describeHealth.response>

@@ -1,0 +1,20 @@
+/**
+ * Sluice's own APIs, with keys from 1000. ApiVersions lists them only to Sluice's client, because some clients guess
+ * the broker's version from the list.
+ */
+import type { UnknownTaggedField } from '../schema/field.ts'
+import type { Api } from '../schema/message.ts'
+import { balance } from './balance.ts'
+import { describeHealth } from './describe-health.ts'
+import { reportLoad } from './report-load.ts'
+
+export const extensionApis = [reportLoad, balance, describeHealth] as unknown as readonly Api[]
+
+export const SLUICE_SOFTWARE_NAME = 'sluice'
+
+export function isExtension(api: { readonly key: number }): boolean {
+  return api.key >= reportLoad.key
+}
+
+/** In AlterPartitionReassignments: a tool chose the brokers, so the balancer may move these partitions later. */
+export const computedAssignmentTag: UnknownTaggedField = { tag: 10_001, data: Buffer.alloc(0) }

@@ -1,0 +1,95 @@
+/** `sluice cluster health` in a simulated cluster. */
+import { expect, it } from 'vitest'
+import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { sluiceIn } from './simulated-terminal.ts'
+
+async function healthOf(world, flags = '') {
+  const startMs = world.nowMs
+  const { output, errors, exitCode } = await sluiceIn(world, `cluster health -o json${flags}`)
+  expect(world.nowMs - startMs).toBeLessThan(4_500)
+  return { exitCode, errors, ...JSON.parse(output || '{}') }
+}
+
+const obstaclesOf = ({ nodes }) => nodes.map(({ restartObstacle }) => restartObstacle)
+
+it('names a node that is down and its partitions, and passes again when it is back', async () => {
+  await using world = await startSimulation({ nodes: 3, topics: ['orders'] })
+  const healthy = await healthOf(world)
+  expect(healthy).toMatchObject({ exitCode: 0, isHealthy: true, problems: [], partitions: [] })
+  expect(obstaclesOf(healthy)).toEqual([null, null, null])
+  await world.kill(2)
+  await world.advance('3s')
+  const degraded = await healthOf(world)
+  expect(degraded).toMatchObject({
+    exitCode: 1,
+    problems: ['Node 2 is down.', '1 partition is under-replicated.'],
+    partitions: [{ topic: 'orders', partition: 0, state: 'under-replicated' }],
+  })
+  const needed = 'the quorum needs it while these voters are down: 2'
+  expect(obstaclesOf(degraded)).toEqual([needed, null, needed])
+  expect((await sluiceIn(world, 'cluster health')).output).toMatch(
+    /^Unhealthy\n- Node 2 is down\.[\s\S]*orders +0 +under-replicated/,
+  )
+  await world.restart(2)
+  await world.advance('5s')
+  expect((await healthOf(world)).exitCode).toBe(0)
+})
+
+it('tells offline partitions from those below min ISR, and protects the last replicas in sync', async () => {
+  await using world = await startSimulation({ nodes: 5 })
+  for (const [topic, replicas] of [
+    ['one', '5'],
+    ['two', '1,5'],
+    ['three', '2,3,5'],
+  ]) {
+    await sluiceIn(world, `topic create ${topic} -p 1 -r 1 --config min.insync.replicas=2`)
+    await sluiceIn(world, `partition reassign ${topic} --to ${replicas} --exactly --execute`)
+  }
+  await world.kill(5)
+  await world.advance('5s')
+  const health = await healthOf(world)
+  expect(health.partitions.map(({ topic, state }) => `${topic} ${state}`)).toEqual([
+    'one offline',
+    'two under-min-isr',
+    'three under-replicated',
+  ])
+  const needed = 'partitions that need it for their min ISR: 1'
+  expect(obstaclesOf(health)).toEqual([needed, needed, needed, null, null])
+})
+
+const cases = ['kill', 'partition'].flatMap((fault) => [1, 2, 3].map((survivor) => [fault, survivor]))
+
+it.each(cases)('reports a lost quorum after a %s, on node %i', async (fault, survivor) => {
+  await using world = await startSimulation({ nodes: 3 })
+  const others = world.nodes.filter((id) => id !== survivor)
+  if (fault === 'kill') for (const id of others) await world.kill(id)
+  else await world.partition([survivor], others)
+  await world.advance(fault === 'kill' ? 100 : 2_100)
+  const health = await healthOf(world, ` --bootstrap node-${survivor}:9092`)
+  expect(health).toMatchObject({ exitCode: 1, reportingNodeId: survivor })
+  expect(health.quorumProblem).toContain(fault === 'kill' ? `reaches 1 of 3 voters (down: ${others.join(', ')})` : 'No controller quorum')
+  expect(obstaclesOf(health)).not.toContain(null)
+})
+
+it('applies ACLs to the health and to the balancer', async () => {
+  const configs = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': true }
+  await using world = await startSimulation({ nodes: 3, topics: ['open', 'secret'], configs })
+  const errorsOf = async (words) => (await sluiceIn(world, words)).errors
+  await sluiceIn(world, 'acl add alice --topic secret --operation describe')
+  await sluiceIn(world, 'acl add * --cluster --operation describe,cluster-action')
+  await world.kill(3)
+  await world.advance('3s')
+  expect(await healthOf(world)).toMatchObject({ underReplicatedCount: 2, partitions: [{ topic: 'open' }] })
+  expect(await errorsOf('cluster balance')).toBe('')
+  expect(await errorsOf('cluster balance --execute')).toContain('CLUSTER_AUTHORIZATION_FAILED')
+  await using closed = await startSimulation({ configs })
+  await sluiceIn(closed, 'acl add * --cluster --operation cluster-action')
+  for (const words of ['cluster health', 'cluster balance'])
+    expect((await sluiceIn(closed, words)).errors).toContain('CLUSTER_AUTHORIZATION_FAILED')
+})
+
+it('calls a single node healthy and safe to restart', async () => {
+  await using world = await startSimulation({ topics: ['orders'] })
+  await world.advance('10s')
+  expect(await healthOf(world)).toMatchObject({ exitCode: 0, nodes: [{ isUp: true, restartObstacle: null }] })
+})
