@@ -294,14 +294,12 @@ class FetchRead {
     const { log } = partition
     const { slice } = found
     if (slice !== undefined) this.#releases.push(() => slice.release())
-    const aborted =
-      this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0
-        ? inResponseOrder(
-            log.abortedTransactions(slice.baseOffset, slice.nextOffset),
-            slice.baseOffset,
-            slice.buffers,
-          )
-        : []
+    let aborted: readonly AbortedTransaction[] = []
+    if (this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0) {
+      const indexed = log.abortedTransactions(slice.baseOffset, slice.nextOffset)
+      if (indexed === null) return emptyPart(wanted, errorCode.KAFKA_STORAGE_ERROR)
+      aborted = inResponseOrder(indexed, slice.baseOffset, slice.buffers)
+    }
     return {
       wanted,
       partition,

@@ -8,6 +8,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
+import { isTransient } from '../disk-errors.ts'
 import { lastSequenceOf } from '../producers/producer-entry.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
@@ -364,9 +365,15 @@ export class Log implements PartitionLog {
     return this.state.epochs.epochOf(offset)
   }
 
-  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] {
-    const found = this.state.segments.abortedTransactions(fromOffset, upperOffset)
-    return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
+  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] | null {
+    try {
+      const found = this.state.segments.abortedTransactions(fromOffset, upperOffset)
+      return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (!isTransient(error)) this.#onDiskFailed(error)
+      return null
+    }
   }
 
   beginVerification(

@@ -114,8 +114,8 @@ export interface PartitionLog {
   endOffsetForLeaderEpoch(leaderEpoch: number): EpochEndOffset
   /** The epoch that wrote `offset`, or -1 if unknown. */
   leaderEpochOf(offset: number): number
-  /** The aborted transactions that overlap [fromOffset, upperOffset). */
-  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[]
+  /** The aborted transactions that overlap [fromOffset, upperOffset). Null if the index cannot be read. */
+  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] | null
 
   /** Returns null if the producer already has an open transaction here, which needs no verification. */
   beginVerification(

@@ -247,6 +247,24 @@ it('the first abort in a segment survives a clean shutdown and a power loss', as
   expect(world.log().abortedTransactions(0, 3)).toEqual([{ producerId: 7n, firstOffset: 1 }])
 })
 
+it.each([
+  ['EMFILE', false],
+  ['EIO', true],
+])('a transaction index that fails with %s is reported, not thrown', async (code, isOffline) => {
+  const world = new ManagedWorld({ verifiesTransactions: false })
+  await world.start()
+  const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
+  const producer = { producerId: 7n, producerEpoch: 0 }
+  world.create().append(testBatch({ ...producer, baseSequence: 0, attributes: 0x10 }), own)
+  world.log().append(markerBatch({ ...producer, commits: false }), own)
+  await world.stop()
+  await world.start()
+  const log = world.log()
+  world.disk.fault = (_operation, path) => (path.endsWith('.txnindex') ? code : null)
+  expect(log.abortedTransactions(0, 2)).toBeNull()
+  expect(log.isOffline).toBe(isOffline)
+})
+
 it('an abort that a future log could not index on a full disk is reported after promotion', async () => {
   const world = new ManagedWorld({ verifiesTransactions: false }, ['/a', '/b'])
   await world.start()
