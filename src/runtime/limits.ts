@@ -64,6 +64,8 @@ export const limits = {
   readWindowBytes: 256 * KiB,
   /** Initial size of a connection's receive slab. */
   receiveSlabBytes: 64 * KiB,
+  /** How much a client allocates for a response before its bytes have arrived. */
+  responseBytesTrustedMax: 16 * MiB,
   /** Largest slab that a connection reuses. A larger one serves a single request. */
   receiveSlabBytesMax: 4 * MiB,
   /** Total size of the larger requests that are still arriving. The next one waits until memory is free. */

@@ -79,7 +79,9 @@ export class Condition {
       cancel()
       callback()
     }
-    const timer = Number.isFinite(timeoutMs) ? this.#clock.schedule(Math.max(0, timeoutMs), resume) : null
+    // A rounding remainder would not advance a simulated clock, and the caller would wait for it forever.
+    const delayMs = Math.max(0, Math.ceil(timeoutMs))
+    const timer = Number.isFinite(delayMs) ? this.#clock.schedule(delayMs, resume) : null
     const cancel = (): void => {
       queue.delete(resume)
       timer?.cancel()

@@ -384,8 +384,9 @@ export class BrokerConnection {
     // Fill a buffer that starts with the partial response before growing it: a large response may arrive in
     // thousands of reads.
     if (freeBytes >= missing || (freeBytes > 0 && this.#start === 0)) return
-    // Allocate only as bytes arrive, whatever size was declared.
-    const sizeBytes = Math.max(limits.receiveSlabBytes, Math.min(left + missing, 2 * left))
+    // A typical response gets its buffer at once, which saves copies. Beyond that the declared size is not trusted.
+    const trustedBytes = Math.max(limits.responseBytesTrustedMax, 2 * left)
+    const sizeBytes = Math.max(limits.receiveSlabBytes, Math.min(left + missing, trustedBytes))
     const buffer = Buffer.allocUnsafeSlow(sizeBytes)
     this.#buffer.copy(buffer, 0, this.#start, this.#filled)
     this.#buffer = buffer
