@@ -67,7 +67,9 @@ it.each(cases)('reports a lost quorum after a %s, on node %i', async (fault, sur
   await world.advance(fault === 'kill' ? 100 : 2_100)
   const health = await healthOf(world, ` --bootstrap node-${survivor}:9092`)
   expect(health).toMatchObject({ exitCode: 1, reportingNodeId: survivor })
-  expect(health.quorumProblem).toContain(fault === 'kill' ? `reaches 1 of 3 voters (down: ${others.join(', ')})` : 'No controller quorum')
+  expect(health.quorumProblem).toContain(
+    fault === 'kill' ? `reaches 1 of 3 voters (down: ${others.join(', ')})` : 'No controller quorum',
+  )
   expect(obstaclesOf(health)).not.toContain(null)
 })
 

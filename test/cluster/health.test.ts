@@ -21,8 +21,15 @@ test('the checks follow the loss of one node, and then of the quorum', async () 
     return response.status
   }
   const untilChecksAre = (wanted) =>
-    until(`the checks are ${wanted}`, 20_000, async () => (await Promise.all(PATHS.map(statusOf))).join() === wanted || null)
-  const health = () => spawnSync(process.execPath, [SLUICE, 'cluster', 'health', '--bootstrap', cluster.bootstrap], { encoding: 'utf8' })
+    until(
+      `the checks are ${wanted}`,
+      20_000,
+      async () => (await Promise.all(PATHS.map(statusOf))).join() === wanted || null,
+    )
+  const health = () =>
+    spawnSync(process.execPath, [SLUICE, 'cluster', 'health', '--bootstrap', cluster.bootstrap], {
+      encoding: 'utf8',
+    })
   await untilChecksAre('200,200,200,200')
   await cluster.kill(3)
   await untilChecksAre('200,200,200,503')

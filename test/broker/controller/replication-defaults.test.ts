@@ -149,7 +149,9 @@ it('a cluster that grows to three brokers names its unreplicated topics', async 
   expect(await cluster.create('early')).toEqual([1, 1])
   await cluster.start([2, 3])
   expect(await cluster.create('late')).toEqual([3, 1])
-  expect(cluster.remedies()).toContain('early. To add replicas, run: sluice partition reassign')
+  expect(cluster.remedies()).toContain(
+    'early. To add replicas, run: sluice topic alter TOPIC --replication-factor 3',
+  )
 })
 
 it('logs that durability is relaxed', async () => {

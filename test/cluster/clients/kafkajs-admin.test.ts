@@ -343,14 +343,14 @@ test('describeCluster: returns the brokers, the controller and a stable cluster 
   expect(cluster.clusterId).toMatch(/^[A-Za-z0-9_-]{22}$/)
 })
 
-test('an unsupported call fails without breaking the client', async () => {
+test('an ACL call without an authorizer fails without breaking the client', async () => {
   const acls = admin.describeAcls({
     resourceType: kafkajs.AclResourceTypes.ANY,
     resourcePatternType: kafkajs.ResourcePatternTypes.ANY,
     operation: kafkajs.AclOperationTypes.ANY,
     permissionType: kafkajs.AclPermissionTypes.ANY,
   })
-  expect(await errorOf(acls)).toMatchObject({ name: 'KafkaJSServerDoesNotSupportApiKey' })
+  expect(await errorOf(acls)).toMatchObject({ type: 'SECURITY_DISABLED' })
   expect(await admin.listTopics()).toEqual(expect.any(Array))
 })
 
