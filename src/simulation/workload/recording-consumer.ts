@@ -78,7 +78,10 @@ export class RecordingConsumer {
 
   async #commit(): Promise<void> {
     const invokedMs = this.#cluster.world.clock.monotonicMs()
-    const committing = this.#consumer.progress().filter(({ position }) => position !== null)
+    // A deleted topic may be recreated. That is another partition with the same name, and it has its own owner.
+    const committing = this.#consumer
+      .progress()
+      .filter(({ topic, position }) => position !== null && this.#context.isLive(topic))
     const ownerships = committing.flatMap((partition) => this.#owned.get(partitionName(partition)) ?? [])
     try {
       await this.#consumer.commit()
