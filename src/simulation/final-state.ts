@@ -1,5 +1,7 @@
 /** Waits for a healed cluster to converge, and records its final state in the history. */
+import { callBalancer } from '../client/admin/balancer.ts'
 import { quorumOf } from '../client/admin/cluster.ts'
+import { changeConfigs } from '../client/admin/configs.ts'
 import { describePartitions, type PartitionDescription } from '../client/admin/topics.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -8,6 +10,7 @@ import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.
 import { decodeRecordSet } from '../client/consumer/record-set.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { joinPath } from '../runtime/disk.ts'
+import { limits } from '../runtime/limits.ts'
 import { CLEAN_SHUTDOWN_FILE } from '../storage/recovery/clean-shutdown.ts'
 import type { FinalLog, History } from './history.ts'
 import { type DiskObserver, METADATA_TOPIC } from './observers/disk-observer.ts'
@@ -68,6 +71,15 @@ export function awaitFullIsr(
     )
     return isFull && simulation.nodes.every(({ isRunning }) => isRunning)
   })
+}
+
+/** Pauses the balancer and waits for its moves, so that no replica is half copied when the disks are compared. */
+export async function stopBalancer(admin: Cluster): Promise<void> {
+  const pause = [{ kind: 'set', name: 'balancer.enable', value: 'false' }] as const
+  await admin.retrying(() => changeConfigs(admin, 'broker', '', pause))
+  // A step that had begun may still start moves.
+  await admin.pause(limits.balancerStepMs)
+  await until(admin, async () => (await callBalancer(admin, 'describe')).runningCount === 0)
 }
 
 /** Resolves when a consumer has read the last record of every partition. */

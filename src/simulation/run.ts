@@ -367,6 +367,9 @@ class SeedRun {
     const plain = this.#partitions('plain')
     const logs = this.#partitions('plain', 'reassigned', 'short-retention')
     const group = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
+    const stopped = final.stopBalancer(admin)
+    if (!(await this.#awaitMilestone("the balancer's moves are complete", stopped, FULL_ISR_MS_MAX)))
+      return false
     const converged = final.awaitConvergence(simulation, admin, partitionsOf(this.#topics))
     if (!(await this.#awaitMilestone('replicas have converged', converged, FULL_ISR_MS_MAX))) return false
     this.#stopsObserving = true
