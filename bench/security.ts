@@ -134,7 +134,7 @@ async function acls(): Promise<void> {
   const { results } = await sides[1].raw.request(createAcls, 3, { creations })
   if (results.some(({ errorCode }) => errorCode !== 0)) throw new Error('The ACLs were refused')
   const batch = batchOf(Array(10).fill('x'.repeat(100)))
-  const REQUESTS = 200_000
+  const REQUESTS = 30_000
   for (let round = 0; round <= ROUNDS; round++)
     for (const { broker, raw, seconds } of sides) {
       const send = async () => {
