@@ -6,7 +6,7 @@ import type { Cluster } from '../client/cluster.ts'
 import type { BalanceResponse } from '../protocol/extensions/balance.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
-import { countOf, table } from './output.ts'
+import { CLEAR_LINE, countOf, table } from './output.ts'
 
 interface BalanceFlags extends ClusterFlags {
   readonly execute?: true
@@ -19,7 +19,6 @@ interface BalanceFlags extends ClusterFlags {
 const POLL_INTERVAL_MS = 1_000
 /** How long `--execute` waits for a broker that is restarting, before it reports the obstacle. */
 const OBSTACLE_MS_MAX = 60_000
-const CLEAR_LINE = '\r\x1b[K'
 
 function sizeText(bytes: bigint): string {
   const exponent = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3))

@@ -64,3 +64,6 @@ export async function printRows(
       for (const row of rows) await terminal.write(`${JSON.stringify(row)}\n`)
   }
 }
+
+/** Lets the next progress line overwrite the previous one in a terminal. */
+export const CLEAR_LINE = '\r\x1b[K'

@@ -10,7 +10,7 @@ import type { PartitionMove } from '../client/admin/reassignment-plan.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { CliContext, ClusterFlags } from './context.ts'
-import { countOf, printRows } from './output.ts'
+import { CLEAR_LINE, countOf, printRows } from './output.ts'
 
 export interface ReassignmentFlags {
   readonly execute?: boolean
@@ -19,7 +19,6 @@ export interface ReassignmentFlags {
   readonly kafkaJson?: boolean
 }
 
-const CLEAR_LINE = '\r\x1b[K'
 const POLL_INTERVAL_MS = 500
 /** Generous, because giving up during a reassignment would leave its throttle in place. */
 const RETRY_TIMEOUT_MS = 60_000

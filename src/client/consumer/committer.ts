@@ -1,29 +1,16 @@
 /** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
 import { ClientError } from '../client-error.ts'
 import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
-import type { Membership } from '../group/membership.ts'
+import { isMembershipError, type Membership } from '../group/membership.ts'
 import { commitOffsets } from '../group/offsets.ts'
 import { partitionName, topicPartition } from '../group/partitions.ts'
 import type { GroupMetadata, PartitionOffset } from '../types.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import type { PartitionState } from './partition-state.ts'
 
-/** The heartbeat decides whether these mean a newer generation or the end of the membership. */
-const MEMBERSHIP_ERRORS: readonly string[] = [
-  'REBALANCE_IN_PROGRESS',
-  'ILLEGAL_GENERATION',
-  'UNKNOWN_MEMBER_ID',
-  'STALE_MEMBER_EPOCH',
-  'FENCED_MEMBER_EPOCH',
-  'GROUP_ID_NOT_FOUND',
-]
 const COMMIT_TIMEOUT_MS = 60_000
 /** The coordinator's metadata may lag, but more likely the topic was deleted. */
 const UNKNOWN_TOPIC_TIMEOUT_MS = 1_000
-
-function isMembershipError(error: unknown): boolean {
-  return error instanceof ClientError && MEMBERSHIP_ERRORS.includes(error.code)
-}
 
 export class Committer {
   readonly #context: ConsumerContext

@@ -1,5 +1,6 @@
 /** The contract between a consumer and its group membership, which both group protocols implement. */
-import type { ClientError } from '../client-error.ts'
+
+import { ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { GroupMetadata, TopicPartition } from '../types.ts'
 import type { Assignor } from './assignor.ts'
 import type { ClassicMembershipOptions } from './classic-membership.ts'
@@ -49,4 +50,18 @@ export interface Membership {
   requestRejoin(): void
   stop(): void
   leave(timeoutMs: number): Promise<void>
+}
+
+const MEMBERSHIP_ERRORS: readonly ClientErrorCode[] = [
+  'REBALANCE_IN_PROGRESS',
+  'ILLEGAL_GENERATION',
+  'UNKNOWN_MEMBER_ID',
+  'STALE_MEMBER_EPOCH',
+  'FENCED_MEMBER_EPOCH',
+  'GROUP_ID_NOT_FOUND',
+]
+
+/** The next heartbeat decides whether such an error means a newer generation or the end of the membership. */
+export function isMembershipError(error: unknown): boolean {
+  return error instanceof ClientError && MEMBERSHIP_ERRORS.includes(error.code)
 }

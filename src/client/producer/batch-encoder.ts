@@ -102,7 +102,7 @@ export class BatchEncoder {
     return batch
   }
 
-  /** Encodes the first and the second half of the records anew, because their deltas change. */
+  /** Re-encodes each half of the records, because their offset and timestamp deltas change. */
   split(): [BatchEncoder, BatchEncoder] {
     const decoded = decodeRecords(this.payload, this.count)
     if (!decoded.ok) throw new Error(`the producer cannot decode its own batch: ${decoded.error.message}`)
