@@ -23,8 +23,10 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   broker: ['client', 'security', 'coordination', 'storage', 'protocol', 'runtime'],
   simulation: ['broker', 'client', 'security', 'coordination', 'storage', 'protocol', 'runtime'],
   embedded: ['simulation', 'broker', 'client', 'security', 'coordination', 'storage', 'protocol', 'runtime'],
-  cli: ['client', 'security', 'coordination', 'protocol', 'runtime'],
-  main: ['broker', 'cli', 'security', 'runtime'],
+  serde: ['runtime'],
+  services: ['serde', 'client', 'security', 'protocol', 'runtime'],
+  cli: ['serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
+  main: ['services', 'broker', 'cli', 'security', 'runtime'],
 }
 
 /** The other folders of `src/broker` that each folder may import, from the top layer down. */
@@ -70,7 +72,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
 
 const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 
-/** The packages and Node built-ins that each module may use. Only `runtime/node` may use those that do I/O. */
+/** The packages and Node built-ins that each module may use. Only `runtime/node` and the services may use those that do I/O. */
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   runtime: [],
@@ -88,7 +90,18 @@ const PACKAGES: Record<string, readonly string[]> = {
   client: ['node:events', 'node:stream'],
   coordination: [],
   broker: ['protobufjs/light.js', 're2js'],
-  cli: ['commander'],
+  serde: [
+    'avsc',
+    'ajv',
+    'ajv-formats',
+    'ajv-draft-04',
+    'lossless-json',
+    'protobufjs',
+    '@bufbuild/protobuf',
+    're2js',
+  ],
+  services: ['*'],
+  cli: ['commander', 'csv-parse', 'lossless-json'],
   main: [],
 }
 
@@ -187,7 +200,8 @@ describe('tidy', () => {
         PACKAGES[source.name.startsWith('src/runtime/node/') ? 'runtime/node' : source.module] ?? []
       if (allowed.includes('*')) return []
       return importsOf(codeOf(source.text))
-        .filter((path) => !path.startsWith('.') && !allowed.includes(path))
+        .filter((path) => !path.startsWith('.'))
+        .filter((path) => !allowed.some((name) => path === name || path.startsWith(`${name}/`)))
         .map((path) => `${source.name} uses ${path}`)
     })
     expect(violations).toEqual([])
@@ -229,9 +243,9 @@ describe('tidy', () => {
     expect(long).toEqual([])
   })
 
-  it('uses the clock, timers, randomness and the process only in src/runtime/node', () => {
+  it('uses the clock, timers, randomness and the process only in src/runtime/node and the services', () => {
     const violations = sources
-      .filter((source) => !source.name.startsWith('src/runtime/node/'))
+      .filter((source) => !source.name.startsWith('src/runtime/node/') && source.module !== 'services')
       .flatMap((source) =>
         FORBIDDEN.filter((rule) => rule.pattern.test(codeOf(source.text))).map(
           (rule) => `${source.name} uses ${rule.what}`,

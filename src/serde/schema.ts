@@ -1,0 +1,75 @@
+/** What the three schema formats have in common. The registry and the serializers use a schema only through this. */
+
+export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
+export type SchemaType = (typeof SCHEMA_TYPES)[number]
+
+export interface SchemaReference {
+  /** What the referring schema calls it: an Avro name, a `$ref` or the path of an import. */
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+/** A schema as the registry's API carries it. */
+export interface SchemaSource {
+  readonly schemaType: SchemaType
+  readonly schema: string
+  readonly references: readonly SchemaReference[]
+}
+
+/** The text behind a reference. */
+export interface Dependency {
+  readonly name: string
+  readonly schema: string
+}
+
+export interface Incompatibility {
+  /** Confluent's name of the rule, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
+  readonly rule: string
+  /** The field, message or JSON pointer that breaks it. */
+  readonly path: string
+  readonly description: string
+  readonly remedy: string
+}
+
+export interface CompatibilityOptions {
+  /** Confluent's `compatibilityPolicy`. `LENIENT` lets an open JSON Schema object gain and lose optional properties. */
+  readonly policy: 'STRICT' | 'LENIENT'
+  /** Which of the two schemas is being proposed, so that messages can say "new" and "old". */
+  readonly proposed: 'reader' | 'writer'
+}
+
+/** Converts values of the data model to and from the bytes that follow the schema id. */
+export interface Codec {
+  encode(value: unknown): Buffer
+  decode(payload: Buffer): unknown
+  /** Parses the format's own JSON encoding, without rounding numbers. */
+  fromJson(text: string): unknown
+  toJson(value: unknown): string
+}
+
+export interface ParsedSchema {
+  readonly schemaType: SchemaType
+  /** The text that Confluent's registry stores for this schema. Equal text and references mean an equal id. */
+  readonly canonical: string
+  /** The text that it stores with `normalize=true`. */
+  normalized(): string
+  /** The text for the API's `format` parameter, such as `serialized` or `resolved`. `canonical` for an unknown format. */
+  formatted(format: string): string
+  /** Why this schema cannot read data that was written with `writer`, which has the same type. Empty if it can. */
+  incompatibilities(writer: ParsedSchema, options: CompatibilityOptions): Incompatibility[]
+  /** `message` selects a Protobuf message to encode by its full name. The default is the first. */
+  codec(message?: string): Codec
+}
+
+/** `dependencies` holds the references and theirs, each after those it uses. Throws `InvalidSchemaError`. */
+export type SchemaParser = (text: string, dependencies: readonly Dependency[]) => ParsedSchema
+
+export class InvalidSchemaError extends Error {
+  override readonly name = 'InvalidSchemaError'
+}
+
+/** A value does not match its schema, or a payload cannot be decoded. */
+export class SerdeError extends Error {
+  override readonly name = 'SerdeError'
+}
