@@ -3,8 +3,9 @@
  *
  * The broker is imported on demand, so that client commands start quickly.
  */
+
+import type { Recover } from './cli/cluster/recover.ts'
 import { runProgram, type StartBroker } from './cli/program.ts'
-import type { Recover } from './cli/recover.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { nodeHttpClient } from './runtime/node/http/client.ts'

@@ -1,8 +1,8 @@
 /** `sluice quota …`: lists, sets and removes the quotas of users, client ids and addresses. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { alterQuotas, listQuotas, type QuotaEntity } from '../client/admin/quotas.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
-import { escapeControls, printRows } from './output.ts'
+import { alterQuotas, listQuotas, type QuotaEntity } from '../../client/admin/quotas.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { escapeControls, printRows } from '../output.ts'
 
 interface EntityFlags extends ClusterFlags {
   readonly user?: string

@@ -1,6 +1,11 @@
 /** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
 import { type Command, Option } from 'commander'
-import { type ConfigChange, changeConfigs, type ResourceKind, readConfigs } from '../client/admin/configs.ts'
+import {
+  type ConfigChange,
+  changeConfigs,
+  type ResourceKind,
+  readConfigs,
+} from '../../client/admin/configs.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -8,8 +13,8 @@ import {
   collectText,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { printRows } from './output.ts'
+} from '../context.ts'
+import { printRows } from '../output.ts'
 
 interface ResourceFlags extends ClusterFlags {
   readonly type: ResourceKind

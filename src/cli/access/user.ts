@@ -1,23 +1,28 @@
 /** `sluice user …`: manages SCRAM users. No flag takes a password, which would show in the process list and the shell's history. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { deleteCredential, describeUsers, setCredential, type UserCredential } from '../client/admin/users.ts'
-import type { Cluster } from '../client/cluster.ts'
+import {
+  deleteCredential,
+  describeUsers,
+  setCredential,
+  type UserCredential,
+} from '../../client/admin/users.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
   type ScramMechanism,
   scramMechanismByName,
   scramMechanisms,
-} from '../protocol/scram-mechanisms.ts'
-import { decodeProperties } from '../runtime/properties.ts'
+} from '../../protocol/scram-mechanisms.ts'
+import { decodeProperties } from '../../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { escapeControls, printRows } from './output.ts'
+} from '../context.ts'
+import { escapeControls, printRows } from '../output.ts'
 
 interface UserFlags extends ClusterFlags {
   readonly mechanism?: ScramMechanism

@@ -1,12 +1,12 @@
 /** `sluice cluster balance`: shows the balancer's plan, runs it, and pauses or resumes the balancer. */
 import { type Command, Option } from 'commander'
-import { callBalancer } from '../client/admin/balancer.ts'
-import { changeConfigs } from '../client/admin/configs.ts'
-import type { Cluster } from '../client/cluster.ts'
-import type { BalanceResponse } from '../protocol/extensions/balance.ts'
-import type { Terminal } from '../runtime/terminal.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
-import { CLEAR_LINE, countOf, table } from './output.ts'
+import { callBalancer } from '../../client/admin/balancer.ts'
+import { changeConfigs } from '../../client/admin/configs.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { CLEAR_LINE, countOf, table } from '../output.ts'
 
 interface BalanceFlags extends ClusterFlags {
   readonly execute?: true

@@ -34,7 +34,7 @@ import {
   principalOf,
   type Resource,
   rightsOf,
-} from './selection.ts'
+} from './acl-selection.ts'
 
 interface Attempt extends Resource {
   readonly operation: Operation

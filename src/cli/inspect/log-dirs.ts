@@ -1,10 +1,10 @@
 /** `sluice log dirs`: lists each broker's log directories with their size and free space. */
 import type { Command } from 'commander'
-import { logDirectories } from '../client/admin/cluster.ts'
-import { errorName } from '../protocol/errors.ts'
-import type { DescribeLogDirsResponse } from '../protocol/messages/describe-log-dirs.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
-import { printRows, type Row } from './output.ts'
+import { logDirectories } from '../../client/admin/cluster.ts'
+import { errorName } from '../../protocol/errors.ts'
+import type { DescribeLogDirsResponse } from '../../protocol/messages/describe-log-dirs.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { printRows, type Row } from '../output.ts'
 
 const DIRECTORY_COLUMNS = ['broker', 'directory', 'state', 'partitions', 'sizeBytes', 'freeBytes']
 

@@ -5,9 +5,9 @@
  * An invalid line produces an `error` line and does not stop the command.
  */
 import type { Command } from 'commander'
-import { type WireMode, wireLine } from '../protocol/wire/line.ts'
-import type { CliContext } from './context.ts'
-import { linesOf } from './lines.ts'
+import { type WireMode, wireLine } from '../../protocol/wire/line.ts'
+import type { CliContext } from '../context.ts'
+import { linesOf } from '../records/lines.ts'
 
 async function convert(context: CliContext, mode: WireMode): Promise<void> {
   for await (const line of linesOf(context.terminal.readInput())) {

@@ -1,25 +1,25 @@
 /** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
 import { type Command, Option } from 'commander'
-import { describeBrokers, elect, listReassignments, reassign } from '../client/admin/cluster.ts'
-import { parseReassignments } from '../client/admin/reassignment-file.ts'
+import { describeBrokers, elect, listReassignments, reassign } from '../../client/admin/cluster.ts'
+import { parseReassignments } from '../../client/admin/reassignment-file.ts'
 import {
   type PartitionMove,
   type PlacedPartition,
   placesOf,
   planMoves,
-} from '../client/admin/reassignment-plan.ts'
-import { describeTopics } from '../client/admin/topics.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { errorName } from '../protocol/errors.ts'
-import { decodeProperties } from '../runtime/properties.ts'
+} from '../../client/admin/reassignment-plan.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { errorName } from '../../protocol/errors.ts'
+import { decodeProperties } from '../../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { countOf, escapeControls, printRows } from './output.ts'
+} from '../context.ts'
+import { countOf, escapeControls, printRows } from '../output.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 const FILE_MIB_MAX = 64

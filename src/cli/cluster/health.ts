@@ -1,9 +1,9 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
-import { clusterHealth } from '../client/admin/health.ts'
-import type { DescribeHealthResponse } from '../protocol/extensions/describe-health.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
-import { countOf, escapeControls, table } from './output.ts'
+import { clusterHealth } from '../../client/admin/health.ts'
+import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { countOf, escapeControls, table } from '../output.ts'
 
 /** With the start of the process, the verdict comes within 5 s. */
 const TIMEOUT_MS = 4_000

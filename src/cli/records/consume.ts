@@ -5,13 +5,13 @@
  * printing.
  */
 import { type Command, Option } from 'commander'
-import { ClientError } from '../client/client-error.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { Consumer } from '../client/consumer/consumer.ts'
-import type { ConsumerRecord, PartitionProgress } from '../client/consumer/consumer-record.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
-import { isRetriableError } from '../client/group/condition.ts'
-import type { PartitionOffset } from '../client/types.ts'
+import { ClientError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
+import type { ConsumerRecord, PartitionProgress } from '../../client/consumer/consumer-record.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
+import { isRetriableError } from '../../client/group/condition.ts'
+import type { PartitionOffset } from '../../client/types.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -19,7 +19,7 @@ import {
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
+} from '../context.ts'
 
 /** How long to retry without `--follow`. Long enough for a leader failover. */
 const RETRY_TIMEOUT_MS = 30_000

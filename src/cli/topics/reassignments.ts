@@ -3,14 +3,14 @@
  * for them.
  */
 import { type Command, InvalidArgumentError } from 'commander'
-import { reassign, unfinished } from '../client/admin/cluster.ts'
-import { type ConfigChange, changeConfigs } from '../client/admin/configs.ts'
-import { formatReassignments } from '../client/admin/reassignment-file.ts'
-import type { PartitionMove } from '../client/admin/reassignment-plan.ts'
-import { ClientError } from '../client/client-error.ts'
-import type { Cluster } from '../client/cluster.ts'
-import type { CliContext, ClusterFlags } from './context.ts'
-import { CLEAR_LINE, countOf, printRows } from './output.ts'
+import { reassign, unfinished } from '../../client/admin/cluster.ts'
+import { type ConfigChange, changeConfigs } from '../../client/admin/configs.ts'
+import { formatReassignments } from '../../client/admin/reassignment-file.ts'
+import type { PartitionMove } from '../../client/admin/reassignment-plan.ts'
+import { ClientError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { CliContext, ClusterFlags } from '../context.ts'
+import { CLEAR_LINE, countOf, printRows } from '../output.ts'
 
 export interface ReassignmentFlags {
   readonly execute?: boolean

@@ -1,7 +1,7 @@
 /** `sluice recover`: continues a cluster from one surviving voter. The entry point supplies the offline work. */
 import type { Command } from 'commander'
-import { type CliContext, collectText, outputOption, parseWholeNumber } from './context.ts'
-import { type OutputFormat, printRows } from './output.ts'
+import { type CliContext, collectText, outputOption, parseWholeNumber } from '../context.ts'
+import { type OutputFormat, printRows } from '../output.ts'
 
 export type Recover = (options: {
   readonly directories: readonly string[]

@@ -1,7 +1,7 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
 import { type Command, Option } from 'commander'
-import { changeConfigs, readConfigs } from '../client/admin/configs.ts'
-import { replicationFactorPlan } from '../client/admin/node-changes.ts'
+import { changeConfigs, readConfigs } from '../../client/admin/configs.ts'
+import { replicationFactorPlan } from '../../client/admin/node-changes.ts'
 import {
   addPartitions,
   createTopic,
@@ -11,9 +11,9 @@ import {
   describeTopics,
   type PartitionDescription,
   type TopicLayout,
-} from '../client/admin/topics.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
+} from '../../client/admin/topics.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -22,8 +22,8 @@ import {
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { printRows } from './output.ts'
+} from '../context.ts'
+import { printRows } from '../output.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 interface CreateFlags extends ClusterFlags {

@@ -1,7 +1,7 @@
 /** `sluice acl …`: list, add, remove, check. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { addAcls, listAcls, removeAcls } from '../client/admin/acls.ts'
-import type { Cluster } from '../client/cluster.ts'
+import { addAcls, listAcls, removeAcls } from '../../client/admin/acls.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import {
   type Acl,
   aclOperation,
@@ -13,10 +13,12 @@ import {
   nameOfCode,
   WILDCARD,
   WILDCARD_PRINCIPAL,
-} from '../coordination/acls/acl.ts'
-import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../coordination/acls/acl-filter.ts'
-import type { Terminal } from '../runtime/terminal.ts'
-import { checkAccess } from './acl/check.ts'
+} from '../../coordination/acls/acl.ts'
+import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../../coordination/acls/acl-filter.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type CliContext, withCluster, withClusterFlags } from '../context.ts'
+import { printRows } from '../output.ts'
+import { checkAccess } from './acl-check.ts'
 import {
   type AclFlags,
   aclOf,
@@ -28,9 +30,7 @@ import {
   rightsOf,
   withResourceFlags,
   withRightFlags,
-} from './acl/selection.ts'
-import { type CliContext, withCluster, withClusterFlags } from './context.ts'
-import { printRows } from './output.ts'
+} from './acl-selection.ts'
 
 const COLUMNS = ['principal', 'permission', 'operation', 'resourceType', 'patternType', 'name', 'host']
 

@@ -7,10 +7,10 @@ import {
   describeTransaction,
   findHangingTransactions,
   listAllTransactions,
-} from '../client/admin/transactions.ts'
-import { brokerError } from '../client/client-error.ts'
-import type { Cluster } from '../client/cluster.ts'
-import type { TopicPartition } from '../client/types.ts'
+} from '../../client/admin/transactions.ts'
+import { brokerError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { TopicPartition } from '../../client/types.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -18,8 +18,8 @@ import {
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { type Cell, printRows, type Row } from './output.ts'
+} from '../context.ts'
+import { type Cell, printRows, type Row } from '../output.ts'
 
 interface ListFlags extends ClusterFlags {
   readonly state?: readonly string[]

@@ -5,16 +5,20 @@
  * and unregisters it, which also deletes its cordon.
  */
 import type { Command } from 'commander'
-import { describeBrokers } from '../client/admin/cluster.ts'
-import { addNode, cordon, drainPlan, removeNode } from '../client/admin/node-changes.ts'
+import { describeBrokers } from '../../client/admin/cluster.ts'
+import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
 import {
   type CliContext,
   type ClusterFlags,
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
+} from '../context.ts'
+import {
+  type ReassignmentFlags,
+  runReassignmentPlan,
+  withReassignmentFlags,
+} from '../topics/reassignments.ts'
 
 const ADDRESS = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/
 

@@ -4,14 +4,14 @@
  * It never modifies a file. For a corrupt file it prints the valid prefix and reports where that ends.
  */
 import type { Command } from 'commander'
-import { BATCH_HEADER_BYTES, batchSizeBytes } from '../protocol/records/batch.ts'
-import type { LegacyRecord } from '../protocol/records/legacy.ts'
-import { type ReadBatch, readRecordSet } from '../protocol/records/record-set.ts'
-import { limits } from '../runtime/limits.ts'
-import type { CliContext } from './context.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes } from '../../protocol/records/batch.ts'
+import type { LegacyRecord } from '../../protocol/records/legacy.ts'
+import { type ReadBatch, readRecordSet } from '../../protocol/records/record-set.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { CliContext } from '../context.ts'
+import type { OutputFormat } from '../output.ts'
+import { printRows, type Row } from '../output.ts'
 import { addLogDirsCommand } from './log-dirs.ts'
-import type { OutputFormat } from './output.ts'
-import { printRows, type Row } from './output.ts'
 
 interface DumpFlags {
   readonly records?: boolean

@@ -1,14 +1,14 @@
 /** `sluice cluster …`: info, brokers, quorum, health, balance, describe, features, upgrade. */
 
 import type { Command } from 'commander'
-import { describeBrokers, quorumOf } from '../client/admin/cluster.ts'
-import { describeFeatures, upgradeFeatures } from '../client/admin/features.ts'
-import { describeTopics } from '../client/admin/topics.ts'
-import type { Cluster } from '../client/cluster.ts'
+import { describeBrokers, quorumOf } from '../../client/admin/cluster.ts'
+import { describeFeatures, upgradeFeatures } from '../../client/admin/features.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { printRows, type Row } from '../output.ts'
 import { addBalanceCommand } from './balance.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from './context.ts'
 import { addHealthCommand } from './health.ts'
-import { printRows, type Row } from './output.ts'
 
 function command(
   parent: Command,

@@ -4,15 +4,15 @@
  * Lines are sent in batches. The reported count includes only the records whose send completed.
  */
 import { type Command, Option } from 'commander'
-import type { Cluster } from '../client/cluster.ts'
-import { roundRobinPartitioner } from '../client/producer/partitioner.ts'
-import { Producer, type ProducerRecord } from '../client/producer/producer.ts'
-import type { Timer } from '../runtime/clock.ts'
-import type { Terminal } from '../runtime/terminal.ts'
-import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from './context.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { roundRobinPartitioner } from '../../client/producer/partitioner.ts'
+import { Producer, type ProducerRecord } from '../../client/producer/producer.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from '../context.ts'
+import { countOf } from '../output.ts'
+import type { ConnectionFlags } from '../profile.ts'
 import { linesOf } from './lines.ts'
-import { countOf } from './output.ts'
-import type { ConnectionFlags } from './profile.ts'
 
 interface ProduceFlags extends ConnectionFlags {
   readonly file?: string

@@ -1,8 +1,8 @@
 /** `sluice group …`: list, describe, reset, delete. */
 import { type Command, Option } from 'commander'
-import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../client/admin/groups.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
+import { deleteGroup, describeGroup, listAllGroups, resetOffsets } from '../../client/admin/groups.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -10,8 +10,8 @@ import {
   parseWholeNumber,
   withCluster,
   withClusterFlags,
-} from './context.ts'
-import { printRows } from './output.ts'
+} from '../context.ts'
+import { printRows } from '../output.ts'
 
 interface ResetFlags extends ClusterFlags {
   readonly topic: string
