@@ -46,6 +46,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
+    'explain',
     'coordinators',
     'replication',
     'fetch',
@@ -57,6 +58,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'quotas',
     'config',
   ],
+  explain: ['coordinators', 'partitions'],
   coordinators: ['controller', 'partitions', 'config'],
   replication: ['fetch', 'requests', 'network', 'partitions', 'security', 'config'],
   fetch: ['requests', 'partitions', 'config'],

@@ -15,6 +15,7 @@ import { addConfigCommands } from './cluster/config.ts'
 import { addNodeCommands } from './cluster/node.ts'
 import { addRecoverCommand, type Recover } from './cluster/recover.ts'
 import { type CliContext, type CliWorld, fail } from './context.ts'
+import { addExplainCommands } from './explain/explain.ts'
 import { addGroupCommands } from './groups/group.ts'
 import { addTransactionCommands } from './groups/transaction.ts'
 import { addLogCommands } from './inspect/log-dump.ts'
@@ -55,6 +56,7 @@ export async function runProgram(
   registerAclCommands(program, context)
   addClusterCommands(program, context)
   addPartitionCommands(program, context)
+  addExplainCommands(program, context)
   addNodeCommands(program, context)
   addRecoverCommand(program, context, recover)
   addSecurityCommands(program, context, securityHost)

@@ -298,6 +298,12 @@ export const limits = {
   quorumCheckMs: 1_500,
   quorumChecksPerWarning: 20,
   healthPartitionsListedMax: 100,
+  /** The history behind `sluice explain`, for groups and for partitions each. */
+  historyEventsMax: 10_000,
+  historyEventsPerSubjectMax: 100,
+  /** `sluice explain` compares appends with commits in this window, which moves in steps. */
+  recentWindowMs: 60_000,
+  recentStepMs: 10_000,
   /** How often the balancer checks its moves and starts further ones. */
   balancerStepMs: 500,
   /** Time between plans while an operator waits for the balancer. */

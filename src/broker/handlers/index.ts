@@ -26,6 +26,7 @@ import { describeTopicPartitionsHandler } from './describe-topic-partitions.ts'
 import { describeTransactionsHandler } from './describe-transactions.ts'
 import { electLeadersHandler } from './elect-leaders.ts'
 import { endTxnHandler } from './end-txn.ts'
+import { explainHandler } from './explain.ts'
 import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
 import { heartbeatHandler } from './heartbeat.ts'
@@ -106,6 +107,7 @@ export const handlers: readonly Handler[] = [
   listTransactionsHandler,
   balanceHandler,
   describeHealthHandler,
+  explainHandler,
   ...saslHandlers,
   ...scramHandlers,
   ...aclHandlers,

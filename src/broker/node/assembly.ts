@@ -65,7 +65,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
   quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
-  const proposals = createAlterPartitionManager(context, controller, brokerEpoch)
+  const isrChanges = new IsrChangeLog(config.nodeId, world)
+  const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const suspectedLeaders = new SuspectedLeaders(world.clock)
   quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
@@ -103,6 +104,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     controller,
     controllerLease: createControllerLease(quorum, majority),
     health: new ClusterHealth(quorum, config, world),
+    isrChanges,
     partitions,
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
@@ -172,9 +174,9 @@ function reportLoad(
 function createAlterPartitionManager(
   { config, world, quorum }: NodeContext,
   controller: Controller,
+  isrChanges: IsrChangeLog,
   brokerEpoch: () => bigint,
 ): AlterPartitionManager {
-  const isrChanges = new IsrChangeLog(config.nodeId, world.log)
   quorum.listen(async (image, delta) => {
     // Until the broker is registered it replays old changes.
     if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)

@@ -69,6 +69,11 @@ export class ReplicationThrottle {
     return this.#isThrottled(partition, replica) && this.delayMs > 0
   }
 
+  /** Whether a finite rate applies to the replica. */
+  limits(partition: Partition, replica: number): boolean {
+    return this.#bytesPerSecond !== Number.POSITIVE_INFINITY && this.#isThrottled(partition, replica)
+  }
+
   /** The time until the quota allows more bytes, or 0. */
   get delayMs(): number {
     if (this.#bytesPerSecond === Number.POSITIVE_INFINITY) return 0

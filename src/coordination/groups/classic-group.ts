@@ -221,6 +221,11 @@ export function subscribedTopics(group: ClassicGroup): ReadonlySet<string> | nul
   return topics
 }
 
+/** Empty if the member's metadata is not a consumer's subscription. */
+export function subscribedTopicsOfMember({ protocols: [preferred] }: Member): readonly string[] {
+  return topicsOf(preferred?.metadata ?? noBytes) ?? []
+}
+
 const VERSION_BYTES = 2
 
 function topicsOf(subscription: Buffer): readonly string[] | null {

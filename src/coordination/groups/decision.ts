@@ -89,7 +89,13 @@ export interface DeleteGroupsCommand extends ClientRequest {
 
 /** Commands from timers and metadata updates. */
 export type GroupEvent =
-  | { readonly type: 'session-expired'; readonly groupId: string; readonly memberId: string }
+  | {
+      readonly type: 'session-expired'
+      readonly groupId: string
+      readonly memberId: string
+      /** A member of a consumer group is removed in the same way when it misses a step of a rebalance. */
+      readonly isRebalanceTimeout?: true
+    }
   /** No client joined with an assigned member id. */
   | { readonly type: 'pending-member-expired'; readonly groupId: string; readonly memberId: string }
   /** The initial delay elapsed. If members joined during it, it is extended by up to `remainingMs`. */

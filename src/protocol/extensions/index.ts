@@ -6,9 +6,10 @@ import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
 import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
+import { explain } from './explain.ts'
 import { reportLoad } from './report-load.ts'
 
-export const extensionApis = [reportLoad, balance, describeHealth] as unknown as readonly Api[]
+export const extensionApis = [reportLoad, balance, describeHealth, explain] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'
 

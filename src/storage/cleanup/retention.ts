@@ -8,7 +8,7 @@ import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { hasValidMaxTimestamp, rebuildIndexes } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
-import type { RetainedSegment } from './retention-plan.ts'
+import type { RetainedSegment, RetentionInput } from './retention-plan.ts'
 import { planRetention, type RetentionPlan } from './retention-plan.ts'
 
 export interface RetainedLog {
@@ -19,6 +19,11 @@ export interface RetainedLog {
   roll(nowMs: number): void
 }
 
+export function retentionInputOf(state: LogState, isCorrupt: boolean, nowMs: number): RetentionInput {
+  const { logStartOffset, highWatermark, config } = state
+  return { nowMs, logStartOffset, highWatermark, segments: retainedSegments(state), isCorrupt, config }
+}
+
 /**
  * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
  * plans again.
@@ -26,14 +31,7 @@ export interface RetainedLog {
 function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): RetentionPlan {
   const verified = new Set<Segment>()
   for (;;) {
-    const input = {
-      nowMs,
-      logStartOffset: state.logStartOffset,
-      highWatermark: state.highWatermark,
-      segments: retainedSegments(state),
-      isCorrupt,
-      config: state.config,
-    }
+    const input = retentionInputOf(state, isCorrupt, nowMs)
     const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
     const ignoringAge = planRetention({ ...input, config: { ...state.config, retentionMs: -1 } })

@@ -7,7 +7,10 @@
 
 import { errorCode } from '../../protocol/errors.ts'
 import { DiskError } from '../../runtime/disk.ts'
+import { RecentValues } from '../../runtime/history/recent-values.ts'
 import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
+import { retentionInputOf } from '../cleanup/retention.ts'
+import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import { isTransient } from '../disk-errors.ts'
 import { lastSequenceOf } from '../producers/producer-entry.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
@@ -63,6 +66,7 @@ export class Log implements PartitionLog {
   readonly #reader: LogReader
   readonly recoveryTracker: RecoveryPointTracker
   readonly cleanup: LogCleanup
+  readonly #recentEndOffsets = new RecentValues<number>()
   readonly #truncator: LogTruncator
   readonly #verifications = new TransactionVerifications()
   #durableWaiters: Array<{ offset: number; done: (durable: boolean) => void }> = []
@@ -200,6 +204,7 @@ export class Log implements PartitionLog {
         return appendFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
       if (this.#corruption !== null)
         return appendFailure(errorCode.KAFKA_STORAGE_ERROR, this.#corruption.reason)
+      this.#recentEndOffsets.beforeChange(options.nowMs, before)
       return this.#appender.append(records, options)
     } finally {
       if (this.state.logEndOffset === before) options.released?.()
@@ -386,6 +391,14 @@ export class Log implements PartitionLog {
     const nowMs = this.state.environment.clock.wallMs()
     // With the epoch bump, every transaction starts at sequence 0.
     return this.#verifications.begin(producerId, producerEpoch, supportsEpochBump ? 0 : baseSequence, nowMs)
+  }
+
+  retentionInput(nowMs: number): RetentionInput {
+    return retentionInputOf(this.state, this.corruption !== null, nowMs)
+  }
+
+  recentRecordCount(nowMs: number): number {
+    return Math.max(0, this.logEndOffset - (this.#recentEndOffsets.atWindowStart(nowMs) ?? this.logEndOffset))
   }
 
   activeProducers(): ProducerDescription[] {

@@ -6,6 +6,7 @@
  * and retention and the last stable offset respect it.
  */
 
+import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
@@ -126,6 +127,11 @@ export interface PartitionLog {
   ): VerificationGuard | null
   activeProducers(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
+
+  /** What retention would decide on now. */
+  retentionInput(nowMs: number): RetentionInput
+  /** How far the log end offset has advanced in about the last minute. */
+  recentRecordCount(nowMs: number): number
 
   /**
    * Removes everything at and above `offset`, including producer state, epochs and index entries. The caller

@@ -8,6 +8,7 @@ import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
+import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
@@ -235,6 +236,7 @@ const groupRequests: readonly TypicalRequest[] = [
 
 const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
+  typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),
   typical(metadata, (version, { topic }) => ({

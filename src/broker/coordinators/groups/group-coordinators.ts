@@ -1,7 +1,9 @@
 /** The group coordinators of this broker: one for each `__consumer_offsets` partition that it leads. */
+import type { GroupChangeEvent } from '../../../coordination/explain/group-changes.ts'
 import type { GroupReply, GroupsContext } from '../../../coordination/groups/decision.ts'
 import { GROUP_FEATURE } from '../../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { EventHistory } from '../../../runtime/history/event-history.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
@@ -13,6 +15,8 @@ const PROTOCOLS = 'group.coordinator.rebalance.protocols'
 
 export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly context: () => GroupsContext
+  /** Why groups rebalanced. It outlives this broker's coordinators, but not the process. */
+  readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
   readonly #services: () => GroupServices
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 
@@ -21,7 +25,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     const context = (): GroupsContext => groupsContext(services(), patterns)
     super(services, {
       topic: OFFSETS_TOPIC,
-      machine: groupStateMachine(context),
+      machine: groupStateMachine(context, (change) => this.#onChange(change)),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {
         event: { type: 'expire-offsets' },
@@ -30,6 +34,12 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     })
     this.context = context
     this.#services = services
+  }
+
+  #onChange({ groupId, ...change }: GroupChangeEvent): void {
+    const { clock, log } = this.#services().world
+    this.history.add(groupId, { ...change, timeMs: clock.wallMs() })
+    log.info(`Group ${JSON.stringify(groupId)}: ${change.message}`, { cause: change.cause })
   }
 
   /** Why clients cannot use `group.protocol=consumer`, or null if they can. Clients do not show the reason, so it is logged. */

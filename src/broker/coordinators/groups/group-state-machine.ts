@@ -1,4 +1,5 @@
 /** Adapts the group logic in `coordination/groups` and the `__consumer_offsets` record format to the coordinator runtime. */
+import { type GroupChangeEvent, groupChanges } from '../../../coordination/explain/group-changes.ts'
 import { applyDecision, applyRecord, applyTransactionEnd } from '../../../coordination/groups/apply.ts'
 import { decide } from '../../../coordination/groups/decide.ts'
 import type {
@@ -47,7 +48,10 @@ function assignsMemberId({ replies: [reply] }: GroupsDecision): boolean {
   return reply?.api === 'join-group' && reply.body.errorCode === errorCode.MEMBER_ID_REQUIRED
 }
 
-export function groupStateMachine(context: () => GroupsContext): StateMachine<GroupTypes> {
+export function groupStateMachine(
+  context: () => GroupsContext,
+  onChange: (change: GroupChangeEvent) => void = () => {},
+): StateMachine<GroupTypes> {
   return {
     name: 'group',
     emptyState: emptyGroups,
@@ -59,5 +63,9 @@ export function groupStateMachine(context: () => GroupsContext): StateMachine<Gr
     timersAfterLoad: (state) => timersAfterLoad(state, context()),
     errorReply: errorReply,
     repliesImmediately: assignsMemberId,
+    observe(before, after, command) {
+      for (const change of groupChanges(before, after, command)) onChange(change)
+    },
+    keepsRecentStates: true,
   }
 }

@@ -8,6 +8,7 @@
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
+import { RecentValues, recentWindowStartMs } from '../../../runtime/history/recent-values.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
@@ -55,6 +56,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   #lastEndOffset = 0
   #loadTimeMs: number | null = null
   #retryingEventCount = 0
+  #recent: { readonly sinceMs: number; readonly states: RecentValues<T['state']> } | null = null
 
   constructor(partition: Partition, machine: StateMachine<T>, options: CoordinatorOptions) {
     this.#partition = partition
@@ -86,6 +88,12 @@ export class Coordinator<T extends CoordinatorTypes> {
   /** Includes uncommitted changes. A reader that must not expose them waits with `whenCommitted`. */
   get state(): T['state'] {
     return this.#state
+  }
+
+  /** The state of about a minute ago, or null if this coordinator was not serving then. */
+  stateAtWindowStart(nowMs: number): T['state'] | null {
+    if (this.#recent === null || this.#recent.sinceMs > recentWindowStartMs(nowMs)) return null
+    return this.#recent.states.atWindowStart(nowMs) ?? this.#state
   }
 
   /** The error code for requests in the current phase, or 0 while serving. */
@@ -122,13 +130,13 @@ export class Coordinator<T extends CoordinatorTypes> {
       return
     }
     this.#pending.set(token, { request, respond })
-    this.#executeDecision(this.#machine.decide(this.#state, request), token, transaction)
+    this.#executeCommand(request, token, transaction)
   }
 
   /** Returns false if the event's records cannot be appended now. Ignores the event unless the coordinator is serving. */
   execute(event: T['event']): boolean {
     if (this.#phase !== 'serving') return true
-    return this.#executeDecision(this.#machine.decide(this.#state, event), null)
+    return this.#executeCommand(event, null)
   }
 
   /** Ends a transaction that wrote to this partition. Calls `done` with a partition's error code, or 0 after the commit. */
@@ -143,7 +151,9 @@ export class Coordinator<T extends CoordinatorTypes> {
       return
     }
     this.#lastEndOffset = outcome.lastOffset + 1
-    this.#state = this.#machine.replayTransactionEnd(this.#state, marker.producerId, marker.transactionResult)
+    this.#advance(
+      this.#machine.replayTransactionEnd(this.#state, marker.producerId, marker.transactionResult),
+    )
     const loadId = this.#loadId
     const settle = (code: number): void => {
       const isLost = code !== 0 && code !== errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
@@ -172,11 +182,19 @@ export class Coordinator<T extends CoordinatorTypes> {
     if (!isSettled) timer = world.clock.schedule(commitTimeoutMs(), onTimeout)
   }
 
-  #executeDecision(
-    decision: T['decision'],
+  #advance(next: T['state']): void {
+    if (next !== this.#state)
+      this.#recent?.states.beforeChange(this.#options.world.clock.wallMs(), this.#state)
+    this.#state = next
+  }
+
+  #executeCommand(
+    command: T['request'] | T['event'],
     token: number | null,
     transaction?: TransactionalAppend,
   ): boolean {
+    const before = this.#state
+    const decision = this.#machine.decide(before, command)
     const { records, replies } = decision
     let baseOffset = this.#lastEndOffset
     if (records.length > 0) {
@@ -188,7 +206,8 @@ export class Coordinator<T extends CoordinatorTypes> {
       }
       baseOffset = appended.baseOffset
     }
-    this.#state = this.#machine.apply(this.#state, decision, BigInt(baseOffset))
+    this.#advance(this.#machine.apply(this.#state, decision, BigInt(baseOffset)))
+    this.#machine.observe?.(before, this.#state, command)
     this.#updateTimers(decision.timers)
     // A reply can start the next request, which changes these fields.
     const loadId = this.#loadId
@@ -323,6 +342,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     for (const timer of this.#timers.values()) timer.cancel()
     this.#timers.clear()
     this.#state = this.#machine.emptyState
+    this.#recent = null
     const pending = [...this.#pending.values()]
     this.#pending.clear()
     for (const { request, respond } of pending)
@@ -351,6 +371,8 @@ export class Coordinator<T extends CoordinatorTypes> {
       for (const record of loaded.skippedTypes)
         world.log.warn(`Skipped ${name} coordinator records of an unsupported type`, { partition, record })
       this.#state = loaded.state
+      if (this.#machine.keepsRecentStates)
+        this.#recent = { sinceMs: world.clock.wallMs(), states: new RecentValues() }
       this.#lastEndOffset = this.#partition.log.logEndOffset
       this.#phase = 'serving'
       this.#loadTimeMs = world.clock.monotonicMs() - startMs

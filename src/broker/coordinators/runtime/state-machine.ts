@@ -88,4 +88,8 @@ export interface StateMachine<T extends CoordinatorTypes> extends Replayer<T['st
    * `timersAfterLoad` must restart whatever the log shows to be unfinished.
    */
   effectsOf?(decision: T['decision']): readonly Effect<T['event']>[]
+  /** Sees each applied command, for logs and history. The change may not have committed. */
+  observe?(before: T['state'], after: T['state'], command: T['request'] | T['event']): void
+  /** Enables `Coordinator.stateAtWindowStart`. States are immutable, so the old ones share most of their memory. */
+  readonly keepsRecentStates?: true
 }

@@ -8,6 +8,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { ControllerLease } from '../../controller/controller-lease.ts'
+import type { IsrChangeLog } from '../../controller/isr-change-log.ts'
 import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { ChannelServices } from '../../coordinators/transactions/broker-channel.ts'
@@ -36,6 +37,7 @@ export interface BrokerServices {
   readonly controller: Controller
   readonly controllerLease: ControllerLease
   readonly health: ClusterHealth
+  readonly isrChanges: Pick<IsrChangeLog, 'historyOf'>
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager

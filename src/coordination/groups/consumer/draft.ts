@@ -59,7 +59,7 @@ export function rebalanceTimer(
     type: 'set',
     key: timerKey.rebalance(groupId, member.id),
     delayMs: member.rebalanceTimeoutMs,
-    command: { type: 'session-expired', groupId, memberId: member.id },
+    command: { type: 'session-expired', groupId, memberId: member.id, isRebalanceTimeout: true },
   }
 }
 

@@ -1,0 +1,53 @@
+/** As the leader of a partition: why each replica outside the ISR is there, and what that means for clients. */
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { durationText } from '../../protocol/durations.ts'
+import type { ReplicationCause } from '../../protocol/extensions/explain.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { ReplicationThrottle } from '../partitions/replication-throttle.ts'
+
+interface Finding {
+  readonly cause: ReplicationCause
+  readonly message: string
+}
+
+export interface ReplicationFacts {
+  readonly image: MetadataImage
+  readonly throttle: Pick<ReplicationThrottle, 'limits'>
+  readonly monotonicMs: number
+}
+
+function explainReplica(partition: Partition, replica: number, facts: ReplicationFacts): Finding {
+  const finding = (cause: ReplicationCause, text: string): Finding => ({
+    cause,
+    message: `Replica ${replica} is not in the ISR: ${text}`,
+  })
+  const broker = facts.image.brokers.get(replica)
+  if (broker?.inControlledShutdown) return finding('broker-shutdown', 'its broker was shut down')
+  if (broker?.fenced !== false) return finding('broker-fenced', 'its broker is fenced')
+  const progress = partition.leader?.progressOf(replica)
+  if (progress === undefined || progress.endOffset === null)
+    return finding('follower-silent', 'it has not fetched from this leader')
+  const behind = `${partition.log.logEndOffset - progress.endOffset} record(s) behind`
+  if (facts.throttle.limits(partition, replica))
+    return finding('follower-throttled', `it is ${behind}, and a replication throttle limits it`)
+  if (partition.assigned.addingReplicas?.includes(replica))
+    return finding('reassignment', `a reassignment is adding it, and it is ${behind}`)
+  const silenceMs = facts.monotonicMs - progress.lastFetchMs
+  return silenceMs > limits.followerContactMs
+    ? finding('follower-silent', `its last fetch was ${durationText(silenceMs)} ago`)
+    : finding('follower-lagging', `it is fetching, but is ${behind}`)
+}
+
+export function explainReplication(partition: Partition, facts: ReplicationFacts): Finding[] {
+  const { replicas, isr } = partition.assigned
+  const findings = replicas
+    .filter((replica) => !isr.includes(replica))
+    .map((replica) => explainReplica(partition, replica, facts))
+  const spare = partition.leader?.spareReplicas ?? 0
+  if (spare >= 0) return findings
+  const message =
+    `The ISR has ${isr.length} of the ${isr.length - spare} replicas that min.insync.replicas requires. ` +
+    `Writes with acks=all fail, and consumers cannot read past offset ${partition.log.highWatermark}`
+  return [{ cause: 'under-min-isr', message }, ...findings]
+}

@@ -1,0 +1,114 @@
+/** Explain (1003): Sluice's API for `sluice explain`. It reports this broker's history, leaders and coordinators. */
+import { committedOffset } from '../../coordination/groups/state.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import {
+  EXPLAIN_PARTITIONS_MAX,
+  type ExplainRequest,
+  type ExplainResponse,
+  explain,
+} from '../../protocol/extensions/explain.ts'
+import { recentWindowStartMs } from '../../runtime/history/recent-values.ts'
+import { explainReplication } from '../explain/replication.ts'
+import { explainRetention } from '../explain/retention.ts'
+import { openProducerOf, openTransactions } from '../explain/transactions.ts'
+import { denialCode, needs } from './common/access.ts'
+import { type AccessTo, serve } from './common/handler.ts'
+import type { BrokerServices } from './common/services.ts'
+
+interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+export const explainError = (_request: unknown, code: number, errorMessage: string | null) => ({
+  throttleTimeMs: 0,
+  errorCode: code,
+  errorMessage,
+})
+
+const access: AccessTo<typeof explain> = needs(
+  ({ groupId, topics }: ExplainRequest, permissions) =>
+    topics.reduce(
+      (code, { name }) => code || denialCode(permissions, 'DESCRIBE', 'Topic', name),
+      groupId === null ? 0 : denialCode(permissions, 'DESCRIBE', 'Group', groupId),
+    ),
+  explainError,
+)
+
+function withWireTime<Event extends { readonly timeMs: number }>(event: Event) {
+  return { ...event, timeMs: BigInt(event.timeMs) }
+}
+
+function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): ExplainResponse['leaders'] {
+  const partition = broker.partitions.byName(id.topic, id.partition)
+  if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return []
+  const { log } = partition
+  const findings = [
+    ...explainReplication(partition, {
+      image: broker.quorum.image,
+      throttle: broker.partitions.replication.leaderThrottle,
+      monotonicMs: broker.world.clock.monotonicMs(),
+    }),
+    ...explainRetention(log.retentionInput(nowMs), broker.settings.number('log.retention.check.interval.ms')),
+  ]
+  return [
+    {
+      ...id,
+      logStartOffset: BigInt(log.logStartOffset),
+      lastStableOffset: BigInt(log.lastStableOffset),
+      highWatermark: BigInt(log.highWatermark),
+      recentRecords: BigInt(log.recentRecordCount(nowMs)),
+      findings,
+      ...openProducerOf(log, nowMs),
+    },
+  ]
+}
+
+function commitsOf(
+  broker: BrokerServices,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  nowMs: number,
+): ExplainResponse['commits'] {
+  const coordinator = broker.groups.of(groupId)
+  const earlier = typeof coordinator === 'number' ? null : coordinator.stateAtWindowStart(nowMs)
+  if (typeof coordinator === 'number' || earlier === null) return []
+  return partitions.flatMap((id) => {
+    const [from, to] = [earlier, coordinator.state].map((state) =>
+      committedOffset(state, groupId, id.topic, id.partition),
+    )
+    // The position before a first commit is unknown.
+    if (from === undefined && to !== undefined) return []
+    return [{ ...id, recentRecords: (to?.offset ?? 0n) - (from?.offset ?? 0n) }]
+  })
+}
+
+export const explainHandler = serve(explain, access, (request, call, permissions) => {
+  const { broker } = call
+  const { groupId, topics } = request
+  const partitions = topics.flatMap(({ name, partitions }) =>
+    partitions.map((partition) => ({ topic: name, partition })),
+  )
+  if (partitions.length > EXPLAIN_PARTITIONS_MAX) {
+    const message = `A request may name at most ${EXPLAIN_PARTITIONS_MAX} partitions.`
+    call.reply(explainError(request, errorCode.INVALID_REQUEST, message))
+    return
+  }
+  const nowMs = broker.world.clock.wallMs()
+  call.reply({
+    ...explainError(request, errorCode.NONE, null),
+    nowMs: BigInt(nowMs),
+    windowMs: nowMs - recentWindowStartMs(nowMs),
+    groupEvents: groupId === null ? [] : broker.groups.history.of(groupId).map(withWireTime),
+    commits: groupId === null ? [] : commitsOf(broker, groupId, partitions, nowMs),
+    partitionEvents: partitions
+      .map((id) => ({ ...id, events: broker.isrChanges.historyOf(id.topic, id.partition).map(withWireTime) }))
+      .filter(({ events }) => events.length > 0),
+    leaders: partitions.flatMap((id) => leaderOf(broker, id, nowMs)),
+    ...openTransactions(
+      { transactions: broker.transactions, image: broker.quorum.image, nowMs },
+      topics,
+      (id) => permissions.allows('DESCRIBE', 'TransactionalId', id),
+    ),
+  })
+})

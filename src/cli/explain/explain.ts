@@ -1,0 +1,111 @@
+/** `sluice explain group|topic|partition`: causes and remedies, followed by the recent history. */
+import type { Command } from 'commander'
+import type { Explanation, Finding } from '../../client/admin/explain/explanation.ts'
+import { explainGroup } from '../../client/admin/explain/group.ts'
+import { explainTopic } from '../../client/admin/explain/partitions.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  parseWholeNumber,
+  withCluster,
+  withClusterFlags,
+} from '../context.ts'
+import { countOf, escapeControls } from '../output.ts'
+
+interface ExplainFlags extends ClusterFlags {
+  readonly all?: boolean
+}
+
+const FINDINGS_PER_CAUSE = 3
+const EVENTS_SHOWN = 20
+
+function sentence({ topic, partition, message }: Finding): string {
+  return `${topic === null ? '' : `${topic}-${partition}: `}${message}.`
+}
+
+function findingLines(findings: readonly Finding[], showsAll: boolean): string[] {
+  return [...Map.groupBy(findings, ({ cause }) => cause)].flatMap(([cause, same]) => {
+    const shown = showsAll ? same : same.slice(0, FINDINGS_PER_CAUSE)
+    const remedy = same[0]?.remedy
+    return [
+      '',
+      cause,
+      ...shown.map((finding) => `  ${sentence(finding)}`),
+      ...(shown.length < same.length ? [`  … and ${same.length - shown.length} more (--all)`] : []),
+      ...(remedy ? [`  Remedy: ${remedy}`] : []),
+    ]
+  })
+}
+
+/** Each remedy is shown once, at the latest event with its cause. */
+function historyLines({ history, findings }: Explanation, showsAll: boolean): string[] {
+  if (history.length === 0) return ['', 'The brokers have recorded no changes since they started.']
+  const shown = showsAll ? history : history.slice(-EVENTS_SHOWN)
+  const latest = new Map(shown.map((event) => [event.cause, event]))
+  for (const { cause } of findings) latest.delete(cause)
+  return [
+    '',
+    shown.length < history.length
+      ? `History (the last ${shown.length} of ${history.length}; --all)`
+      : 'History',
+    ...shown.flatMap((event) => [
+      `  ${new Date(event.timeMs).toISOString()}  ${sentence(event)}`,
+      ...(event.remedy && latest.get(event.cause) === event ? [`    Remedy: ${event.remedy}`] : []),
+    ]),
+  ]
+}
+
+function print(
+  { terminal }: CliContext,
+  flags: ExplainFlags,
+  title: string,
+  explanation: Explanation,
+): Promise<void> {
+  if (flags.output !== 'table')
+    return terminal.write(`${JSON.stringify(explanation, null, flags.output === 'json' ? 2 : 0)}\n`)
+  const { findings, missingBrokers } = explanation
+  const lines = [
+    title,
+    ...missingBrokers.map((id) => `Broker ${id} did not respond, so its part of the history is missing.`),
+    ...(findings.length === 0 ? ['', 'Found no problem.'] : findingLines(findings, flags.all === true)),
+    ...historyLines(explanation, flags.all === true),
+  ]
+  return terminal.write(`${lines.map(escapeControls).join('\n')}\n`)
+}
+
+export function addExplainCommands(program: Command, context: CliContext): void {
+  const explain = program
+    .command('explain')
+    .description('say why a group, topic or partition behaves as it does')
+  const command = (name: string, description: string): Command =>
+    withClusterFlags(explain.command(name).description(description), context).option(
+      '--all',
+      'show every finding and the whole history',
+    )
+  command('group <group>', 'why a group rebalanced, and why it lags').action(
+    (groupId: string, flags: ExplainFlags) =>
+      withCluster(context, flags, async (cluster) => {
+        const found = await explainGroup(cluster, groupId)
+        const title = `Group ${groupId}: ${found.state}, ${countOf(found.memberCount, 'member')}, lag ${found.lag}`
+        await print(context, flags, title, found)
+      }),
+  )
+  const questions = 'why the ISR shrank, why read_committed is stuck, and what retention waits for'
+  command('topic <topic>', questions).action((topic: string, flags: ExplainFlags) =>
+    withCluster(context, flags, async (cluster) =>
+      print(context, flags, `Topic ${topic}`, await explainTopic(cluster, topic)),
+    ),
+  )
+  command('partition <topic>', 'the same for one partition')
+    .argument('<partition>', 'partition number', parseWholeNumber)
+    .action((topic: string, partition: number, flags: ExplainFlags) =>
+      withCluster(context, flags, async (cluster) =>
+        print(
+          context,
+          flags,
+          `Partition ${topic}-${partition}`,
+          await explainTopic(cluster, topic, partition),
+        ),
+      ),
+    )
+}

@@ -1,0 +1,122 @@
+/** The results of `sluice explain`, and the remedy for each cause. */
+import type { GroupCause, ReplicationCause, RetentionCause } from '../../../protocol/extensions/explain.ts'
+
+type TransactionCause =
+  | 'transaction-open'
+  | 'transaction-ending'
+  | 'transaction-hanging'
+  | 'transaction-unknown'
+
+type LagCause =
+  | 'no-members'
+  | 'rebalancing'
+  | 'frequent-rebalances'
+  | 'partition-offline'
+  | 'partition-unassigned'
+  | 'offset-out-of-range'
+  | 'consumer-stalled'
+  | 'consumer-slow'
+  | 'too-few-partitions'
+  | 'hot-partition'
+
+export type Cause = GroupCause | ReplicationCause | RetentionCause | TransactionCause | LagCause
+
+export interface Finding {
+  /** A stable name for scripts. A newer broker may report causes that `Cause` lacks. */
+  readonly cause: string
+  /** Null for a finding about a whole group. */
+  readonly topic: string | null
+  readonly partition: number | null
+  readonly message: string
+  /** Null if nothing needs to be done. */
+  readonly remedy: string | null
+}
+
+export interface HistoryEvent extends Finding {
+  readonly timeMs: number
+  /** The group member that caused it, or null. */
+  readonly memberId: string | null
+}
+
+export interface Explanation {
+  /** What is true now. */
+  readonly findings: readonly Finding[]
+  /** Oldest first. */
+  readonly history: readonly HistoryEvent[]
+  /** Brokers that did not respond, so that their part of the history is missing. */
+  readonly missingBrokers: readonly number[]
+}
+
+const PROCESS_FASTER =
+  'Process fewer records per poll, or raise max.poll.interval.ms (rebalanceTimeout in kafkajs).'
+
+const REMEDIES: Readonly<Record<Cause, string | null>> = {
+  'member-joined': null,
+  'member-left': 'If it was only restarted, a group.instance.id lets it return without a rebalance.',
+  'member-rejoined': null,
+  'static-member-restarted': null,
+  'session-timeout':
+    'Check whether its process crashed, paused or lost the network. kafkajs sends no heartbeat while a handler runs: call heartbeat() in long handlers, or raise the session timeout.',
+  'poll-timeout': PROCESS_FASTER,
+  'rebalance-timeout': PROCESS_FASTER,
+  'group-full': 'Run fewer members, or raise group.max.size.',
+  'subscription-changed': 'If this repeats, check that all members subscribe to the same topics.',
+  'topics-changed': null,
+  'rebalance-completed': null,
+
+  'broker-fenced': 'Start the broker, or check its connection to the controller. Its log has the reason.',
+  'broker-shutdown': 'Start the broker again.',
+  'replica-removed': "Check the broker's log for a restart or a failed log directory.",
+  'follower-lagging':
+    "Check the follower's disk and network. `sluice cluster balance` shows whether it is overloaded.",
+  'follower-silent': 'Check that the follower is running and can reach the leader.',
+  'follower-lost-records':
+    'The follower fetches the records again. Check its disk, and its log for corruption.',
+  'follower-caught-up': null,
+  'follower-throttled':
+    'Wait, or raise leader.replication.throttled.rate and follower.replication.throttled.rate.',
+  reassignment: null,
+  'leader-elected': null,
+  'under-min-isr':
+    'Bring the missing replicas back. Lowering min.insync.replicas also works, but risks losing records.',
+
+  'retention-compact-only': 'Set cleanup.policy=compact,delete to delete old segments as well.',
+  'retention-unlimited': 'Set retention.ms or retention.bytes on the topic.',
+  'retention-due': 'Wait for the next run, or lower log.retention.check.interval.ms.',
+  'retention-uncommitted': 'Bring the missing replicas back, so that the high watermark advances.',
+  'retention-corrupt': "The broker's log names the corrupt offset. A valid replica replaces it.",
+  'retention-future-timestamp':
+    "Fix the producer's clock, or set message.timestamp.type=LogAppendTime. `sluice topic delete-records` deletes the records now.",
+  'retention-active-segment': 'Lower segment.ms or segment.bytes if old records must be deleted sooner.',
+  'retention-not-expired': 'Lower retention.ms if it should be deleted sooner.',
+  'retention-within-size': 'Lower retention.bytes, which applies to each partition, or segment.bytes.',
+
+  'transaction-open':
+    'The producer must commit or abort, or the transaction times out. Restarting the producer aborts it at once.',
+  'transaction-ending': 'Its markers are being written. If this lasts, check `sluice cluster health`.',
+  'transaction-hanging':
+    'Abort it with `sluice transaction abort`, giving this topic, partition and start offset.',
+  'transaction-unknown': 'Bring the transaction coordinators back: check `sluice cluster health`.',
+
+  'no-members': 'Start a consumer. If the group is no longer used, `sluice group delete` removes it.',
+  rebalancing: 'Members that are slow to rejoin delay the rebalance by up to their rebalance timeout.',
+  'frequent-rebalances': 'The history names the members that cause them.',
+  'partition-offline': 'Start a broker that has a replica: `sluice cluster health` names them.',
+  'partition-unassigned': "Subscribe to the topic, or delete the group's stale offsets for it.",
+  'offset-out-of-range':
+    'The consumer continues as auto.offset.reset says. Raise the retention, so that it outlasts the lag.',
+  'consumer-stalled':
+    'Check the member for a record that it retries forever, a blocked call, or missing commits.',
+  'consumer-slow': 'Add members, or make processing faster.',
+  'too-few-partitions': 'More members would be idle. Add partitions, or process records concurrently.',
+  'hot-partition': 'More members will not help. Choose keys that spread over the partitions.',
+}
+
+export function findingOf(
+  where: { readonly topic: string; readonly partition: number } | null,
+  cause: Cause | (string & {}),
+  message: string,
+): Finding {
+  const remedy = Object.hasOwn(REMEDIES, cause) ? REMEDIES[cause as Cause] : null
+  return { cause, topic: where?.topic ?? null, partition: where?.partition ?? null, message, remedy }
+}

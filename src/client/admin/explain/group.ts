@@ -1,0 +1,87 @@
+/** Explains a group: why it rebalanced, and why it lags. */
+import { durationText } from '../../../protocol/durations.ts'
+import type { Cluster } from '../../cluster.ts'
+import { partitionName } from '../../group/partitions.ts'
+import { byTopicAndPartition } from '../batch.ts'
+import { listGroupOffsets } from '../group-offsets.ts'
+import { describeGroups, type GroupDetails } from '../groups.ts'
+import type { BrokerFacts } from './broker-facts.ts'
+import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
+import { explainLag, type LagFacts } from './lag.ts'
+import { confirmedFacts } from './partitions.ts'
+
+const FREQUENT_WINDOW_MS = 10 * 60_000
+const FREQUENT_COUNT_MIN = 3
+/** Members that time out. Joins and clean leaves are usually a deployment. */
+const FAILURE_CAUSES = ['session-timeout', 'poll-timeout', 'rebalance-timeout']
+/** A member needs some time with its partitions before its progress means anything. */
+const SETTLING_MS = 30_000
+
+export interface GroupExplanation extends Explanation {
+  readonly state: string
+  readonly memberCount: number
+  /** Over the partitions that have a committed offset and a leader. */
+  readonly lag: number
+}
+
+function historyOf({ responses }: BrokerFacts): HistoryEvent[] {
+  return responses
+    .flatMap(({ groupEvents }) => groupEvents)
+    .map(({ timeMs, cause, message, memberId }) => ({
+      timeMs: Number(timeMs),
+      memberId: memberId || null,
+      ...findingOf(null, cause, message),
+    }))
+    .sort((a, b) => a.timeMs - b.timeMs)
+}
+
+function groupFindings(group: GroupDetails, lag: number, recent: readonly HistoryEvent[]): Finding[] {
+  const findings: Finding[] = []
+  if (group.members.length > 0 && group.state !== 'Stable')
+    findings.push(findingOf(null, 'rebalancing', `The group is in state ${group.state}`))
+  if (group.members.length === 0 && lag > 0)
+    findings.push(findingOf(null, 'no-members', `Lag ${lag}: the group has no members`))
+  const failureCount = recent.filter(({ cause }) => FAILURE_CAUSES.includes(cause)).length
+  if (failureCount >= FREQUENT_COUNT_MIN) {
+    const message = `Members timed out ${failureCount} times in the last ${durationText(FREQUENT_WINDOW_MS)}`
+    findings.push(findingOf(null, 'frequent-rebalances', message))
+  }
+  return findings
+}
+
+export async function explainGroup(cluster: Cluster, groupId: string): Promise<GroupExplanation> {
+  const group = (await describeGroups(cluster, [groupId]))[0] as GroupDetails
+  const offsets = await listGroupOffsets(cluster, groupId)
+  const assigned = group.members.flatMap((member) => member.assignment.map((id) => ({ ...id, member })))
+  const named = new Map([...offsets, ...assigned].map((id) => [partitionName(id), id]))
+  // Metadata omits the topics that the client may not describe.
+  const { topics } = await cluster.retrying(() => cluster.refresh(null))
+  const visible = new Set(topics.map(({ name }) => name))
+  const partitions = [...named.values()].filter(({ topic }) => visible.has(topic)).sort(byTopicAndPartition)
+  const brokers = await confirmedFacts(cluster, groupId, partitions)
+  const history = historyOf(brokers)
+  const nowMs = Number(brokers.responses[0]?.nowMs ?? 0n)
+  const isSettled = history.every(({ timeMs }) => nowMs - timeMs >= SETTLING_MS)
+  const commits = isSettled ? brokers.responses.flatMap(({ commits }) => commits) : []
+  const facts: LagFacts = {
+    group,
+    brokers,
+    committed: new Map(offsets.map((id) => [partitionName(id), id.offset])),
+    owners: new Map(assigned.map((id) => [partitionName(id), id.member])),
+    recentCommits: new Map(commits.map((id) => [partitionName(id), Number(id.recentRecords)])),
+  }
+  const lag = offsets.reduce(
+    (sum, id) =>
+      sum + Math.max(0, Number(brokers.leaders.get(partitionName(id))?.highWatermark ?? 0n) - id.offset),
+    0,
+  )
+  const recent = history.filter(({ timeMs }) => nowMs - timeMs < FREQUENT_WINDOW_MS)
+  return {
+    state: group.state,
+    memberCount: group.members.length,
+    lag,
+    findings: [...groupFindings(group, lag, recent), ...partitions.flatMap((id) => explainLag(facts, id))],
+    history,
+    missingBrokers: brokers.missingBrokers,
+  }
+}

@@ -1,0 +1,72 @@
+/** Why a group lags in one partition. It compares the appends and the commits of about the last minute. */
+import { durationText } from '../../../protocol/durations.ts'
+import { partitionName } from '../../group/partitions.ts'
+import type { TopicPartition } from '../../types.ts'
+import type { GroupDetails, GroupMember } from '../groups.ts'
+import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
+import { type Finding, findingOf } from './explanation.ts'
+import { offlineFinding, transactionFindings } from './partitions.ts'
+
+/** Commits trail consumption by an interval, typically 5 s, so a healthy consumer seems a little slower than producers. */
+const SLOW_RATIO = 0.8
+/** A partition is hot if it receives this many times the mean of the topic's other partitions. */
+const HOT_RATIO = 3
+
+export interface LagFacts {
+  readonly group: GroupDetails
+  readonly brokers: BrokerFacts
+  /** These maps are keyed by partition name. */
+  readonly committed: ReadonlyMap<string, number>
+  readonly owners: ReadonlyMap<string, GroupMember>
+  /** Empty if the coordinator or the assignment is too new to judge progress. */
+  readonly recentCommits: ReadonlyMap<string, number>
+}
+
+function isHot(leader: LeaderFacts, { leaders }: BrokerFacts): boolean {
+  const others = [...leaders.values()].filter((other) => other.topic === leader.topic && other !== leader)
+  const total = others.reduce((sum, { recentRecords }) => sum + Number(recentRecords), 0)
+  return others.length > 0 && Number(leader.recentRecords) > (HOT_RATIO * total) / others.length
+}
+
+function explainProgress(facts: LagFacts, leader: LeaderFacts, owner: GroupMember, lag: number): Finding[] {
+  const consumed = facts.recentCommits.get(partitionName(leader))
+  if (consumed === undefined) return []
+  const appended = Number(leader.recentRecords)
+  const member = `member ${JSON.stringify(owner.memberId)}`
+  const prefix = `Lag ${lag}: in the last ${durationText(leader.windowMs)},`
+  // Records from before the window are still waiting. Newer ones may only be waiting for the next commit.
+  if (consumed <= 0)
+    return lag > appended
+      ? [findingOf(leader, 'consumer-stalled', `${prefix} ${member} committed no progress`)]
+      : []
+  if (consumed >= SLOW_RATIO * appended) return []
+  const message = `${prefix} producers wrote ${appended} records, and ${member} committed ${consumed}`
+  if (isHot(leader, facts.brokers))
+    return [findingOf(leader, 'hot-partition', `${message}. The other partitions receive far fewer`)]
+  return [findingOf(leader, owner.assignment.length === 1 ? 'too-few-partitions' : 'consumer-slow', message)]
+}
+
+export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
+  const name = partitionName(id)
+  const leader = facts.brokers.leaders.get(name)
+  if (leader === undefined) return [offlineFinding(id)]
+  const logStartOffset = Number(leader.logStartOffset)
+  const offset = facts.committed.get(name) ?? logStartOffset
+  if (offset < logStartOffset) {
+    const message = `${logStartOffset - offset} record(s) were deleted before the group consumed them`
+    return [findingOf(id, 'offset-out-of-range', message)]
+  }
+  const lag = Number(leader.highWatermark) - offset
+  const blocked = leader.findings.find(({ cause }) => cause === 'under-min-isr')
+  if (lag <= 0) return blocked ? [findingOf(id, blocked.cause, blocked.message)] : []
+  // A committed offset can trail the last stable offset by the marker of the previous transaction.
+  if (offset + 1 >= Number(leader.lastStableOffset)) return transactionFindings(facts.brokers, leader)
+  if (facts.group.state !== 'Stable') return []
+  const owner = facts.owners.get(name)
+  if (owner === undefined)
+    return [findingOf(id, 'partition-unassigned', `Lag ${lag}: no member is assigned the partition`)]
+  // A consumer that started at the end and has not committed yet is not behind.
+  return facts.committed.has(name) || leader.recentRecords > 0n
+    ? explainProgress(facts, leader, owner, lag)
+    : []
+}

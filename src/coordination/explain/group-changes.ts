@@ -1,0 +1,170 @@
+/**
+ * Explains a rebalance by comparing a group before and after a command. It covers both group protocols.
+ *
+ * Messages name no topics, because a client that may describe the group need not be allowed to know them.
+ */
+import { durationText } from '../../protocol/durations.ts'
+import type { GroupCause } from '../../protocol/extensions/explain.ts'
+import { type Member, subscribedTopicsOfMember } from '../groups/classic-group.ts'
+import type { ConsumerMember } from '../groups/consumer/consumer-group.ts'
+import type { GroupCommand } from '../groups/decision.ts'
+import type { GroupsState } from '../groups/state.ts'
+import { OrderedMap } from '../ordered-map.ts'
+
+export interface GroupChangeEvent {
+  readonly groupId: string
+  readonly cause: GroupCause
+  /** Empty if no member caused the change. */
+  readonly memberId: string
+  readonly message: string
+}
+
+type AnyMember = Member | ConsumerMember
+type Members = Pick<OrderedMap<string, AnyMember>, 'get' | 'has' | 'values' | 'size'>
+type Explanation = readonly [cause: GroupCause, message: string]
+
+/** Clients choose ids and reasons, so their length is not bounded. */
+const CLIENT_TEXT_LENGTH_MAX = 200
+/** The Java consumer's reason for leaving when the application exceeds `max.poll.interval.ms`. */
+const POLL_TIMEOUT_REASON = 'poll timeout'
+
+function shortened(text: string): string {
+  return text.length > CLIENT_TEXT_LENGTH_MAX ? `${text.slice(0, CLIENT_TEXT_LENGTH_MAX)}…` : text
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(shortened(text))
+}
+
+function nameOf({ id, clientId, clientHost }: AnyMember): string {
+  return `Member ${quoted(id)} (client ${quoted(clientId)} at ${clientHost.replace(/^\//, '')})`
+}
+
+/** The reason that the client sent (KIP-800). */
+function reasonOf(command: GroupCommand, member: AnyMember): string {
+  if (command.type === 'join-group') return command.request.reason ?? ''
+  if (command.type !== 'leave-group') return ''
+  const entry = command.request.members.find(
+    ({ memberId, groupInstanceId }) =>
+      memberId === member.id || (groupInstanceId !== null && groupInstanceId === member.instanceId),
+  )
+  return entry?.reason ?? ''
+}
+
+function withReason(text: string, reason: string): string {
+  return reason === '' ? text : `${text}, with the reason ${quoted(reason)}`
+}
+
+function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
+  const late = (step: string): Explanation => [
+    'rebalance-timeout',
+    `was removed: it did not ${step} within its rebalance timeout of ${durationText(member.rebalanceTimeoutMs)}`,
+  ]
+  switch (command.type) {
+    case 'session-expired': {
+      if (command.isRebalanceTimeout) return late('give up its partitions')
+      const timeoutMs = 'classic' in member ? member.classic?.sessionTimeoutMs : member.sessionTimeoutMs
+      const timeout = timeoutMs === undefined ? '' : ` of ${durationText(timeoutMs)}`
+      return ['session-timeout', `was removed: it sent no heartbeat within its session timeout${timeout}`]
+    }
+    case 'sync-phase-ended':
+      return late('send SyncGroup')
+    case 'join-group':
+      return ['group-full', 'was removed: the group is larger than group.max.size']
+    case 'leave-group':
+    case 'consumer-group-heartbeat': {
+      const reason = reasonOf(command, member)
+      return [
+        reason.includes(POLL_TIMEOUT_REASON) ? 'poll-timeout' : 'member-left',
+        withReason('left', reason),
+      ]
+    }
+    default:
+      return late('rejoin')
+  }
+}
+
+function subscriptionOf(member: AnyMember): string {
+  return 'regex' in member
+    ? JSON.stringify([member.topicNames, member.regex])
+    : JSON.stringify([[...subscribedTopicsOfMember(member)].sort(), ''])
+}
+
+function membersOf(state: GroupsState, groupId: string): Members {
+  return (state.groups.get(groupId) ?? state.consumerGroups.get(groupId))?.members ?? OrderedMap.empty()
+}
+
+function startsRebalance(before: GroupsState, after: GroupsState, groupId: string): boolean {
+  const epoch = after.consumerGroups.get(groupId)?.epoch
+  if (epoch !== undefined) return epoch !== before.consumerGroups.get(groupId)?.epoch
+  const [from, to] = [before.groups.get(groupId), after.groups.get(groupId)]
+  if (to === undefined || from?.phase === 'PreparingRebalance') return false
+  return to.phase === 'PreparingRebalance' || to.generation !== from?.generation
+}
+
+function membershipChanges(
+  before: Members,
+  after: Members,
+  command: GroupCommand,
+): (readonly [AnyMember, Explanation])[] {
+  const added = [...after.values()].filter(({ id }) => !before.has(id))
+  const removed = [...before.values()].filter(({ id }) => !after.has(id))
+  const hasInstanceIn = (others: readonly AnyMember[], { instanceId }: AnyMember): boolean =>
+    instanceId !== null && others.some((other) => other.instanceId === instanceId)
+  const explainJoin = (member: AnyMember): Explanation =>
+    hasInstanceIn(removed, member)
+      ? [
+          'static-member-restarted',
+          'replaced an earlier member with its instance id, and needs a new assignment',
+        ]
+      : ['member-joined', withReason('joined', reasonOf(command, member))]
+  return [
+    ...removed
+      .filter((member) => !hasInstanceIn(added, member))
+      .map((member) => [member, explainRemoval(command, member)] as const),
+    ...added.map((member) => [member, explainJoin(member)] as const),
+  ]
+}
+
+/** A request of a member started a rebalance, although the members stayed the same. */
+function explainUpdate(before: AnyMember, after: AnyMember, command: GroupCommand): Explanation {
+  if (subscriptionOf(before) !== subscriptionOf(after))
+    return ['subscription-changed', 'changed its subscription']
+  if ('regex' in before && 'regex' in after)
+    return before.serverAssignor === after.serverAssignor
+      ? ['topics-changed', 'subscribes to topics that were created, deleted or given more partitions']
+      : ['subscription-changed', 'changed its assignor']
+  return ['member-rejoined', withReason('requested a new assignment', reasonOf(command, after))]
+}
+
+function completionOf(before: GroupsState, after: GroupsState, groupId: string): GroupChangeEvent[] {
+  const group = after.groups.get(groupId)
+  if (group?.phase !== 'Stable' || before.groups.get(groupId)?.phase !== 'CompletingRebalance') return []
+  const message = `Generation ${group.generation} is stable, with ${group.members.size} member(s)`
+  return [{ groupId, cause: 'rebalance-completed', memberId: '', message }]
+}
+
+export function groupChanges(
+  before: GroupsState,
+  after: GroupsState,
+  command: GroupCommand,
+): GroupChangeEvent[] {
+  if (before.groups === after.groups && before.consumerGroups === after.consumerGroups) return []
+  const groupId =
+    'request' in command ? command.request.groupId : 'groupId' in command ? command.groupId : null
+  if (groupId === null) return []
+  const [from, to] = [membersOf(before, groupId), membersOf(after, groupId)]
+  if (from.size === to.size && !startsRebalance(before, after, groupId))
+    return completionOf(before, after, groupId)
+  const changes = membershipChanges(from, to, command)
+  if (changes.length === 0 && 'request' in command && 'memberId' in command.request) {
+    const [old, updated] = [from.get(command.request.memberId), to.get(command.request.memberId)]
+    if (old && updated) changes.push([updated, explainUpdate(old, updated, command)])
+  }
+  return changes.map(([member, [cause, text]]) => ({
+    groupId,
+    cause,
+    memberId: shortened(member.id),
+    message: `${nameOf(member)} ${text}`,
+  }))
+}
