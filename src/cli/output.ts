@@ -4,7 +4,8 @@ import type { Terminal } from '../runtime/terminal.ts'
 export type OutputFormat = 'table' | 'json' | 'jsonl'
 
 export type Cell = string | number | boolean | null
-export type Row = Readonly<Record<string, Cell>>
+/** A table shows only the fields that its columns name. JSON has all fields. */
+export type Row = Readonly<Record<string, Cell | object>>
 
 export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
@@ -21,48 +22,128 @@ export function escapeControls(name: string): string {
   )
 }
 
-function text(cell: Cell | undefined): string {
+/** JSON leaves DEL, C1 and bidirectional controls raw. Their escapes parse to the same strings. */
+export function jsonText(value: unknown, format: OutputFormat = 'jsonl'): string {
+  if (format !== 'json') return escapeControls(JSON.stringify(value))
+  return JSON.stringify(value, null, 2).replace(/[^\n]+/g, escapeControls)
+}
+
+function text(cell: Row[string] | undefined): string {
   if (cell === null || cell === undefined) return '-'
   return escapeControls(String(cell))
 }
 
-/** Numeric columns are right-aligned. */
-export function table(rows: readonly Row[], columns: readonly string[]): string {
-  const header = columns.map((column) => column.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase())
-  const cells = rows.map((row) => columns.map((column) => text(row[column])))
-  const widths = header.map((name, index) =>
-    Math.max(name.length, ...cells.map((row) => row[index]?.length ?? 0)),
-  )
-  const numeric = columns.map(
-    (column) =>
-      rows.length > 0 && rows.every((row) => typeof row[column] === 'number' || row[column] === null),
-  )
-  const line = (row: readonly string[]): string =>
-    row
-      .map((cell, index) =>
-        numeric[index] ? cell.padStart(widths[index] ?? 0) : cell.padEnd(widths[index] ?? 0),
-      )
-      .join('  ')
-      .trimEnd()
-  return `${[header, ...cells].map(line).join('\n')}\n`
+interface Column {
+  readonly field: string
+  readonly title: string
+  readonly width: number
+  readonly isNumeric: boolean
 }
 
-export async function printRows(
+/** One long cell must not pad every other row to its length. */
+const COLUMN_WIDTH_MAX = 256
+
+function layoutOf(rows: readonly Row[], fields: readonly string[]): Column[] {
+  return fields.map((field) => {
+    const title = field.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase()
+    const width = rows.reduce((widest, row) => Math.max(widest, text(row[field]).length), title.length)
+    const isNumeric =
+      rows.length > 0 && rows.every((row) => typeof row[field] === 'number' || row[field] === null)
+    return { field, title, width: Math.min(width, COLUMN_WIDTH_MAX), isNumeric }
+  })
+}
+
+function tableLines(layout: readonly Column[], rows: readonly Row[], hasHeader: boolean): string {
+  const line = (cellOf: (column: Column) => string): string => {
+    const cells = layout.map((column) =>
+      column.isNumeric ? cellOf(column).padStart(column.width) : cellOf(column).padEnd(column.width),
+    )
+    return `${cells.join('  ').trimEnd()}\n`
+  }
+  const header = hasHeader ? line(({ title }) => title) : ''
+  return header + rows.map((row) => line(({ field }) => text(row[field]))).join('')
+}
+
+/** Numeric columns are right-aligned. */
+export function table(rows: readonly Row[], columns: readonly string[]): string {
+  return tableLines(layoutOf(rows, columns), rows, true)
+}
+
+/** Prints any number of rows in bounded memory. A table's columns widen when a later page needs it. */
+export async function printPages(
+  terminal: Terminal,
+  format: OutputFormat,
+  pages: AsyncIterable<readonly Row[]> | Iterable<readonly Row[]>,
+  columns: readonly string[],
+): Promise<void> {
+  let layout: Column[] = []
+  let isFirst = true
+  for await (const rows of pages) {
+    if (rows.length === 0) continue
+    if (format === 'table') {
+      layout = layoutOf(rows, columns).map((column, index) => {
+        const before = layout[index] ?? column
+        return { ...before, width: Math.max(before.width, column.width) }
+      })
+      await terminal.write(tableLines(layout, rows, isFirst))
+    } else if (format === 'json')
+      await terminal.write(`${isFirst ? '[' : ','}${jsonText(rows, format).slice('['.length, -'\n]'.length)}`)
+    else await terminal.write(rows.map((row) => `${jsonText(row)}\n`).join(''))
+    isFirst = false
+  }
+  if (format === 'json') await terminal.write(isFirst ? '[]\n' : '\n]\n')
+  else if (format === 'table' && isFirst) await terminal.write(table([], columns))
+}
+
+export function printRows(
   terminal: Terminal,
   format: OutputFormat,
   rows: readonly Row[],
   columns: readonly string[],
 ): Promise<void> {
-  switch (format) {
-    case 'table':
-      await terminal.write(table(rows, columns))
-      return
-    case 'json':
-      await terminal.write(`${JSON.stringify(rows, null, 2)}\n`)
-      return
-    case 'jsonl':
-      for (const row of rows) await terminal.write(`${JSON.stringify(row)}\n`)
+  return printPages(terminal, format, [rows], columns)
+}
+
+/** Reports one outcome: as sentences, one per line, or as a JSON object. */
+export function printResult(
+  terminal: Terminal,
+  format: OutputFormat,
+  sentences: string | readonly string[],
+  fields: Row,
+): Promise<void> {
+  const lines = format === 'table' ? [sentences].flat().map(escapeControls) : [jsonText(fields, format)]
+  return terminal.write(`${lines.join('\n')}\n`)
+}
+
+/**
+ * Changes each item in turn and reports the outcomes, as an array with `-o json`. If a change fails, the outcomes
+ * before it are still reported.
+ */
+export async function printEach<Item>(
+  terminal: Terminal,
+  format: OutputFormat,
+  items: readonly Item[],
+  change: (item: Item) => Promise<{ readonly text: string | readonly string[]; readonly fields: Row }>,
+): Promise<void> {
+  const rows: Row[] = []
+  try {
+    for (const item of items) {
+      const { text: sentences, fields } = await change(item)
+      if (format === 'json') rows.push(fields)
+      else await printResult(terminal, format, sentences, fields)
+    }
+  } finally {
+    if (rows.length > 0) await printRows(terminal, format, rows, [])
   }
+}
+
+export function warn(terminal: Terminal, message: string): void {
+  terminal.writeError(`${terminal.errorIsTerminal ? CLEAR_LINE : ''}Warning: ${escapeControls(message)}\n`)
+}
+
+export function sizeText(bytes: number | bigint): string {
+  const exponent = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3))
+  return `${Number((Number(bytes) / 1_000 ** exponent).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][exponent]}`
 }
 
 /** Lets the next progress line overwrite the previous one in a terminal. */

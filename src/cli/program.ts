@@ -5,7 +5,8 @@
  * exit code.
  */
 
-import { Command } from 'commander'
+import { Command, CommanderError } from 'commander'
+import { SOFTWARE_VERSION } from '../protocol/software-version.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { registerAclCommands } from './access/acl.ts'
 import { addQuotaCommands } from './access/quota.ts'
@@ -14,12 +15,15 @@ import { addClusterCommands } from './cluster/cluster.ts'
 import { addConfigCommands } from './cluster/config.ts'
 import { addNodeCommands } from './cluster/node.ts'
 import { addRecoverCommand, type Recover } from './cluster/recover.ts'
-import { type CliContext, type CliWorld, fail } from './context.ts'
+import { addCompletionCommand } from './completion.ts'
+import { type CliContext, type CliWorld, fail, withConnectionFlags } from './context.ts'
 import { addExplainCommands } from './explain/explain.ts'
 import { addGroupCommands } from './groups/group.ts'
 import { addTransactionCommands } from './groups/transaction.ts'
 import { addLogCommands } from './inspect/log-dump.ts'
 import { addWireCommands } from './inspect/wire.ts'
+import { escapeControls } from './output.ts'
+import { addPerfCommands } from './perf/perf.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
@@ -28,6 +32,34 @@ import { addPartitionCommands } from './topics/partition.ts'
 import { addTopicCommands } from './topics/topic.ts'
 
 export type StartBroker = (options: StartOptions) => Promise<void>
+
+function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+}
+
+/** Makes a usage error name the command that it occurred in, and return instead of ending the process. */
+function reportUsageErrors(command: Command, terminal: Terminal): void {
+  const path = pathOf(command)
+  command
+    .exitOverride()
+    .showHelpAfterError(`Usage: ${path} ${command.usage()}\nRun "${path} --help" for details.`)
+    .configureOutput({
+      writeOut: (text) => void terminal.write(text),
+      writeErr: (text) => terminal.writeError(text.replace(/[^\n]+/g, escapeControls)),
+    })
+  for (const child of command.commands) reportUsageErrors(child, terminal)
+}
+
+/** Hands the connection flags that precede a command to that command. Its own flags take precedence. */
+function forwardConnectionFlags(program: Command, command: Command): void {
+  for (const [name, value] of Object.entries(program.opts())) {
+    if (!command.options.some((option) => option.attributeName() === name)) {
+      const flag = program.options.find((option) => option.attributeName() === name)?.long
+      command.error(`error: ${pathOf(command)} does not take ${flag}`)
+    }
+    if (command.getOptionValueSource(name) !== 'cli') command.setOptionValueWithSource(name, value, 'cli')
+  }
+}
 
 export async function runProgram(
   terminal: Terminal,
@@ -39,11 +71,11 @@ export async function runProgram(
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
     .description('a Kafka-compatible broker')
-    .showHelpAfterError('(run sluice --help for usage)')
-    .configureOutput({
-      writeOut: (text) => void terminal.write(text),
-      writeErr: (text) => terminal.writeError(text),
-    })
+    .version(`sluice ${SOFTWARE_VERSION}`, '-V, --version', 'print the version')
+    // Options after a command's name belong to that command, even if the program has one of the same name.
+    .enablePositionalOptions()
+    .hook('preAction', forwardConnectionFlags)
+  withConnectionFlags(program, context)
   addStartCommand(program, startBroker)
   addTopicCommands(program, context)
   addProduceCommand(program, context)
@@ -62,9 +94,17 @@ export async function runProgram(
   addSecurityCommands(program, context, securityHost)
   addLogCommands(program, context)
   addWireCommands(program, context)
+  addPerfCommands(program, context)
+  addCompletionCommand(program, context)
+  program
+    .command('version')
+    .description('print the version')
+    .action(() => terminal.write(`sluice ${SOFTWARE_VERSION}\n`))
+  reportUsageErrors(program, terminal)
   try {
     await program.parseAsync([...terminal.arguments], { from: 'user' })
   } catch (error) {
-    fail(terminal, error)
+    if (error instanceof CommanderError) terminal.setExitCode(error.exitCode)
+    else fail(terminal, error)
   }
 }

@@ -31,9 +31,10 @@ function collectConfig(value: string, before: [string, string][] | undefined): [
   return [...(before ?? []), [value.slice(0, equals).trim(), value.slice(equals + 1).trim()]]
 }
 
-/** `HOST:PORT` alone is the PLAINTEXT listener. */
+/** `HOST:PORT` alone is the PLAINTEXT listener. A port alone stays on loopback, like the default listener. */
 function toListeners(endpoints: readonly string[]): string {
   return endpoints
+    .map((endpoint) => (/^\d+$/.test(endpoint) ? `127.0.0.1:${endpoint}` : endpoint))
     .map((endpoint) => (endpoint.includes('://') ? endpoint : `PLAINTEXT://${endpoint}`))
     .join(',')
 }
@@ -58,8 +59,10 @@ function nodeCount(text: string): number {
   return nodes
 }
 
-function startOptionsOf(flags: Flags): StartOptions {
-  const { nodes = 1, config = null } = flags
+function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
+  const { nodes = 1, config = file ?? null } = flags
+  if (file !== undefined && flags.config !== undefined)
+    throw new Error(`two properties files are named, ${file} and ${flags.config}; name one`)
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
   return { configFile: config, overrides: overridesOf(flags), nodes }
@@ -69,10 +72,11 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
   program
     .command('start')
     .description('run a broker in the foreground')
+    .argument('[file]', 'same as --config')
     .option('--node-id <n>', 'id of this node (node.id)')
     .option(
       '--listen <endpoint>',
-      '[NAME://]HOST:PORT to listen on, repeatable; port 0 picks a free one',
+      '[NAME://]HOST:PORT or PORT to listen on, repeatable; port 0 picks a free one',
       collectText,
     )
     .option('--advertise <endpoint>', '[NAME://]HOST:PORT to advertise to clients, repeatable', collectText)
@@ -94,5 +98,5 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       'set a config, repeatable; overrides the file and the environment',
       collectConfig,
     )
-    .action((flags: Flags) => start(startOptionsOf(flags)))
+    .action((file: string | undefined, flags: Flags) => start(startOptionsOf(file, flags)))
 }

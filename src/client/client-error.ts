@@ -82,9 +82,27 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   INVALID_REPLICATION_FACTOR: 'the replication factor is larger than the number of brokers',
 }
 
+/** Kafka's stock message for UNKNOWN_TOPIC_OR_PARTITION. It suggests that another broker has the topic. */
+const NOT_HOSTED = 'This server does not host this topic-partition.'
+
 /** Converts a broker's error code about `subject`. The broker's message takes precedence over the hint. */
 export function brokerError(code: number, subject: string, message?: string | null): ClientError {
   const name = errorName(code)
-  const text = message === null || message === undefined || message === '' ? (HINTS[name] ?? name) : message
+  const text = !message || message === NOT_HOSTED ? (HINTS[name] ?? name) : message
   return new ClientError(name, `${subject}: ${text}`, isRetriable(code))
+}
+
+/** The error for a partition without a leader. Names the replicas that are down, as far as the metadata shows them. */
+export function noLeaderError(
+  subject: string,
+  partition?: { readonly replicaNodes: readonly number[]; readonly offlineReplicas: readonly number[] },
+): ClientError {
+  const { replicaNodes = [], offlineReplicas = [] } = partition ?? {}
+  let cause = ''
+  if (offlineReplicas.length > 0)
+    cause =
+      replicaNodes.length === 1
+        ? `: its only replica, broker ${replicaNodes[0]}, is down`
+        : `: its replicas are on brokers ${replicaNodes.join(', ')} (down: ${offlineReplicas.join(', ')})`
+  return new ClientError('LEADER_NOT_AVAILABLE', `${subject}: LEADER_NOT_AVAILABLE${cause}`, true)
 }

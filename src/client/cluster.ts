@@ -20,7 +20,7 @@ import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { SaslOptions } from '../security/sasl/sasl-options.ts'
-import { brokerError, ClientError, isLoginRefused } from './client-error.ts'
+import { brokerError, ClientError, isLoginRefused, noLeaderError } from './client-error.ts'
 import { type Address, parseAddress } from './network/address.ts'
 import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
 import { ConnectionPool } from './network/connection-pool.ts'
@@ -355,7 +355,7 @@ export class Cluster {
         )
       if (found.leaderId < 0) {
         this.forget(topic)
-        throw brokerError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${partition}`)
+        throw noLeaderError(`${topic}-${partition}`, found)
       }
       return found
     })

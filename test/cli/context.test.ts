@@ -8,7 +8,7 @@ it('rejects an empty string as a number', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b'] } })
   const { errors, output, exitCode } = await sluiceIn(world, 'topic delete-records orders  2')
   expect({ errors, output, exitCode }).toEqual({
-    errors: 'sluice: expected a non-negative integer.\n',
+    errors: expect.stringContaining("invalid for argument 'partition'. expected a non-negative integer."),
     output: '',
     exitCode: 1,
   })

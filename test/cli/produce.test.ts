@@ -43,7 +43,7 @@ it('sends and counts the lines before an invalid line', async () => {
   const { errors, exitCode } = await sluiceIn(world, 'produce orders --key-separator :', lines())
   expect([exitCode, errors]).toEqual([
     1,
-    'sluice: line 3 has no ":" between key and value: c; sent the 2 lines before it\n',
+    'sluice: line 3: no ":" between key and value: c\n2 records sent. To resume at line 3, use --skip 2.\n',
   ])
   expect(await world.settled(lookUpOffset(world.client(), 'orders', 0, LATEST))).toBe(2)
 })
@@ -57,7 +57,7 @@ it('sends and counts the lines before a read error', async () => {
   const { errors, exitCode } = await sluiceIn(world, 'produce orders', lines())
   expect([exitCode, errors]).toEqual([
     1,
-    'sluice: line 3 cannot be read: EIO: i/o error, read; sent the 2 lines before it\n',
+    'sluice: line 3: cannot read standard input: EIO: i/o error, read\n2 records sent. To resume at line 3, use --skip 2.\n',
   ])
   expect(await world.settled(lookUpOffset(world.client(), 'orders', 0, LATEST))).toBe(2)
 })

@@ -88,7 +88,7 @@ describe('sluice produce and consume', () => {
     expect(await sluice('consume starts -p 1 --timestamp 0 -n 1 -o jsonl')).toMatch(
       /"partition":1,"offset":0,.*"value":"a"/,
     )
-    expect(await sluice('consume starts')).toBe('')
+    expect(await sluice('consume starts')).toBe('a\nb\nc\nd\n')
   })
 
   it('support tombstones and fixed keys', async () => {

@@ -13,9 +13,13 @@ async function throttledOf(world: SimulatedCluster, topic: string): Promise<unkn
 
 it('removes the throttle if the reassignment is rejected', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
-  const words = 'partition reassign orders --to 1,9 --exactly --execute --throttle 1M'
+  world.fail('AlterPartitionReassignments', { code: 'INVALID_REPLICA_ASSIGNMENT' })
+  const words = 'partition reassign orders --to 1,2 --exactly --execute --throttle 1M'
   const { errors, exitCode } = await sluiceIn(world, words)
-  expect({ errors, exitCode }).toEqual({ errors: expect.stringContaining('orders-0'), exitCode: 1 })
+  expect({ errors, exitCode }).toEqual({
+    errors: expect.stringContaining('INVALID_REPLICA_ASSIGNMENT'),
+    exitCode: 1,
+  })
   const configs = [
     ...(await world.settled(readConfigs(world.client(), 'broker', '1'))),
     ...(await world.settled(readConfigs(world.client(), 'topic', 'orders'))),
@@ -70,9 +74,10 @@ it('keeps the throttle for a reassignment that started despite a timeout', async
 it('removes the throttle after ListPartitionReassignments times out repeatedly', async () => {
   await using world = await startSimulation({ nodes: 2, topics: ['orders'] })
   const polls = world.fail('ListPartitionReassignments', { code: 'REQUEST_TIMED_OUT', times: 10 })
-  const words = 'partition reassign orders --to 1,9 --exactly --execute --throttle 1M'
+  world.fail('AlterPartitionReassignments', { code: 'INVALID_REPLICA_ASSIGNMENT' })
+  const words = 'partition reassign orders --to 1,2 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({
-    errors: expect.stringContaining('orders-0'),
+    errors: expect.stringContaining('INVALID_REPLICA_ASSIGNMENT'),
     exitCode: 1,
   })
   expect(polls.struck).toBe(10)

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { alterQuotas, listQuotas, type QuotaEntity } from '../../client/admin/quotas.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { escapeControls, printRows } from '../output.ts'
+import { escapeControls, printResult, printRows } from '../output.ts'
 
 interface EntityFlags extends ClusterFlags {
   readonly user?: string
@@ -134,9 +134,8 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
       if (values.length === 0)
         throw new Error(`nothing to set; use ${QUOTAS.map(({ flag }) => `--${flag}`).join(', ')}`)
       await alterQuotas(cluster, entity, Object.fromEntries(values))
-      await context.terminal.write(
-        `Set ${values.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}\n`,
-      )
+      const text = `Set ${values.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
+      await printResult(context.terminal, flags.output, text, { entity, set: Object.fromEntries(values) })
     }),
   )
 
@@ -157,7 +156,8 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
       )
       if (keys.length === 0) throw new Error(`${entityText(entity)} has no such quota`)
       await alterQuotas(cluster, entity, Object.fromEntries(keys.map((key) => [key, null])))
-      await context.terminal.write(`Removed ${keys.join(', ')} from ${entityText(entity)}\n`)
+      const text = `Removed ${keys.join(', ')} from ${entityText(entity)}`
+      await printResult(context.terminal, flags.output, text, { entity, removed: keys })
     }),
   )
 }

@@ -22,7 +22,7 @@ import {
   withCluster,
   withClusterFlags,
 } from '../context.ts'
-import { escapeControls, printRows } from '../output.ts'
+import { escapeControls, jsonText, printResult, printRows } from '../output.ts'
 
 interface UserFlags extends ClusterFlags {
   readonly mechanism?: ScramMechanism
@@ -123,7 +123,10 @@ async function remove(
     flags.mechanism === undefined ? existing.map(({ mechanism }) => mechanism) : [flags.mechanism]
   for (const mechanism of mechanisms) await deleteCredential(cluster, user, mechanism)
   const part = mechanisms.length < existing.length ? `the ${flags.mechanism?.name} credential of ` : ''
-  await terminal.write(`Deleted ${part}user ${escapeControls(user)}\n`)
+  await printResult(terminal, flags.output, `Deleted ${part}user ${user}`, {
+    user,
+    deleted: mechanisms.map(({ name }) => name),
+  })
 }
 
 async function existingCredentials(cluster: Cluster, user: string): Promise<UserCredential[]> {
@@ -155,7 +158,7 @@ async function store(
   const mechanisms = credentials.map(({ mechanism }) => mechanism.name)
   const summary = `${verb} user ${escapeControls(user)} (${mechanisms.join(', ')})\n`
   if (flags.output !== 'table')
-    await terminal.write(`${JSON.stringify({ user, mechanisms, password: generated })}\n`)
+    await terminal.write(`${jsonText({ user, mechanisms, password: generated })}\n`)
   else if (generated === undefined) await terminal.write(summary)
   else {
     // Only the password goes to standard output, so that a script can capture it.

@@ -5,11 +5,18 @@ import { changeConfigs } from '../../client/admin/configs.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { CLEAR_LINE, countOf, table } from '../output.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  withCluster,
+  withClusterFlags,
+  withPlanFlags,
+} from '../context.ts'
+import { CLEAR_LINE, countOf, sizeText, table } from '../output.ts'
 
 interface BalanceFlags extends ClusterFlags {
   readonly execute?: true
+  readonly dryRun?: true
   readonly wait: boolean
   readonly pause?: true
   readonly resume?: true
@@ -19,11 +26,6 @@ interface BalanceFlags extends ClusterFlags {
 const POLL_INTERVAL_MS = 1_000
 /** How long `--execute` waits for a broker that is restarting, before it reports the obstacle. */
 const OBSTACLE_MS_MAX = 60_000
-
-function sizeText(bytes: bigint): string {
-  const exponent = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3))
-  return `${Number((Number(bytes) / 1_000 ** exponent).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][exponent]}`
-}
 
 function progressText({ runningCount, plannedCount, remainingBytes }: BalanceResponse): string {
   return `${countOf(runningCount, 'move')} running and ${plannedCount} planned, ${sizeText(remainingBytes)} to copy`
@@ -97,6 +99,8 @@ async function awaitBalance(cluster: Cluster, terminal: Terminal): Promise<void>
 }
 
 async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFlags): Promise<void> {
+  if (flags.dryRun && (flags.release ?? flags.pause ?? flags.resume) !== undefined)
+    throw new Error('--dry-run cannot be combined with --pause, --resume or --release')
   if (flags.release !== undefined) await callBalancer(cluster, 'release', flags.release)
   if (flags.pause || flags.resume)
     await changeConfigs(cluster, 'broker', '', [
@@ -112,11 +116,11 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
 }
 
 export function addBalanceCommand(parent: Command, context: CliContext): void {
-  withClusterFlags(
+  const command = withClusterFlags(
     parent.command('balance').description('show how the balancer would move replicas and leaders'),
     context,
   )
-    .option('--execute', 'run the plan now, and show its progress until the cluster is balanced')
+  withPlanFlags(command, 'run the plan now, and show its progress until the cluster is balanced')
     .option('--no-wait', 'with --execute, do not wait')
     .addOption(new Option('--pause', 'start no further moves').conflicts(['execute', 'resume']))
     .option('--resume', 'turn automatic balancing on')

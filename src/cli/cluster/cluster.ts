@@ -1,7 +1,7 @@
 /** `sluice cluster …`: info, brokers, quorum, health, balance, describe, features, upgrade. */
 
 import type { Command } from 'commander'
-import { describeBrokers, quorumOf } from '../../client/admin/cluster.ts'
+import { describeBrokers, isCordoned, quorumOf } from '../../client/admin/cluster.ts'
 import { describeFeatures, upgradeFeatures } from '../../client/admin/features.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -9,6 +9,7 @@ import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } fro
 import { printRows, type Row } from '../output.ts'
 import { addBalanceCommand } from './balance.ts'
 import { addHealthCommand } from './health.ts'
+import { healthIfServed, warnIfStale, withQuorum } from './quorum-watch.ts'
 
 function command(
   parent: Command,
@@ -27,6 +28,7 @@ function command(
 
 async function info(cluster: Cluster, context: CliContext, flags: ClusterFlags) {
   await cluster.refresh([])
+  warnIfStale(context.terminal, await healthIfServed(cluster))
   if (flags.output === 'table') await context.terminal.write(`cluster ${cluster.clusterId}\n\n`)
   const rows = cluster.nodes.map((node) => ({
     broker: node.nodeId,
@@ -34,14 +36,25 @@ async function info(cluster: Cluster, context: CliContext, flags: ClusterFlags) 
     port: node.port,
     rack: node.rack,
     controller: node.nodeId === cluster.controllerId,
+    clusterId: cluster.clusterId,
   }))
   return { rows, columns: ['broker', 'host', 'port', 'rack', 'controller'] }
 }
 
-async function brokers(cluster: Cluster) {
+async function brokers(cluster: Cluster, { terminal }: CliContext) {
   const [registered, topics] = [await describeBrokers(cluster), await describeTopics(cluster, null)]
   const partitions = topics.flatMap((topic) => topic.partitions)
-  const rows = registered.map((broker) => ({
+  const health = await healthIfServed(cluster)
+  warnIfStale(terminal, health)
+  // Without the health report, only a running broker can tell whether it is cordoned.
+  const cordons = await Promise.all(
+    registered.map(
+      ({ brokerId, isFenced }) =>
+        health?.nodes.find(({ nodeId }) => nodeId === brokerId)?.isCordoned ??
+        (isFenced ? null : isCordoned(cluster, brokerId).catch(() => null)),
+    ),
+  )
+  const rows = registered.map((broker, index) => ({
     broker: broker.brokerId,
     host: broker.host,
     port: broker.port,
@@ -53,8 +66,12 @@ async function brokers(cluster: Cluster) {
       ({ replicaNodes, isrNodes }) =>
         replicaNodes.includes(broker.brokerId) && !isrNodes.includes(broker.brokerId),
     ).length,
+    cordoned: cordons[index] ?? null,
   }))
-  return { rows, columns: ['broker', 'host', 'port', 'rack', 'fenced', 'leads', 'replicas', 'outOfSync'] }
+  return {
+    rows,
+    columns: ['broker', 'host', 'port', 'rack', 'fenced', 'leads', 'replicas', 'outOfSync', 'cordoned'],
+  }
 }
 
 async function quorum(cluster: Cluster) {
@@ -148,11 +165,21 @@ export function addClusterCommands(program: Command, context: CliContext): void 
   command(parent, context, 'info', 'show the cluster id, controller and brokers', (cluster, flags) =>
     info(cluster, context, flags),
   )
-  command(parent, context, 'brokers', 'list registered brokers with their leader and replica counts', brokers)
-  command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', quorum)
+  command(
+    parent,
+    context,
+    'brokers',
+    'list registered brokers with their leader and replica counts',
+    (cluster) => brokers(cluster, context),
+  )
+  command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', (cluster) =>
+    withQuorum(context.terminal, cluster, () => quorum(cluster)),
+  )
   addHealthCommand(parent, context)
   addBalanceCommand(parent, context)
-  command(parent, context, 'describe', 'count brokers, topics and partitions by state', summary)
+  command(parent, context, 'describe', 'count brokers, topics and partitions by state', (cluster) =>
+    withQuorum(context.terminal, cluster, () => summary(cluster)),
+  )
   command(
     parent,
     context,

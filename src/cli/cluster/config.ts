@@ -1,11 +1,6 @@
 /** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
 import { type Command, Option } from 'commander'
-import {
-  type ConfigChange,
-  changeConfigs,
-  type ResourceKind,
-  readConfigs,
-} from '../../client/admin/configs.ts'
+import { type ResourceKind, readConfigs } from '../../client/admin/configs.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -15,33 +10,16 @@ import {
   withClusterFlags,
 } from '../context.ts'
 import { printRows } from '../output.ts'
+import { alterConfigs, type ChangeFlags, changesOf } from './config-changes.ts'
 
 interface ResourceFlags extends ClusterFlags {
   readonly type: ResourceKind
-}
-
-interface AlterFlags extends ResourceFlags {
-  readonly set?: Record<string, string>
-  readonly append?: Record<string, string>
-  readonly subtract?: Record<string, string>
-  readonly unset?: string[]
 }
 
 function withResource(command: Command): Command {
   return command.addOption(
     new Option('-t, --type <kind>', 'resource type').choices(['topic', 'broker', 'group']).default('topic'),
   )
-}
-
-function changesOf(flags: AlterFlags): ConfigChange[] {
-  const pairs = (kind: 'set' | 'append' | 'subtract'): ConfigChange[] =>
-    Object.entries(flags[kind] ?? {}).map(([name, value]) => ({ kind, name, value }))
-  return [
-    ...pairs('set'),
-    ...pairs('append'),
-    ...pairs('subtract'),
-    ...(flags.unset ?? []).map((name): ConfigChange => ({ kind: 'delete', name })),
-  ]
 }
 
 export function addConfigCommands(program: Command, context: CliContext): void {
@@ -72,14 +50,11 @@ export function addConfigCommands(program: Command, context: CliContext): void {
     .option('--append <key=value>', 'append to a list config, repeatable', collectPair)
     .option('--subtract <key=value>', 'remove from a list config, repeatable', collectPair)
     .option('--unset <key>', 'reset a config to its default, repeatable', collectText)
-    .action((name: string, flags: AlterFlags) =>
+    .action((name: string, flags: ResourceFlags & ChangeFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const changes = changesOf(flags)
-        if (changes.length === 0) throw new Error('nothing to change; use --set key=value or --unset key')
-        await changeConfigs(cluster, flags.type, name, changes)
-        await context.terminal.write(
-          `Updated config for ${name === '' ? 'all brokers' : `${flags.type} ${name}`}\n`,
-        )
+        if (changesOf(flags).length === 0)
+          throw new Error('nothing to change; use --set key=value or --unset key')
+        await alterConfigs(context.terminal, cluster, flags.type, name, flags)
       }),
     )
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { clusterHealth } from '../../client/admin/health.ts'
 import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { countOf, escapeControls, table } from '../output.ts'
+import { countOf, escapeControls, jsonText, table } from '../output.ts'
 
 /** With the start of the process, the verdict comes within 5 s. */
 const TIMEOUT_MS = 4_000
@@ -64,9 +64,7 @@ export function addHealthCommand(parent: Command, context: CliContext): void {
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const json = { isHealthy: problems.length === 0, problems, ...fields }
       await terminal.write(
-        flags.output === 'table'
-          ? healthText(health, problems)
-          : `${JSON.stringify(json, null, flags.output === 'json' ? 2 : 0)}\n`,
+        flags.output === 'table' ? healthText(health, problems) : `${jsonText(json, flags.output)}\n`,
       )
       if (problems.length > 0) terminal.setExitCode(1)
     }),

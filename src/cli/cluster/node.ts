@@ -4,8 +4,8 @@
  * `drain` cordons a broker and reassigns all its replicas. `remove` takes a drained node out of the quorum
  * and unregisters it, which also deletes its cordon.
  */
-import type { Command } from 'commander'
-import { describeBrokers } from '../../client/admin/cluster.ts'
+import { type Command, Option } from 'commander'
+import { describeBrokers, quorumOf } from '../../client/admin/cluster.ts'
 import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
 import {
   type CliContext,
@@ -14,6 +14,7 @@ import {
   withCluster,
   withClusterFlags,
 } from '../context.ts'
+import { printResult } from '../output.ts'
 import {
   type ReassignmentFlags,
   runReassignmentPlan,
@@ -25,12 +26,13 @@ const ADDRESS = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/
 function addAddCommand(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
-      .command('add <id> <host:port>')
+      .command('add')
+      .argument('<id>', 'the node', parseWholeNumber)
+      .argument('<host:port>', 'its controller listener')
       .description('add a running node to the quorum as a voter at this address'),
     context,
-  ).action((id: string, address: string, flags: ClusterFlags) =>
+  ).action((node: number, address: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const node = parseWholeNumber(id)
       const match = ADDRESS.exec(address)
       if (match === null) throw new Error(`"${address}" is not HOST:PORT`)
       const [, ipv6Host, host, port] = match
@@ -38,7 +40,10 @@ function addAddCommand(parent: Command, context: CliContext): void {
         throw new Error(
           `node ${node} is not an observer of the quorum; start it with this cluster's --quorum first`,
         )
-      await context.terminal.write(`Added node ${node} to the quorum as a voter\n`)
+      await printResult(context.terminal, flags.output, `Added node ${node} to the quorum as a voter`, {
+        node,
+        added: true,
+      })
     }),
   )
 }
@@ -47,21 +52,24 @@ function addDrain(parent: Command, context: CliContext): void {
   withReassignmentFlags(
     withClusterFlags(
       parent
-        .command('drain <id>')
+        .command('drain')
+        .argument('<id>', 'the broker', parseWholeNumber)
         .description('cordon a broker and reassign all its replicas; only prints the plan without --execute'),
       context,
     ),
   )
-    .option('--undo', 'uncordon the broker; replicas are not moved back')
-    .action((id: string, flags: ClusterFlags & ReassignmentFlags & { readonly undo?: boolean }) =>
+    .addOption(new Option('--undo', 'uncordon the broker; replicas are not moved back').conflicts('dryRun'))
+    .action((node: number, flags: ClusterFlags & ReassignmentFlags & { readonly undo?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
-        const node = parseWholeNumber(id)
         if (!(await describeBrokers(cluster)).some(({ brokerId }) => brokerId === node))
           throw new Error(`broker ${node} is not registered`)
         if (flags.undo === true) {
           if ((await cordon(cluster, node, false)) !== 'applied')
             throw new Error(`broker ${node} is unavailable; try again when it is back`)
-          await context.terminal.write(`Uncordoned broker ${node}\n`)
+          await printResult(context.terminal, flags.output, `Uncordoned broker ${node}`, {
+            node,
+            cordoned: false,
+          })
           return
         }
         // A drain that cannot be planned must not leave the broker cordoned.
@@ -78,17 +86,26 @@ function addDrain(parent: Command, context: CliContext): void {
 function addRemove(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
-      .command('remove <id>')
+      .command('remove')
+      .argument('<id>', 'the node', parseWholeNumber)
       .description('remove a drained, stopped node from the quorum and unregister it'),
     context,
-  ).action((id: string, flags: ClusterFlags) =>
+  ).action((node: number, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const node = parseWholeNumber(id)
+      const isBroker = (await describeBrokers(cluster)).some(({ brokerId }) => brokerId === node)
+      if (
+        !isBroker &&
+        !(await quorumOf(cluster)).quorum.currentVoters.some(({ replicaId }) => replicaId === node)
+      )
+        throw new Error(`node ${node} is neither a registered broker nor a voter`)
       if (!(await removeNode(cluster, node)))
         throw new Error(
           `broker ${node} still holds replicas; to reassign them, run: sluice node drain ${node} --execute`,
         )
-      await context.terminal.write(`Removed node ${node} from the cluster\n`)
+      await printResult(context.terminal, flags.output, `Removed node ${node} from the cluster`, {
+        node,
+        removed: true,
+      })
     }),
   )
 }

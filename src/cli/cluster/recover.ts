@@ -1,6 +1,6 @@
 /** `sluice recover`: continues a cluster from one surviving voter. The entry point supplies the offline work. */
 import type { Command } from 'commander'
-import { type CliContext, collectText, outputOption, parseWholeNumber } from '../context.ts'
+import { type CliContext, collectText, outputOption, parseWholeNumber, withPlanFlags } from '../context.ts'
 import { type OutputFormat, printRows } from '../output.ts'
 
 export type Recover = (options: {
@@ -58,8 +58,7 @@ function summaryOf({
 }
 
 export function addRecoverCommand(program: Command, { terminal }: CliContext, recover: Recover): void {
-  program
-    .command('recover')
+  withPlanFlags(program.command('recover'), 'recover; without it, only show what the node holds')
     .description('continue a cluster from one stopped voter after the majority of voters is lost')
     .requiredOption(
       '--data-dir <dir>',
@@ -69,11 +68,14 @@ export function addRecoverCommand(program: Command, { terminal }: CliContext, re
     .option('--keep <ids>', 'other voters whose data survived, separated by commas', (text) =>
       text.split(',').map(parseWholeNumber),
     )
-    .option('--execute', 'recover; without it, only show what the node holds')
     .addOption(outputOption())
     .action(async ({ dataDir, keep = [], execute = false, output }: Flags) => {
       const report = await recover({ directories: dataDir, keep, execute })
-      const rows = report.partitions.map((row) => ({ ...row, replicas: row.replicas.join(',') }))
+      const rows = report.partitions.map((row) => ({
+        ...row,
+        replicas: row.replicas.join(','),
+        replicaIds: row.replicas,
+      }))
       await printRows(terminal, output, rows, [
         'topic',
         'partition',

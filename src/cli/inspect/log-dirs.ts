@@ -1,10 +1,19 @@
 /** `sluice log dirs`: lists each broker's log directories with their size and free space. */
 import type { Command } from 'commander'
-import { logDirectories } from '../../client/admin/cluster.ts'
+import { describeBrokers, logDirectories } from '../../client/admin/cluster.ts'
+import { ClientError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import { errorName } from '../../protocol/errors.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/messages/describe-log-dirs.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { printRows, type Row } from '../output.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  fail,
+  messageOf,
+  withCluster,
+  withClusterFlags,
+} from '../context.ts'
+import { printRows, type Row, warn } from '../output.ts'
 
 const DIRECTORY_COLUMNS = ['broker', 'directory', 'state', 'partitions', 'sizeBytes', 'freeBytes']
 
@@ -13,26 +22,46 @@ function stateOf({ errorCode, isCordoned }: DescribeLogDirsResponse['results'][n
   return isCordoned ? 'cordoned' : 'online'
 }
 
+/** A broker that cannot report its directories gets one row that says why. */
+async function rowsOf(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  { brokerId: broker, isFenced }: { readonly brokerId: number; readonly isFenced: boolean },
+): Promise<Row[]> {
+  const absent = (state: string): Row[] => [
+    { broker, directory: null, state, partitions: null, sizeBytes: null, freeBytes: null },
+  ]
+  if (isFenced) {
+    warn(terminal, `broker ${broker} is down or fenced, so its directories are unknown`)
+    return absent('fenced')
+  }
+  try {
+    return (await logDirectories(cluster, broker)).map((directory) => {
+      const partitions = directory.topics.flatMap((topic) => topic.partitions)
+      return {
+        broker,
+        directory: directory.logDir,
+        state: stateOf(directory),
+        partitions: partitions.length,
+        sizeBytes: partitions.reduce((sum, { partitionSize }) => sum + Number(partitionSize), 0),
+        freeBytes: Number(directory.usableBytes),
+      }
+    })
+  } catch (error) {
+    if (!(error instanceof ClientError && error.retriable)) throw error
+    fail(terminal, `broker ${broker} does not respond: ${messageOf(error)}`)
+    return absent('unreachable')
+  }
+}
+
 export function addLogDirsCommand(log: Command, context: CliContext): void {
   withClusterFlags(
     log.command('dirs').description("list each broker's log directories, size and free space"),
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const rows: Row[] = []
-      await cluster.refresh([])
-      for (const { nodeId } of cluster.nodes)
-        for (const directory of await logDirectories(cluster, nodeId))
-          rows.push({
-            broker: nodeId,
-            directory: directory.logDir,
-            state: stateOf(directory),
-            partitions: directory.topics.reduce((count, { partitions }) => count + partitions.length, 0),
-            sizeBytes: directory.topics
-              .flatMap(({ partitions }) => partitions)
-              .reduce((sum, { partitionSize }) => sum + Number(partitionSize), 0),
-            freeBytes: Number(directory.usableBytes),
-          })
+      const brokers = [...(await describeBrokers(cluster))].sort((a, b) => a.brokerId - b.brokerId)
+      const rows = (await Promise.all(brokers.map((broker) => rowsOf(context, cluster, broker)))).flat()
       await printRows(context.terminal, flags.output, rows, DIRECTORY_COLUMNS)
     }),
   )

@@ -1,16 +1,19 @@
 /**
- * `sluice log dump FILE…`: prints the batches or records of segment files, without a broker.
+ * `sluice log dump PATH…`: prints the batches or records of segment files, without a broker.
  *
  * It never modifies a file. For a corrupt file it prints the valid prefix and reports where that ends.
  */
 import type { Command } from 'commander'
-import { BATCH_HEADER_BYTES, batchSizeBytes } from '../../protocol/records/batch.ts'
-import type { LegacyRecord } from '../../protocol/records/legacy.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes, CONTROL_BIT } from '../../protocol/records/batch.ts'
 import { type ReadBatch, readRecordSet } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { CliContext } from '../context.ts'
-import type { OutputFormat } from '../output.ts'
-import { printRows, type Row } from '../output.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type CliContext, fail, outputOption, readSource } from '../context.ts'
+import { type OutputFormat, printPages, type Row, sizeText } from '../output.ts'
+import { withProgress } from '../progress.ts'
+import { printable } from '../records/bytes.ts'
+import { headersJson, keyAndValueJson } from '../records/record-json.ts'
+import { internalDecoderOf } from './internal-records.ts'
 import { addLogDirsCommand } from './log-dirs.ts'
 
 interface DumpFlags {
@@ -52,25 +55,38 @@ const BATCH_COLUMNS = [
 ]
 const RECORD_COLUMNS = ['offset', 'timestamp', 'key', 'value', 'headers']
 
-function recordRows(batch: ReadBatch): Row[] {
-  const rows: Row[] = []
-  const push = (record: LegacyRecord, headers: string): void => {
-    rows.push({
-      offset: Number(record.offset),
-      timestamp: Number(record.timestamp),
-      key: record.key?.toString('utf8') ?? null,
-      value: record.value?.toString('utf8') ?? null,
-      headers,
-    })
-  }
-  if (batch.magic !== 2) for (const record of batch.records ?? []) push(record, '')
-  else
-    for (const record of batch.records ?? [])
-      push(
-        record,
-        record.headers.map((header) => `${header.key}=${header.value?.toString('utf8') ?? ''}`).join(','),
-      )
-  return rows
+const PAGE_ROWS = 1_000
+const PAGE_BYTES = 4 * 1_024 * 1_024
+
+function recordRows(
+  batch: ReadBatch,
+  decode: ReturnType<typeof internalDecoderOf>,
+  format: OutputFormat,
+): Row[] {
+  const isControl = batch.magic === 2 && (batch.header.attributes & CONTROL_BIT) !== 0
+  return (batch.records ?? []).map((record, index) => {
+    const list = (batch.magic === 2 ? batch.records?.[index]?.headers : undefined) ?? []
+    const headers = list.map(({ key, value }) => `${key}=${value === null ? '' : printable(value)}`).join(',')
+    const position = { offset: Number(record.offset), timestamp: Number(record.timestamp) }
+    const decoded = decode(record, isControl)
+    if (format !== 'table')
+      return {
+        ...position,
+        ...keyAndValueJson(record),
+        headers,
+        headerList: headersJson(list),
+        ...(decoded && { decoded }),
+      }
+    if (decoded === null)
+      return {
+        ...position,
+        key: record.key && printable(record.key),
+        value: record.value && printable(record.value),
+        headers,
+      }
+    const key = decoded.key === undefined ? decoded.type : `${decoded.type} ${JSON.stringify(decoded.key)}`
+    return { ...position, key, value: decoded.value === null ? null : JSON.stringify(decoded.value), headers }
+  })
 }
 
 /** Splits the stream into batches, without reading the whole file first. */
@@ -96,39 +112,70 @@ async function* batchesOf(
   if (rest.length > 0) yield { position, bytes: rest, isComplete: false }
 }
 
-async function dump(context: CliContext, path: string, flags: DumpFlags): Promise<boolean> {
-  let isValid = true
-  const rows: Row[] = []
-  for await (const { position, bytes, isComplete } of batchesOf(context.terminal.readFile(path))) {
-    const read = isComplete ? readRecordSet(bytes, limits.decompressedBatchBytesMax) : null
-    const [batch] = read?.ok === true ? read.value.batches : []
-    if (batch === undefined) {
-      isValid = false
-      context.terminal.writeError(`sluice: ${path}: incomplete or corrupt batch at byte ${position}\n`)
-      break
+/** A partition's directory stands for its segments, in offset order. */
+function filesOf(terminal: Terminal, path: string): string[] {
+  const names = terminal.listDirectory?.(path) ?? null
+  if (names === null) return [path]
+  const segments = names.filter((name) => /^\d+\.log$/.test(name)).sort()
+  if (segments.length === 0)
+    throw new Error(`${path} has no segments; name the directory of a partition, such as orders-0`)
+  return segments.map((name) => `${path.replace(/\/+$/, '')}/${name}`)
+}
+
+/** Reports a file that is unreadable or corrupt, and yields the rows that it can. */
+async function* pagesOf(
+  terminal: Terminal,
+  path: string,
+  flags: DumpFlags,
+  onRead: (sizeBytes: number) => void,
+): AsyncGenerator<Row[]> {
+  const decode = internalDecoderOf(/^(\w:)?[\\/]/.test(path) ? path : `${terminal.workingDirectory}/${path}`)
+  let page: Row[] = []
+  let pageBytes = 0
+  try {
+    for await (const { position, bytes, isComplete } of batchesOf(readSource(terminal, path))) {
+      const read = isComplete ? readRecordSet(bytes, limits.decompressedBatchBytesMax) : null
+      const [batch] = read?.ok === true ? read.value.batches : []
+      if (batch === undefined) throw new Error(`${path}: incomplete or corrupt batch at byte ${position}`)
+      if (batch.records === null) fail(terminal, `${path}: wrong checksum in the batch at byte ${position}`)
+      for (const row of flags.records
+        ? recordRows(batch, decode, flags.output)
+        : [batchRow(path, position, batch)])
+        page.push(row)
+      onRead(bytes.length)
+      pageBytes += bytes.length
+      if (page.length < PAGE_ROWS && pageBytes < PAGE_BYTES) continue
+      yield page
+      page = []
+      pageBytes = 0
     }
-    if (batch.records === null) isValid = false
-    if (flags.records === true) rows.push(...recordRows(batch))
-    else rows.push(batchRow(path, position, batch))
+  } catch (error) {
+    fail(terminal, error)
   }
-  await printRows(
-    context.terminal,
-    flags.output,
-    rows,
-    flags.records === true ? RECORD_COLUMNS : BATCH_COLUMNS,
+  yield page
+}
+
+async function dump(context: CliContext, paths: readonly string[], flags: DumpFlags): Promise<void> {
+  const { terminal } = context
+  const files = paths.flatMap((path) => filesOf(terminal, path))
+  let readBytes = 0
+  async function* pages(): AsyncGenerator<Row[]> {
+    for (const file of files) yield* pagesOf(terminal, file, flags, (sizeBytes) => (readBytes += sizeBytes))
+  }
+  await withProgress(
+    context,
+    () => (terminal.outputIsFile ? `${sizeText(readBytes)} read` : null),
+    () => printPages(terminal, flags.output, pages(), flags.records ? RECORD_COLUMNS : BATCH_COLUMNS),
   )
-  return isValid
 }
 
 export function addLogCommands(program: Command, context: CliContext): void {
   const log = program.command('log').description('inspect segment files and log directories')
   addLogDirsCommand(log, context)
   log
-    .command('dump <file...>')
-    .description('print the batches of .log and .checkpoint files')
-    .option('-r, --records', 'print records instead of batches')
-    .option('-o, --output <format>', 'table, json or jsonl', 'table')
-    .action(async (paths: string[], flags: DumpFlags) => {
-      for (const path of paths) if (!(await dump(context, path, flags))) context.terminal.setExitCode(1)
-    })
+    .command('dump <path...>')
+    .description("print the batches of .log and .checkpoint files, or of a partition's directory")
+    .option('-r, --records', 'print records instead of batches, and decode those of internal topics')
+    .addOption(outputOption())
+    .action((paths: string[], flags: DumpFlags) => dump(context, paths, flags))
 }

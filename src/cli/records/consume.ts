@@ -1,37 +1,39 @@
 /**
- * `sluice consume TOPIC`: prints records, standalone or as a member of a consumer group.
+ * `sluice consume TOPIC…`: prints records, standalone or as a member of a consumer group.
  *
- * Without `--follow`, it stops at the end offsets that it saw at startup. With a group, it commits after
- * printing.
+ * Without `--follow`, it prints the records that exist at startup. With a group, it commits after printing.
  */
-import { type Command, Option } from 'commander'
-import { ClientError } from '../../client/client-error.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerRecord, PartitionProgress } from '../../client/consumer/consumer-record.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
-import { isRetriableError } from '../../client/group/condition.ts'
-import type { PartitionOffset } from '../../client/types.ts'
+import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
 import {
   type CliContext,
-  type ClusterFlags,
-  parseTime,
+  collectText,
+  messageOf,
+  parseNumberList,
   parseWholeNumber,
+  stopOnSignal,
+  withAliases,
   withCluster,
-  withClusterFlags,
+  withConnectionFlags,
 } from '../context.ts'
+import { jsonText, type OutputFormat, warn } from '../output.ts'
+import type { ConnectionFlags } from '../profile.ts'
+import { perSecond, withProgress } from '../progress.ts'
+import { type CodecFlags, codecsOf, type RecordCodecs, withCodecFlags } from './field-codec.ts'
+import { EARLIEST, LATEST, POSITION_HELP, type Position, parsePosition, timePosition } from './positions.ts'
+import { compileFormat, FORMAT_HELP } from './record-format.ts'
+import { headersJson, keyAndValueJson } from './record-json.ts'
+import { readRecords } from './record-reader.ts'
 
-/** How long to retry without `--follow`. Long enough for a leader failover. */
-const RETRY_TIMEOUT_MS = 30_000
-/** How often to check for the end of the log while no record arrives. */
-const POLL_MS = 50
-const SESSION_TIMEOUT_MS = 30_000
-
-interface ConsumeFlags extends ClusterFlags {
+interface ConsumeFlags extends ConnectionFlags, CodecFlags {
+  readonly output: OutputFormat | 'json-array'
+  readonly topic?: string[]
   readonly fromBeginning?: boolean
-  readonly offset?: number
+  readonly offset?: string
   readonly timestamp?: string
-  readonly partition?: number
+  readonly partition?: number[]
   readonly group?: string
   readonly format: string
   readonly follow?: boolean
@@ -40,208 +42,142 @@ interface ConsumeFlags extends ClusterFlags {
   readonly readCommitted?: boolean
 }
 
-/** Maps each byte to one character, so that binary data passes through unchanged. */
-function bytesOf(content: string | Buffer | null): string {
-  return (typeof content === 'string' ? Buffer.from(content) : content)?.toString('latin1') ?? ''
-}
+const OUTPUTS = ['table', 'json', 'jsonl', 'json-array']
 
-function headersText(record: ConsumerRecord): string {
-  return record.headers.map((header) => `${bytesOf(header.key)}=${bytesOf(header.value)}`).join(',')
-}
-
-/** Formats a record. The result has one character per byte. */
-function formatRecord(format: string, record: ConsumerRecord): string {
-  const { topic, partition } = record
-  return bytesOf(format).replace(
-    /%([tpoTkvh%])|\\([nt\\])/g,
-    (_, field: string | undefined, escaped: string | undefined) => {
-      switch (field ?? escaped) {
-        case 't':
-          return field === undefined ? '\t' : topic
-        case 'p':
-          return String(partition)
-        case 'o':
-          return String(record.offset)
-        case 'T':
-          return String(record.timestampMs)
-        case 'k':
-          return bytesOf(record.key)
-        case 'v':
-          return bytesOf(record.value)
-        case 'h':
-          return headersText(record)
-        case 'n':
-          return '\n'
-        default:
-          return field ?? escaped ?? ''
-      }
-    },
-  )
-}
-
-function jsonLine(record: ConsumerRecord): string {
-  return `${JSON.stringify({
-    topic: record.topic,
-    partition: record.partition,
-    offset: record.offset,
-    timestamp: record.timestampMs,
-    key: record.key?.toString('utf8') ?? null,
-    value: record.value?.toString('utf8') ?? null,
-    headers: record.headers.map((header) => [header.key, header.value?.toString('utf8') ?? null]),
-  })}\n`
-}
-
-async function startOffset(
-  cluster: Cluster,
-  topic: string,
-  partition: number,
-  flags: ConsumeFlags,
-): Promise<number> {
-  const lookUp = (time: bigint) => lookUpOffset(cluster, topic, partition, time, flags.readCommitted)
-  if (flags.offset !== undefined) {
-    // An offset past the end would be out of range, and the consumer would reset to the log start.
-    return Math.min(Math.max(flags.offset, await lookUp(EARLIEST)), await lookUp(LATEST))
+function startOf({ offset, timestamp, fromBeginning, follow }: ConsumeFlags, nowMs: number): Position {
+  if (offset !== undefined) {
+    const position = parsePosition(offset, nowMs)
+    if (position === null) throw new Error(`--offset ${offset}: expected ${POSITION_HELP}`)
+    return position
   }
-  if (flags.timestamp !== undefined) {
-    const found = await lookUp(parseTime(flags.timestamp))
-    return found < 0 ? lookUp(LATEST) : found
+  if (timestamp !== undefined) return timePosition(timestamp, nowMs)
+  return follow && !fromBeginning ? LATEST : EARLIEST
+}
+
+async function asText(record: ConsumerRecord, codecs: RecordCodecs): Promise<ConsumerRecord> {
+  const { topic, partition, offset, key, value } = record
+  try {
+    return {
+      ...record,
+      key: key && (await codecs.key.toText(key, topic)),
+      value: value && (await codecs.value.toText(value, topic)),
+    }
+  } catch (error) {
+    throw new Error(`${topic}-${partition} at offset ${offset}: ${messageOf(error)}`)
   }
-  return lookUp(flags.fromBeginning === true ? EARLIEST : LATEST)
 }
 
-async function positionsOf(cluster: Cluster, topic: string, flags: ConsumeFlags): Promise<PartitionOffset[]> {
-  const { partitions } = await cluster.topic(topic)
-  const selected = partitions
-    .map((partition) => partition.partitionIndex)
-    .filter((index) => flags.partition === undefined || index === flags.partition)
-  if (selected.length === 0) throw new Error(`topic ${topic} has no partition ${flags.partition}`)
-  return Promise.all(
-    selected.map(async (partition) => ({
-      topic,
-      partition,
-      offset: await startOffset(cluster, topic, partition, flags),
-    })),
-  )
-}
+class RecordPrinter {
+  count = 0
+  readonly #terminal: Terminal
+  readonly #output: ConsumeFlags['output']
+  readonly #codecs: RecordCodecs
+  readonly #format: ReturnType<typeof compileFormat>
 
-async function print(
-  context: CliContext,
-  flags: ConsumeFlags,
-  records: readonly ConsumerRecord[],
-): Promise<void> {
-  let text = ''
-  for (const record of records)
-    text += flags.output === 'table' ? formatRecord(flags.format, record) : bytesOf(jsonLine(record))
-  await context.terminal.write(Buffer.from(text, 'latin1'))
-}
-
-/** Compares positions, because the last records may never arrive: they may be deleted or be control records. */
-function isAtEnd(
-  { partition, position, lag }: PartitionProgress,
-  ends: ReadonlyMap<number, number>,
-): boolean {
-  return position !== null && (lag === 0 || position >= (ends.get(partition) ?? 0))
-}
-
-/** The end offsets at startup, for the partitions that have not reached them. */
-async function endsOf(
-  cluster: Cluster,
-  topic: string,
-  positions: readonly PartitionOffset[] | null,
-  readCommitted?: boolean,
-): Promise<Map<number, number>> {
-  const ends = new Map<number, number>()
-  const { partitions } = await cluster.topic(topic)
-  for (const { partitionIndex } of partitions) {
-    const position = positions?.find((candidate) => candidate.partition === partitionIndex)
-    if (positions !== null && position === undefined) continue
-    const end = await lookUpOffset(cluster, topic, partitionIndex, LATEST, readCommitted)
-    if (end > (position?.offset ?? 0)) ends.set(partitionIndex, end)
+  constructor(terminal: Terminal, flags: ConsumeFlags) {
+    this.#terminal = terminal
+    this.#output = flags.output
+    this.#codecs = codecsOf(flags)
+    this.#format = compileFormat(flags.format, terminal.outputIsTerminal, (placeholder) =>
+      warn(terminal, `--format has no placeholder ${placeholder}; sluice consume --help lists them`),
+    )
   }
-  return ends
+
+  async print(records: readonly ConsumerRecord[]): Promise<void> {
+    let text = ''
+    for (const stored of records) {
+      const record = await asText(stored, this.#codecs)
+      if (this.#output === 'table') text += this.#format(record, stored)
+      else if (this.#output === 'json-array') text += `${this.count === 0 ? '[' : ','}\n${this.#json(record)}`
+      else text += `${this.#json(record)}\n`
+      this.count++
+    }
+    await this.#terminal.write(Buffer.from(text, this.#output === 'table' ? 'latin1' : 'utf8'))
+  }
+
+  /** After a failure the array stays open, so that it cannot be taken for all the records. */
+  async finish(): Promise<void> {
+    if (this.#output === 'json-array') await this.#terminal.write(this.count === 0 ? '[]\n' : '\n]\n')
+  }
+
+  #json(record: ConsumerRecord): string {
+    const { topic, partition, offset, timestampMs: timestamp, headers } = record
+    const content = keyAndValueJson(record, this.#codecs)
+    return jsonText({ topic, partition, offset, timestamp, ...content, headers: headersJson(headers) })
+  }
 }
 
 async function consume(
   context: CliContext,
   cluster: Cluster,
-  topic: string,
+  topics: string[],
   flags: ConsumeFlags,
 ): Promise<void> {
+  const { terminal, world } = context
+  const { group, partition: partitions, follow = false, max } = flags
+  const start = startOf(flags, world.clock.wallMs())
   // Seeking would move the committed offsets of the whole group.
-  if (flags.group !== undefined && (flags.partition ?? flags.offset ?? flags.timestamp) !== undefined)
+  if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
-  const { group, follow = false, readCommitted } = flags
-  const positions = group === undefined ? await positionsOf(cluster, topic, flags) : null
-  const ends =
-    follow && positions !== null ? new Map() : await endsOf(cluster, topic, positions, readCommitted)
-  // If retention deletes the requested position, continue from the log start instead of the end.
-  const isFromPast = flags.fromBeginning ?? (flags.offset ?? flags.timestamp) !== undefined
-  let hasAssignment = positions !== null
-  const consumer = new Consumer(cluster, {
-    ...(group !== undefined && { groupId: group, topics: [topic], sessionTimeoutMs: SESSION_TIMEOUT_MS }),
-    offsetReset: isFromPast ? 'earliest' : 'latest',
-    isolation: readCommitted ? 'read_committed' : 'read_uncommitted',
-    retryTimeoutMs: follow ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS,
-    onAssigned: () => (hasAssignment = true),
-    onRevoked: () => (hasAssignment = false),
-    onLost: () => (hasAssignment = false),
+  const printer = new RecordPrinter(terminal, flags)
+  const stop = stopOnSignal(context)
+  let isOutputOpen = true
+  // Leave the group, or the next member would wait for this one's session to expire.
+  terminal.onOutputClosed?.(() => {
+    isOutputOpen = false
+    stop.abort()
   })
-  if (positions !== null) consumer.assign(positions)
-  try {
-    const isDone = () => !follow && hasAssignment && consumer.progress().every((one) => isAtEnd(one, ends))
-    await printUntil(context, flags, consumer, isDone)
-  } finally {
-    await consumer.close()
+  let isJoining = group !== undefined
+  const status = (elapsedMs: number): string | null => {
+    if (isJoining) return `Joining group ${group}`
+    return terminal.outputIsFile ? `${printer.count} records, ${perSecond(printer.count, elapsedMs)}/s` : null
   }
+  await withProgress(context, status, (redraw) =>
+    readRecords(cluster, {
+      ...{ topics, partitions, start, group, follow, max, signal: stop.signal },
+      isolation: flags.readCommitted ? 'read_committed' : flags.isolationLevel,
+      onAssigned() {
+        isJoining = false
+        redraw()
+      },
+      onRecords: (records) => printer.print(records).then(() => isOutputOpen),
+    }),
+  )
+  if (isOutputOpen) await printer.finish()
 }
 
-async function printUntil(
-  context: CliContext,
-  flags: ConsumeFlags,
-  consumer: Consumer,
-  isDone: () => boolean,
-): Promise<void> {
-  const stop = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) context.terminal.onSignal(signal, () => stop.abort())
-  let recordsLeft = flags.max ?? Number.POSITIVE_INFINITY
-  while (!stop.signal.aborted && recordsLeft > 0 && !isDone()) {
-    const printed: PartitionOffset[] = []
-    for (const batch of await consumer.poll({ timeoutMs: POLL_MS })) {
-      if (recordsLeft === 0) break
-      const records = batch.records.slice(0, recordsLeft)
-      const { offset = batch.nextOffset, leaderEpoch = batch.leaderEpoch } = batch.records[recordsLeft] ?? {}
-      recordsLeft -= records.length
-      await print(context, flags, records)
-      printed.push({ topic: batch.topic, partition: batch.partition, offset, leaderEpoch })
-    }
-    if (flags.group === undefined || printed.length === 0) continue
-    // A signal ends the wait. `close` then tries the commit for a few more seconds.
-    await consumer.commit(printed, { signal: stop.signal }).catch((error: unknown) => {
-      const isReassigned = error instanceof ClientError && error.code === 'ILLEGAL_GENERATION'
-      if (!stop.signal.aborted && !isReassigned && !(flags.follow && isRetriableError(error))) throw error
+/** In kcat and rpk, `-o` is the offset. No offset is spelled like an output format, so it can be both. */
+function outputOrOffsetOption(command: Command, { world }: CliContext): Option {
+  return new Option(
+    '-o, --output <format>',
+    'json and jsonl print a line per record, json-array one document',
+  )
+    .choices(OUTPUTS)
+    .default('table')
+    .argParser((text: string, before: string) => {
+      if (OUTPUTS.includes(text)) return text
+      if (parsePosition(text, world.clock.wallMs()) === null)
+        throw new InvalidArgumentError(`expected ${OUTPUTS.join(', ')} or an offset.`)
+      command.setOptionValueWithSource('offset', text, 'cli')
+      return before
     })
-  }
 }
 
-export function addConsumeCommand(program: Command, context: CliContext): void {
-  withClusterFlags(program.command('consume <topic>').description('print the records of a topic'), context)
-    .option(
-      '-b, --from-beginning',
-      'start at the earliest offset (with --group: only if no offset is committed)',
-    )
-    .option('--offset <n>', 'start at this offset', parseWholeNumber)
+export function addConsumeCommand(parent: Command, context: CliContext): void {
+  const command = parent.command('consume [topic...]').description('print the records of topics')
+  withConnectionFlags(command, context)
+    .usage('[options] <topic...>')
+    .addOption(outputOrOffsetOption(command, context))
+    .option('-b, --from-beginning', 'start at the earliest offset, which is the default without --follow')
+    .option('--offset <position>', `start at ${POSITION_HELP}`)
     .option(
       '--timestamp <time>',
-      'start at the first record at or after this time: a date, or milliseconds since 1970',
+      'start at this time: a date, an age such as 1h, or seconds or ms since 1970',
     )
-    .option('-p, --partition <n>', 'read only this partition', parseWholeNumber)
-    .option('-g, --group <id>', 'join this consumer group and commit offsets')
-    .option(
-      '--format <text>',
-      'record format: %t topic, %p partition, %o offset, %T timestamp, %k key, %v value, %h headers',
-      '%v\\n',
-    )
-    .option('-F, --follow', 'keep waiting for new records')
+    .option('-p, --partition <numbers>', 'read only these partitions, separated by commas', parseNumberList)
+    .option('-g, --group <id>', 'join this consumer group, start at its offsets and commit')
+    .option('-f, --format <text>', 'record format; see below', '%v\\n')
+    .option('-F, --follow', 'wait for new records; starts at the end by default')
     .option('-n, --max <n>', 'exit after this many records', parseWholeNumber)
     .addOption(
       new Option('--isolation-level <level>', 'read_committed skips records of open and aborted transactions')
@@ -251,10 +187,24 @@ export function addConsumeCommand(program: Command, context: CliContext): void {
     .addOption(
       new Option('--read-committed', 'same as --isolation-level read_committed').conflicts('isolationLevel'),
     )
-    .action((topic: string, flags: ConsumeFlags) => {
-      const readCommitted = flags.readCommitted ?? flags.isolationLevel === 'read_committed'
-      return withCluster(context, flags, (cluster) =>
-        consume(context, cluster, topic, { ...flags, readCommitted }),
+    .addOption(new Option('-t, --topic <name>').argParser(collectText).hideHelp())
+    .addOption(new Option('-J').implies({ output: 'jsonl' }).hideHelp())
+    .addOption(new Option('-e, --exit').conflicts('follow').hideHelp())
+    .addHelpText('after', FORMAT_HELP)
+  withAliases(withCodecFlags(command), {
+    '-G': '--group',
+    '-c': '--max',
+    '--num': '--max',
+    '--max-messages': '--max',
+    '--partitions': '--partition',
+  }).action((named: string[], flags: ConsumeFlags) => {
+    const topics = [...named, ...(flags.topic ?? [])]
+    const address = topics.find((topic) => /:\d+$/.test(topic))
+    if (topics.length === 0) command.error("error: missing required argument 'topic'")
+    if (address !== undefined)
+      command.error(
+        `error: ${address} is not a topic; -b means --from-beginning, and --bootstrap names brokers`,
       )
-    })
+    return withCluster(context, flags, (cluster) => consume(context, cluster, topics, flags))
+  })
 }

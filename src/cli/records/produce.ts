@@ -1,125 +1,117 @@
 /**
- * `sluice produce TOPIC`: produces one record per line of standard input or a file.
+ * `sluice produce TOPIC`: produces the lines or JSON records of standard input or a file.
  *
- * Lines are sent in batches. The reported count includes only the records whose send completed.
+ * Whatever ends it early, it reports what was stored and where to resume.
  */
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Cluster } from '../../client/cluster.ts'
 import { roundRobinPartitioner } from '../../client/producer/partitioner.ts'
-import { Producer, type ProducerRecord } from '../../client/producer/producer.ts'
-import type { Timer } from '../../runtime/clock.ts'
-import type { Terminal } from '../../runtime/terminal.ts'
-import { type CliContext, collectPair, parseWholeNumber, withCluster, withClusterFlags } from '../context.ts'
-import { countOf } from '../output.ts'
-import type { ConnectionFlags } from '../profile.ts'
-import { linesOf } from './lines.ts'
+import { DeliveryError, Producer, type ProducerRecord } from '../../client/producer/producer.ts'
+import type { RecordHeaders } from '../../client/types.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  fail,
+  messageOf,
+  parseWholeNumber,
+  readSource,
+  SIGNAL_EXIT_CODES,
+  stopOnSignal,
+  withAliases,
+  withCluster,
+  withClusterFlags,
+} from '../context.ts'
+import { countOf, printResult, warn } from '../output.ts'
+import { perSecond, withProgress } from '../progress.ts'
+import { BatchSender } from './batch-sender.ts'
+import { unescaped } from './bytes.ts'
+import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
+import { type InputFlags, RecordInput } from './record-input.ts'
+import { parseInputEncoding } from './text-input.ts'
 
-interface ProduceFlags extends ConnectionFlags {
-  readonly file?: string
-  readonly key?: string
-  readonly keySeparator?: string
-  readonly header?: Record<string, string>
-  readonly partition?: number
+export interface DeliveryFlags {
   readonly acks: string
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
-  readonly idempotent?: boolean
-  readonly nullOnEmpty?: boolean
 }
 
-const LINES_PER_BATCH = 1_000
-const BATCHES_IN_FLIGHT_MAX = 4
-/** The longest that a line waits for its batch to fill. */
-const LINGER_MS = 100
+interface ProduceFlags extends ClusterFlags, InputFlags, CodecFlags, DeliveryFlags {
+  readonly topic?: string
+  readonly idempotent?: boolean
+}
+
 /** About as long as the other commands retry. */
 const RETRIES = 12
-const ACKS: Readonly<Record<string, 0 | 1 | -1>> = { '0': 0, '1': 1, '-1': -1, all: -1 }
+const RANGES_LISTED_MAX = 10
+export const ACKS: Readonly<Record<string, 0 | 1 | -1>> = { '0': 0, '1': 1, '-1': -1, all: -1 }
 
-/** Returns null if the line lacks the key separator. */
-function recordOf(line: Buffer, flags: ProduceFlags): ProducerRecord | null {
-  let key: Buffer | null = flags.key === undefined ? null : Buffer.from(flags.key)
-  let value: Buffer | null = line
-  if (flags.keySeparator !== undefined) {
-    const at = line.indexOf(flags.keySeparator)
-    if (at < 0) return null
-    key = line.subarray(0, at)
-    value = line.subarray(at + Buffer.byteLength(flags.keySeparator))
-  }
-  if (flags.nullOnEmpty === true && value.length === 0) value = null
-  return { key, value, headers: flags.header, partition: flags.partition }
+/** Formats ascending numbers as `1-3, 7`. */
+function rangesText(numbers: readonly number[]): string {
+  const starts = numbers.filter((number, index) => numbers[index - 1] !== number - 1)
+  const ends = numbers.filter((number, index) => numbers[index + 1] !== number + 1)
+  const ranges = starts.map((start, index) =>
+    start === ends[index] ? `${start}` : `${start}-${ends[index]}`,
+  )
+  const omitted = ranges.length > RANGES_LISTED_MAX ? ` and others up to ${numbers.at(-1)}` : ''
+  return ranges.slice(0, RANGES_LISTED_MAX).join(', ') + omitted
 }
 
-/** Overwrites the progress line. Prints nothing unless standard error is a terminal and the input is not. */
-function showProgress(terminal: Terminal, count: number, done: boolean): void {
-  if (terminal.errorIsTerminal && !terminal.inputIsTerminal)
-    terminal.writeError(`\r${count} records sent${done ? '\n' : ''}`)
+/** `reason` ended the input. Every line before `input.position` has been skipped or has its outcome. */
+function stopMessage(
+  reason: string,
+  { unit, position }: RecordInput,
+  { failures, sentCount }: BatchSender,
+): string {
+  const sent = `${countOf(sentCount, 'record')} sent`
+  const [first] = failures.sort((a, b) => a.position - b.position)
+  if (first === undefined && sentCount === 0 && position <= 1) return reason
+  if (first === undefined)
+    return `${reason}\n${sent}. To resume at ${unit} ${position}, use --skip ${position - 1}.`
+  const failed = failures.map((failure) => failure.position)
+  const isUncertain = failures.some(({ error }) => error instanceof DeliveryError && error.mayHaveBeenWritten)
+  const outcome = `${isUncertain ? 'Not confirmed' : 'Not sent'}: ${unit} ${rangesText(failed)}`
+  const cause = `${unit} ${first.position}: ${messageOf(first.error)}`
+  if (sentCount === 0 && first.position === 1 && !isUncertain) return messageOf(first.error)
+  return `${cause}\n${sent}. ${outcome}. To resume at ${unit} ${position}, use --skip ${position - 1}.`
 }
 
-/** Yields lines until the input ends or fails. A failure is reported to `onError`. */
-async function* readLines(
-  input: AsyncIterable<Buffer>,
-  onError: (reason: string) => void,
-): AsyncGenerator<Buffer> {
-  try {
-    yield* linesOf(input)
-  } catch (error) {
-    onError(error instanceof Error ? error.message : String(error))
-  }
-}
-
-async function produceLines(
+async function sendInput(
   context: CliContext,
-  sendRecords: (records: readonly ProducerRecord[]) => Promise<unknown>,
+  send: (records: readonly ProducerRecord[]) => Promise<unknown>,
+  topic: string,
   flags: ProduceFlags,
-): Promise<number> {
-  const { terminal } = context
-  const input = flags.file === undefined ? terminal.readInput() : terminal.readFile(flags.file)
-  let sent = 0
-  let batch: ProducerRecord[] = []
-  let inFlight: Promise<void>[] = []
-  const send = (records: readonly ProducerRecord[]): Promise<void> =>
-    sendRecords(records).then(() => {
-      sent += records.length
-      showProgress(terminal, sent, false)
-    })
-  let linger: Timer | null = null
-  const flush = (): void => {
-    linger?.cancel()
-    if (batch.length === 0) return
-    const sending = send(batch)
-    // Avoid an unhandled rejection while waiting for the next line. `awaitInFlight` rethrows the error.
-    sending.catch(() => {})
-    inFlight.push(sending)
-    batch = []
-  }
-  const awaitInFlight = async (): Promise<void> => {
-    const sending = inFlight
-    inFlight = []
-    await Promise.all(sending)
-  }
-  let problem: string | null = null
-  const onError = (reason: string): void => {
-    problem = `cannot be read: ${reason}`
-  }
-  for await (const line of readLines(input, onError)) {
-    const record = recordOf(line, flags)
-    if (record === null) {
-      problem = `has no "${flags.keySeparator}" between key and value: ${line.toString('utf8', 0, 60)}`
-      break
+): Promise<void> {
+  const { terminal, world } = context
+  const input = new RecordInput(flags, codecsOf(flags), topic, (message) => warn(terminal, message))
+  const stop = stopOnSignal(context)
+  const sender = new BatchSender(world.clock, send, () => stop.abort())
+  const isTyped = flags.file === '-' && terminal.inputIsTerminal
+  const status = (elapsedMs: number): string | null =>
+    isTyped ? null : `${sender.sentCount} records sent, ${perSecond(sender.sentCount, elapsedMs)}/s`
+  let reason: string | null = null
+  await withProgress(context, status, async () => {
+    try {
+      for await (const record of input.read(readSource(terminal, flags.file, stop.signal))) {
+        stop.signal.throwIfAborted()
+        await sender.add(record, input.position)
+      }
+    } catch (error) {
+      const isUnreadable = error instanceof Error && error.cause !== undefined && input.position <= 1
+      reason = `${isUnreadable ? '' : `${input.unit} ${input.position}: `}${messageOf(error)}`
     }
-    batch.push(record)
-    // The writer may pause indefinitely and then be killed, so do not wait for a full batch.
-    if (batch.length === 1) linger = context.world.clock.schedule(LINGER_MS, flush)
-    // Send interactive input line by line.
-    if (batch.length >= LINES_PER_BATCH || terminal.inputIsTerminal) flush()
-    if (inFlight.length >= BATCHES_IN_FLIGHT_MAX || terminal.inputIsTerminal) await awaitInFlight()
+    await sender.drain()
+  })
+  if (reason === null && sender.failures.length === 0) {
+    terminal.writeError(`${sender.sentCount} records sent to ${topic}\n`)
+    if (flags.output !== 'table')
+      await printResult(terminal, flags.output, [], { topic, records: sender.sentCount })
+    return
   }
-  flush()
-  await awaitInFlight()
-  // All earlier lines are sent by now, so the user can resume at this line without gaps or duplicates.
-  if (problem !== null)
-    throw new Error(`line ${sent + 1} ${problem}; sent the ${countOf(sent, 'line')} before it`)
-  showProgress(terminal, sent, true)
-  return sent
+  const signal: keyof typeof SIGNAL_EXIT_CODES | Error | undefined = stop.signal.reason
+  fail(
+    terminal,
+    stopMessage(typeof signal === 'string' ? `stopped by ${signal}` : (reason ?? ''), input, sender),
+  )
+  if (typeof signal === 'string') terminal.setExitCode(SIGNAL_EXIT_CODES[signal])
 }
 
 async function produce(
@@ -134,7 +126,7 @@ async function produce(
     idempotent: flags.idempotent ?? false,
     partitioner: roundRobinPartitioner(),
     retries: RETRIES,
-    // `produceLines` limits the lines in flight, whatever their size.
+    // `BatchSender` limits the records in flight.
     bufferBytes: Number.MAX_SAFE_INTEGER,
   })
   let lookUp: Promise<unknown> | undefined
@@ -145,33 +137,91 @@ async function produce(
     return producer.send(topic, records)
   }
   try {
-    context.terminal.writeError(`${await produceLines(context, send, flags)} records sent to ${topic}\n`)
+    await sendInput(context, send, topic, flags)
   } finally {
     await producer.close({ signal: AbortSignal.abort() })
   }
 }
 
-export function addProduceCommand(program: Command, context: CliContext): void {
-  withClusterFlags(
-    program.command('produce <topic>').description('produce one record per line of standard input'),
-    context,
-  )
-    .option('-f, --file <path>', 'read lines from a file instead')
-    .option('-k, --key <text>', 'key for every record')
-    .option('--key-separator <text>', 'split each line into key and value at this text')
-    .option('-H, --header <name=value>', 'header for every record, repeatable', collectPair)
-    .option('-p, --partition <n>', 'send to this partition', parseWholeNumber)
+function parseDelimiter(text: string): Buffer {
+  if (text === '') throw new InvalidArgumentError('expected at least one character.')
+  return unescaped(text)
+}
+
+/** A name may repeat. */
+function collectHeader(text: string, before: RecordHeaders | undefined): RecordHeaders {
+  // rpk writes name:value.
+  const at = text.indexOf(text.includes('=') ? '=' : ':')
+  if (at <= 0) throw new InvalidArgumentError('expected name=value.')
+  return [...(before ?? []), { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) }]
+}
+
+export function withDeliveryFlags(command: Command): Command {
+  return command
     .addOption(
       new Option('--acks <n>', 'required acknowledgements').choices(Object.keys(ACKS)).default('all'),
     )
     .addOption(
-      new Option('--compression <codec>', 'compression codec')
+      new Option('-z, --compression <codec>', 'compression codec')
         .choices(['none', 'gzip', 'snappy', 'lz4', 'zstd'])
         .default('none'),
     )
-    .option('--idempotent', 'use an idempotent producer, so that retries cannot duplicate records')
-    .option('--null-on-empty', 'send empty values as null (tombstones)')
-    .action((topic: string, flags: ProduceFlags) =>
-      withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags)),
+}
+
+export function addProduceCommand(parent: Command, context: CliContext): void {
+  const command = withClusterFlags(
+    parent.command('produce [topic]').description('produce one record per line of standard input'),
+    context,
+  )
+    .usage('[options] <topic>')
+    .addOption(new Option('-t, --topic <name>').hideHelp())
+    .option('-f, --file <path>', 'file to read; - is standard input', '-')
+    .addOption(
+      new Option('-i, --input <format>', 'json and jsonl read what consume prints; whole sends one record')
+        .choices(['lines', 'json', 'jsonl', 'whole'])
+        .default('lines'),
     )
+    .option(
+      '--input-encoding <name>',
+      'encoding of the text, or binary to change no byte',
+      parseInputEncoding,
+      'auto',
+    )
+    .option(
+      '-D, --delimiter <text>',
+      'end records at this text instead of at line ends, such as \\0',
+      parseDelimiter,
+    )
+    .option(
+      '-K, --key-separator <text>',
+      'split each line into key and value at this text, such as \\t',
+      parseDelimiter,
+    )
+    .option('-k, --key <text>', 'key for every record that has none')
+    .option('-H, --header <name=value>', 'header for every record, repeatable', collectHeader)
+    .option('-p, --partition <n>', 'send to this partition', parseWholeNumber)
+    .addOption(
+      new Option('--keep-partition', 'send each JSON record to the partition that it names').conflicts(
+        'partition',
+      ),
+    )
+    .option('--idempotent', 'use an idempotent producer, so that retries cannot duplicate records')
+    .option('-Z, --null-on-empty', 'send empty values as null (tombstones)')
+    .option('--skip-empty', 'omit empty lines')
+    .option(
+      '--skip <n>',
+      'omit the first n lines or records, to resume or to drop a header',
+      parseWholeNumber,
+    )
+  withAliases(withCodecFlags(withDeliveryFlags(command)), { '--tombstone': '--null-on-empty' }).action(
+    (named: string | undefined, flags: ProduceFlags) => {
+      const topic = named ?? flags.topic
+      if (topic === undefined) return command.error("error: missing required argument 'topic'")
+      if (named !== undefined && flags.topic !== undefined)
+        return command.error(
+          `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
+        )
+      return withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags))
+    },
+  )
 }

@@ -15,24 +15,29 @@ import { decodeProperties } from '../../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,
-  parseWholeNumber,
+  parseNumberList,
   withCluster,
   withClusterFlags,
 } from '../context.ts'
-import { countOf, escapeControls, printRows } from '../output.ts'
+import { countOf, escapeControls, printResult, printRows } from '../output.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 const FILE_MIB_MAX = 64
-
-function parseNumberList(text: string): number[] {
-  return text.split(',').map((part) => parseWholeNumber(part.trim()))
-}
 
 interface ReassignFlags extends ClusterFlags, ReassignmentFlags {
   readonly to?: number[]
   readonly file?: string
   readonly partitions?: number[]
   readonly exactly?: boolean
+}
+
+async function requireBrokers(cluster: Cluster, brokers: readonly number[]): Promise<void> {
+  const registered = new Set((await describeBrokers(cluster)).map(({ brokerId }) => brokerId))
+  const unknown = [...new Set(brokers)].filter((broker) => !registered.has(broker))
+  if (unknown.length > 0)
+    throw new Error(
+      `${unknown.length === 1 ? `broker ${unknown} is` : `brokers ${unknown.join(', ')} are`} not registered`,
+    )
 }
 
 async function buildPlan(
@@ -42,6 +47,9 @@ async function buildPlan(
 ): Promise<PartitionMove[]> {
   const { to } = flags
   if (topics.length === 0 || to === undefined) throw new Error('name the topics and --to, or use --file')
+  const repeated = to.find((broker, index) => to.indexOf(broker) !== index)
+  if (repeated !== undefined) throw new Error(`--to names broker ${repeated} twice`)
+  await requireBrokers(cluster, to)
   const all = await describeTopics(cluster, null)
   const named = await describeTopics(cluster, topics)
   for (const { name, partitions } of named)
@@ -69,13 +77,14 @@ async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string
   }
   const topics = await describeTopics(cluster, [...new Set(wanted.map(({ topic }) => topic))])
   const current = new Map(placesOf(topics).map((place) => [`${place.partition} ${place.topic}`, place]))
-  const brokers = new Set((await describeBrokers(cluster)).map(({ brokerId }) => brokerId))
   // Checked here, because the controller would start the valid entries of a file and refuse only the others.
+  await requireBrokers(
+    cluster,
+    wanted.flatMap(({ replicas }) => replicas),
+  )
   return wanted.map(({ topic, partition, replicas }) => {
     const place = current.get(`${partition} ${topic}`)
     if (place === undefined) throw new Error(`topic ${topic} has no partition ${partition}`)
-    const unknown = replicas.find((broker) => !brokers.has(broker))
-    if (unknown !== undefined) throw new Error(`broker ${unknown} is not registered`)
     return { ...place, target: replicas }
   })
 }
@@ -118,6 +127,9 @@ function addList(parent: Command, context: CliContext): void {
           replicas: reassignment.replicas.join(','),
           adding: reassignment.addingReplicas.join(','),
           removing: reassignment.removingReplicas.join(','),
+          replicaIds: reassignment.replicas,
+          addingIds: reassignment.addingReplicas,
+          removingIds: reassignment.removingReplicas,
         })),
       )
       await printRows(context.terminal, flags.output, rows, [
@@ -137,6 +149,8 @@ function addCancel(parent: Command, context: CliContext): void {
     context,
   ).action((topics: string[], flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
+      // Throws for an unknown topic.
+      if (topics.length > 0) await describeTopics(cluster, topics)
       const cancellations = (await listReassignments(cluster))
         .filter(({ name }) => topics.length === 0 || topics.includes(name))
         .flatMap(({ name, partitions }) =>
@@ -147,7 +161,14 @@ function addCancel(parent: Command, context: CliContext): void {
           })),
         )
       if (cancellations.length > 0) await reassign(cluster, cancellations)
-      await context.terminal.write(`Cancelled ${countOf(cancellations.length, 'reassignment')}\n`)
+      await printResult(
+        context.terminal,
+        flags.output,
+        `Cancelled ${countOf(cancellations.length, 'reassignment')}`,
+        {
+          cancelled: cancellations.map(({ topic, partition }) => ({ topic, partition })),
+        },
+      )
     }),
   )
 }

@@ -9,11 +9,12 @@ import { formatReassignments } from '../../client/admin/reassignment-file.ts'
 import type { PartitionMove } from '../../client/admin/reassignment-plan.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import type { CliContext, ClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withPlanFlags } from '../context.ts'
 import { CLEAR_LINE, countOf, printRows } from '../output.ts'
 
 export interface ReassignmentFlags {
   readonly execute?: boolean
+  readonly dryRun?: boolean
   readonly wait?: boolean
   readonly throttle?: number
   readonly kafkaJson?: boolean
@@ -34,8 +35,7 @@ function parseRate(text: string): number {
 }
 
 export function withReassignmentFlags(command: Command): Command {
-  return command
-    .option('--execute', 'execute the plan instead of only printing it')
+  return withPlanFlags(command, 'execute the plan instead of only printing it')
     .option('--kafka-json', 'print the plan as kafka-reassign-partitions.sh does')
     .option('--no-wait', 'do not wait for the reassignments to complete')
     .option('--throttle <rate>', 'replication limit per broker in bytes per second, such as 50M', parseRate)
@@ -53,6 +53,8 @@ export async function runReassignmentPlan(
     partition: entry.partition,
     before: entry.replicas.join(','),
     after: entry.target.join(','),
+    beforeIds: entry.replicas,
+    afterIds: entry.target,
   }))
   if (flags.kafkaJson === true)
     await context.terminal.write(

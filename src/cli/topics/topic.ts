@@ -1,6 +1,6 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
-import { type Command, Option } from 'commander'
-import { changeConfigs, readConfigs } from '../../client/admin/configs.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type ConfigEntry, readConfigs } from '../../client/admin/configs.ts'
 import { replicationFactorPlan } from '../../client/admin/node-changes.ts'
 import {
   addPartitions,
@@ -12,18 +12,30 @@ import {
   type PartitionDescription,
   type TopicLayout,
 } from '../../client/admin/topics.ts'
+import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
+import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import {
+  alterConfigs,
+  type ChangeFlags,
+  changesOf,
+  warnOfIneffective,
+  withoutUnits,
+} from '../cluster/config-changes.ts'
 import {
   type CliContext,
   type ClusterFlags,
   collectPair,
   collectText,
   parseWholeNumber,
+  withAliases,
   withCluster,
   withClusterFlags,
 } from '../context.ts'
-import { printRows } from '../output.ts'
+import { printEach, printResult, printRows, warn } from '../output.ts'
+import { addConsumeCommand } from '../records/consume.ts'
+import { addProduceCommand } from '../records/produce.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 interface CreateFlags extends ClusterFlags {
@@ -33,16 +45,16 @@ interface CreateFlags extends ClusterFlags {
   readonly ifNotExists?: boolean
 }
 
-interface AlterFlags extends ClusterFlags, ReassignmentFlags {
+interface AlterFlags extends ChangeFlags, ReassignmentFlags {
   readonly replicationFactor?: number
-  readonly set?: Record<string, string>
-  readonly unset?: string[]
 }
 
 const BROKER_DEFAULT = -1
+/** The offset with which DeleteRecords deletes every record. */
+const HIGH_WATERMARK = -1
 
 function addList(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('list').description('list topics'), context)
+  withClusterFlags(topic.command('list').alias('ls').description('list topics'), context)
     .option('--internal', 'include internal topics')
     .action((flags: ClusterFlags & { internal?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
@@ -69,7 +81,7 @@ async function ensureTopic(
       name,
       partitions: flags.partitions ?? BROKER_DEFAULT,
       replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
-      configs: flags.config ?? {},
+      configs: withoutUnits(flags.config),
     })
     return { ...layout, isNew: true }
   } catch (error) {
@@ -86,7 +98,7 @@ async function ensureTopic(
 }
 
 function addCreate(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('create <name>').description('create a topic'), context)
+  const command = withClusterFlags(topic.command('create <name...>').description('create topics'), context)
     .option(
       '-p, --partitions <n>',
       "number of partitions (default: the broker's num.partitions)",
@@ -97,17 +109,22 @@ function addCreate(topic: Command, context: CliContext): void {
       "replicas per partition (default: the broker's default.replication.factor)",
       parseWholeNumber,
     )
-    .option('-c, --config <key=value>', 'topic config, repeatable', collectPair)
+    .option('-c, --config <key=value>', 'topic config such as retention.ms=7d, repeatable', collectPair)
     .option('--if-not-exists', 'succeed if the topic already exists')
-    .action((name: string, flags: CreateFlags) =>
+  withAliases(command, { '--replicas': '--replication-factor', '--topic-config': '--config' }).action(
+    (names: string[], flags: CreateFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const { partitions, replicationFactor, isNew } = await ensureTopic(cluster, name, flags)
-        const headline = isNew ? `Created topic ${name}` : `Topic ${name} already exists`
-        await context.terminal.write(
-          `${headline}\npartitions: ${partitions}, replication factor: ${replicationFactor}\n`,
-        )
+        await printEach(context.terminal, flags.output, names, async (name) => {
+          const { partitions, replicationFactor, isNew } = await ensureTopic(cluster, name, flags)
+          const headline = isNew ? `Created topic ${name}` : `Topic ${name} already exists`
+          return {
+            text: [headline, `partitions: ${partitions}, replication factor: ${replicationFactor}`],
+            fields: { topic: name, created: isNew, partitions, replicationFactor },
+          }
+        })
+        await warnOfIneffective(context.terminal, cluster, 'topic', withoutUnits(flags.config))
       }),
-    )
+  )
 }
 
 function addDescribe(topic: Command, context: CliContext): void {
@@ -126,6 +143,10 @@ function addDescribe(topic: Command, context: CliContext): void {
           isr: partition.isrNodes.join(','),
           elr: (partition.eligibleLeaderReplicas ?? []).join(','),
           lastKnownElr: (partition.lastKnownElr ?? []).join(','),
+          replicaIds: partition.replicaNodes,
+          isrIds: partition.isrNodes,
+          elrIds: partition.eligibleLeaderReplicas ?? [],
+          lastKnownElrIds: partition.lastKnownElr ?? [],
           startOffset: await offsetOf(cluster, name, partition, EARLIEST),
           endOffset: await offsetOf(cluster, name, partition, LATEST),
         })),
@@ -141,20 +162,34 @@ function addDescribe(topic: Command, context: CliContext): void {
         'startOffset',
         'endOffset',
       ]
+      const configs = await changedConfigs(cluster, name)
       if (flags.output !== 'table') {
-        await printRows(context.terminal, flags.output, rows, columns)
+        const shared = { topic: name, topicId: described?.topicId ?? null, configs }
+        await printRows(
+          context.terminal,
+          flags.output,
+          rows.map((row) => ({ ...row, ...shared })),
+          columns,
+        )
         return
       }
-      const configs = (await readConfigs(cluster, 'topic', name)).filter(
-        (config) => config.source !== 'default',
-      )
       await context.terminal.write(`topic ${name}  id ${described?.topicId}\n\n`)
       await printRows(context.terminal, 'table', rows, columns)
-      for (const config of configs)
-        await context.terminal.write(`\n${config.name}=${config.value}  (${config.source})`)
-      if (configs.length > 0) await context.terminal.write('\n')
+      const lines = (configs ?? []).map((config) => `${config.name}=${config.value}  (${config.source})`)
+      if (configs === null) warn(context.terminal, `not authorized to describe the configs of topic ${name}`)
+      if (lines.length > 0) await printResult(context.terminal, 'table', ['', ...lines], {})
     }),
   )
+}
+
+/** The configs that are not at their default. Null if the user may describe the topic but not its configs. */
+async function changedConfigs(cluster: Cluster, topic: string): Promise<ConfigEntry[] | null> {
+  try {
+    return (await readConfigs(cluster, 'topic', topic)).filter(({ source }) => source !== 'default')
+  } catch (error) {
+    if (error instanceof ClientError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return null
+    throw error
+  }
 }
 
 /** Returns null if the partition has no leader to query. */
@@ -168,35 +203,21 @@ function offsetOf(
 }
 
 function addDelete(topic: Command, context: CliContext): void {
-  withClusterFlags(
-    topic.command('delete <name...>').description('delete topics and their records'),
-    context,
-  ).action((names: string[], flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      for (const name of names) {
-        await deleteTopic(cluster, name)
-        await context.terminal.write(`Deleted topic ${name}\n`)
-      }
-    }),
-  )
-}
-
-async function alterConfigs(
-  cluster: Cluster,
-  context: CliContext,
-  name: string,
-  flags: AlterFlags,
-): Promise<void> {
-  const sets = Object.entries(flags.set ?? {}).map(([key, value]) => ({
-    kind: 'set' as const,
-    name: key,
-    value,
-  }))
-  const unsets = (flags.unset ?? []).map((key) => ({ kind: 'delete' as const, name: key }))
-  if (sets.length + unsets.length === 0)
-    throw new Error('nothing to change; use --set key=value, --unset key or --replication-factor')
-  await changeConfigs(cluster, 'topic', name, [...sets, ...unsets])
-  await context.terminal.write(`Updated config for topic ${name}\n`)
+  withClusterFlags(topic.command('delete <name...>').description('delete topics and their records'), context)
+    .option('--internal', 'allow deleting an internal topic, with the state of all groups or transactions')
+    .action((names: string[], flags: ClusterFlags & { readonly internal?: boolean }) =>
+      withCluster(context, flags, async (cluster) => {
+        const internal = names.find(isInternalTopic)
+        if (internal !== undefined && !flags.internal)
+          throw new Error(
+            `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
+          )
+        await printEach(context.terminal, flags.output, names, async (name) => {
+          await deleteTopic(cluster, name)
+          return { text: `Deleted topic ${name}`, fields: { topic: name, deleted: true } }
+        })
+      }),
+    )
 }
 
 function addAlter(topic: Command, context: CliContext): void {
@@ -217,7 +238,12 @@ function addAlter(topic: Command, context: CliContext): void {
   withReassignmentFlags(command).action((name: string, flags: AlterFlags) =>
     withCluster(context, flags, async (cluster) => {
       const factor = flags.replicationFactor
-      if (factor === undefined) return alterConfigs(cluster, context, name, flags)
+      if (factor === undefined) {
+        if (changesOf(flags).length === 0)
+          throw new Error('nothing to change; use --set key=value, --unset key or --replication-factor')
+        if (flags.dryRun) throw new Error('--dry-run applies only to --replication-factor')
+        return alterConfigs(context.terminal, cluster, 'topic', name, flags)
+      }
       if (factor === 0) throw new Error('the replication factor must be at least 1')
       await runReassignmentPlan(
         cluster,
@@ -230,34 +256,40 @@ function addAlter(topic: Command, context: CliContext): void {
   )
 }
 
+function parseDeletionOffset(text: string): number {
+  if (['-1', 'end', 'latest'].includes(text)) return HIGH_WATERMARK
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('expected an offset, or -1 for the end.')
+  return parseWholeNumber(text)
+}
+
 function addGrow(topic: Command, context: CliContext): void {
   withClusterFlags(
-    topic
-      .command('add-partitions <name> <count>')
-      .description("increase a topic's partition count to <count>"),
+    topic.command('add-partitions').description("increase a topic's partition count to <count>"),
     context,
-  ).action((name: string, count: string, flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      await addPartitions(cluster, name, parseWholeNumber(count))
-      await context.terminal.write(`Topic ${name} now has ${count} partitions\n`)
-    }),
   )
+    .argument('<name>', 'the topic')
+    .argument('<count>', 'the new total', parseWholeNumber)
+    .action((name: string, count: number, flags: ClusterFlags) =>
+      withCluster(context, flags, async (cluster) => {
+        await addPartitions(cluster, name, count)
+        const text = `Topic ${name} now has ${count} partitions`
+        await printResult(context.terminal, flags.output, text, { topic: name, partitions: count })
+      }),
+    )
   withClusterFlags(
-    topic
-      .command('delete-records <name> <partition> <offset>')
-      .description('delete the records before an offset'),
+    topic.command('delete-records').description('delete the records before an offset'),
     context,
-  ).action((name: string, partition: string, offset: string, flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      const start = await deleteRecordsBefore(
-        cluster,
-        name,
-        parseWholeNumber(partition),
-        parseWholeNumber(offset),
-      )
-      await context.terminal.write(`Partition ${name}-${partition} now starts at offset ${start}\n`)
-    }),
   )
+    .argument('<name>', 'the topic')
+    .argument('<partition>', 'the partition', parseWholeNumber)
+    .argument('<offset>', 'the first offset to keep; -1 deletes all records', parseDeletionOffset)
+    .action((name: string, partition: number, offset: number, flags: ClusterFlags) =>
+      withCluster(context, flags, async (cluster) => {
+        const startOffset = await deleteRecordsBefore(cluster, name, partition, offset)
+        const text = `Partition ${name}-${partition} now starts at offset ${startOffset}`
+        await printResult(context.terminal, flags.output, text, { topic: name, partition, startOffset })
+      }),
+    )
 }
 
 export function addTopicCommands(program: Command, context: CliContext): void {
@@ -268,4 +300,7 @@ export function addTopicCommands(program: Command, context: CliContext): void {
   addDelete(topic, context)
   addAlter(topic, context)
   addGrow(topic, context)
+  // Where rpk has them.
+  addProduceCommand(topic, context)
+  addConsumeCommand(topic, context)
 }

@@ -1,6 +1,6 @@
 /** Keeps the partition count and the leaders of one topic current, with one metadata lookup at a time. */
 import { errorCode } from '../../protocol/errors.ts'
-import { brokerError, ClientError } from '../client-error.ts'
+import { brokerError, ClientError, noLeaderError } from '../client-error.ts'
 import type { Leadership, TopicMetadata } from '../cluster.ts'
 import { toClientError } from './delivery-error.ts'
 import { NO_LEADER, PartitionQueue } from './partition-queue.ts'
@@ -133,7 +133,10 @@ export class TopicLeaders {
     this.#failures = blocked.length === 0 ? 0 : this.#failures + 1
     this.#misses = blocked.some(isAbsent) ? this.#misses + 1 : 0
     for (const queue of blocked) {
-      if (!isAbsent(queue)) queue.onBlocked(brokerError(errorCode.LEADER_NOT_AVAILABLE, queue.name))
+      const known = this.#metadata?.partitions.find(
+        ({ partitionIndex }) => partitionIndex === queue.partition,
+      )
+      if (!isAbsent(queue)) queue.onBlocked(noLeaderError(queue.name, known))
       else if (this.#misses >= MISSES_MAX) {
         const message = `topic ${this.#name} has no partition ${queue.partition}`
         queue.onBlocked(new ClientError('UNKNOWN_TOPIC_OR_PARTITION', message, false))

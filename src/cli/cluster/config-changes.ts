@@ -1,0 +1,98 @@
+/** Applies the config changes of `config alter` and `topic alter`, and reports those that would have no effect. */
+import {
+  type ConfigChange,
+  changeConfigs,
+  type ResourceKind,
+  readConfigs,
+} from '../../client/admin/configs.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type ClusterFlags, durationMs, sizeBytes } from '../context.ts'
+import { printResult, warn } from '../output.ts'
+
+export interface ChangeFlags extends ClusterFlags {
+  readonly set?: Record<string, string>
+  readonly append?: Record<string, string>
+  readonly subtract?: Record<string, string>
+  readonly unset?: string[]
+}
+
+/** Resolves units such as `retention.ms=7d` and `segment.bytes=1GiB`, because brokers accept only numbers. */
+export function withoutUnits(configs: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const numberOf = (name: string, value: string): number | null => {
+    if (name.endsWith('.ms')) return durationMs(value)
+    return /\.(bytes|rate)(\.|$)/.test(name) ? sizeBytes(value) : null
+  }
+  return Object.fromEntries(
+    Object.entries(configs).map(([name, value]) => [name, String(numberOf(name, value) ?? value)]),
+  )
+}
+
+export function changesOf({ set, append = {}, subtract = {}, unset = [] }: ChangeFlags): ConfigChange[] {
+  const pairs = { set: withoutUnits(set), append, subtract }
+  return [
+    ...(['set', 'append', 'subtract'] as const).flatMap((kind) =>
+      Object.entries(pairs[kind]).map(([name, value]) => ({ kind, name, value })),
+    ),
+    ...unset.map((name) => ({ kind: 'delete' as const, name })),
+  ]
+}
+
+/** Warns of the configs that Sluice stores but does not apply. Another Kafka implementation may apply them. */
+export async function warnOfIneffective(
+  terminal: Terminal,
+  cluster: Cluster,
+  type: ResourceKind,
+  configs: Readonly<Record<string, string>>,
+): Promise<void> {
+  if (type === 'group' || Object.keys(configs).length === 0) return
+  const { brokerConfigWarning, topicConfigWarning } = await import(
+    '../../coordination/configs/unsupported-configs.ts'
+  )
+  const warningOf = type === 'broker' ? brokerConfigWarning : topicConfigWarning
+  const warnings = Object.entries(configs).flatMap(([name, value]) => warningOf(name, value) ?? [])
+  if (warnings.length === 0 || (await cluster.connection(null)).versionOf(describeHealth) === null) return
+  for (const warning of warnings) warn(terminal, warning)
+}
+
+export async function alterConfigs(
+  terminal: Terminal,
+  cluster: Cluster,
+  type: ResourceKind,
+  name: string,
+  flags: ChangeFlags,
+): Promise<void> {
+  const { brokerDefinition, groupDefinitions, topicDefinitions } = await import(
+    '../../coordination/configs/definition.ts'
+  )
+  const definitionOf = (config: string) =>
+    type === 'broker'
+      ? brokerDefinition(config)
+      : (type === 'topic' ? topicDefinitions : groupDefinitions).get(config)
+  const subject = type === 'broker' && name === '' ? 'all brokers' : `${type} ${name}`
+  // A broker accepts the deletion of any name, so a typo would leave the real config in place.
+  for (const config of flags.unset ?? [])
+    if (
+      !definitionOf(config) &&
+      !(await readConfigs(cluster, type, name)).some((entry) => entry.name === config)
+    )
+      throw new Error(`${subject} has no config named ${config}`)
+  const changes = changesOf(flags)
+  await changeConfigs(cluster, type, name, changes)
+  // A config that is not known here may hold a secret.
+  const shown = changes.map((change) => ({
+    operation: change.kind === 'delete' ? 'unset' : change.kind,
+    name: change.name,
+    value: change.kind !== 'delete' && definitionOf(change.name)?.sensitive === false ? change.value : null,
+  }))
+  const lines = shown.map(
+    (one) => `  ${one.operation} ${one.name}${one.value === null ? '' : `=${one.value}`}`,
+  )
+  await printResult(terminal, flags.output, [`Updated config for ${subject}`, ...lines], {
+    type,
+    name,
+    changes: shown,
+  })
+  await warnOfIneffective(terminal, cluster, type, { ...flags.append, ...withoutUnits(flags.set) })
+}

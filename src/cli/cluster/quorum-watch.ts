@@ -1,0 +1,59 @@
+/** Reports a lost controller quorum to the commands that would otherwise hang or show stale metadata. */
+import { clusterHealth } from '../../client/admin/health.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { warn } from '../output.ts'
+
+const HEALTH_TIMEOUT_MS = 4_000
+/** Longer than an election. With the start of the process, the error comes within 5 s. */
+const PATIENCE_MS = 3_500
+const POLL_MS = 250
+
+/** Null if the broker does not report its health, as Kafka and Sluice 0.1.0 do not, or if the user may not see it. */
+export async function healthIfServed(cluster: Cluster): Promise<DescribeHealthResponse | null> {
+  // An unreachable cluster is the caller's error too, and its own request reports it.
+  return clusterHealth(cluster, HEALTH_TIMEOUT_MS).catch(() => null)
+}
+
+export function warnIfStale(terminal: Terminal, health: DescribeHealthResponse | null): void {
+  if (health?.quorumProblem)
+    warn(terminal, `${health.quorumProblem} The metadata of node ${health.reportingNodeId} may be stale.`)
+}
+
+/** Runs `read`, which needs the controller. Rejects if it is still pending while the broker sees no quorum. */
+export async function withQuorum<T>(
+  terminal: Terminal,
+  cluster: Cluster,
+  read: () => Promise<T>,
+): Promise<T> {
+  const { clock } = cluster.world
+  const deadlineMs = clock.monotonicMs() + PATIENCE_MS
+  const first = await healthIfServed(cluster)
+  if (first === null) return read()
+  // A broker serves a connection's requests in order, so a health request would wait behind the one that hangs.
+  const lane = cluster.lane()
+  const poll = async (): Promise<DescribeHealthResponse> =>
+    (await lane.connection(first.reportingNodeId)).request(describeHealth, {})
+  let isPending = true
+  const reading = read().finally(() => {
+    isPending = false
+  })
+  const watch = async (): Promise<T> => {
+    while (isPending) {
+      await cluster.pause(POLL_MS)
+      const health = isPending && clock.monotonicMs() >= deadlineMs ? await poll().catch(() => null) : null
+      if (health?.quorumProblem)
+        throw new Error(`${health.quorumProblem} For details, run: sluice cluster health`)
+    }
+    return reading
+  }
+  try {
+    const result = await Promise.race([reading, watch()])
+    // A controller that has lost its followers still responds until it resigns.
+    if (first.quorumProblem !== null) warnIfStale(terminal, await healthIfServed(cluster))
+    return result
+  } finally {
+    await lane.close()
+  }
+}

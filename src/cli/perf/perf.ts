@@ -1,0 +1,248 @@
+/** `sluice perf produce|consume`: measures throughput and latency with the producer and consumer of `sluice/client`. */
+import { type Command, InvalidArgumentError } from 'commander'
+import type { Cluster } from '../../client/cluster.ts'
+import { Producer } from '../../client/producer/producer.ts'
+import { limits } from '../../runtime/limits.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  durationMs,
+  parseWholeNumber,
+  sizeBytes,
+  stopOnSignal,
+  withAliases,
+  withCluster,
+  withClusterFlags,
+} from '../context.ts'
+import { printResult, type Row, sizeText } from '../output.ts'
+import { perSecond, withProgress } from '../progress.ts'
+import { EARLIEST } from '../records/positions.ts'
+import { ACKS, type DeliveryFlags, withDeliveryFlags } from '../records/produce.ts'
+import { readRecords } from '../records/record-reader.ts'
+import { LatencyHistogram } from './latency-histogram.ts'
+
+interface RunFlags extends ClusterFlags {
+  readonly records?: number
+  readonly duration?: number
+}
+
+interface ProduceFlags extends RunFlags, DeliveryFlags {
+  readonly recordSize: number
+  readonly throughput?: number
+  readonly lingerMs?: number
+  readonly batchBytes?: number
+}
+
+interface Totals {
+  records: number
+  /** Of keys and values, before compression. */
+  bytes: number
+}
+
+const RECORDS_DEFAULT = 100_000
+const DELIVERY_TIMEOUT_MS = 30_000
+/** Much larger than a batch, so that compression finds no repeated values. */
+const PAYLOAD_BYTES = 4 * 1_024 * 1_024
+/** The send loop lets the event loop run after this many records or bytes. */
+const [TURN_RECORDS, TURN_BYTES] = [1_000, 256 * 1_024]
+
+function rateText({ records, bytes }: Totals, elapsedMs: number): string {
+  const rates = `${perSecond(records, elapsedMs)} records/s, ${sizeText(perSecond(bytes, elapsedMs))}/s`
+  return `${records} records in ${(elapsedMs / 1_000).toFixed(2)} s: ${rates}`
+}
+
+function rateFields({ records, bytes }: Totals, elapsedMs: number): Row {
+  const [recordsPerSecond, bytesPerSecond] = [perSecond(records, elapsedMs), perSecond(bytes, elapsedMs)]
+  return { records, bytes, durationMs: Math.round(elapsedMs), recordsPerSecond, bytesPerSecond }
+}
+
+/** Random capital letters, as Kafka's producer benchmark sends. */
+function valueSource({ world }: CliContext, size: number): (index: number) => Buffer {
+  const letters = world.random.bytes(PAYLOAD_BYTES + size)
+  for (let at = 0; at < letters.length; at++) letters[at] = 0x41 + ((letters[at] as number) % 26)
+  return (index) => {
+    const start = (index * size) % PAYLOAD_BYTES
+    return letters.subarray(start, start + size)
+  }
+}
+
+/** Resolves with the elapsed time when every record is acknowledged. */
+async function sendLoad(
+  context: CliContext,
+  cluster: Cluster,
+  producer: Producer,
+  {
+    topic,
+    flags,
+    onAcknowledged,
+  }: { topic: string; flags: ProduceFlags; onAcknowledged(latencyMs: number): void },
+): Promise<number> {
+  const { clock } = context.world
+  const { recordSize, throughput = Number.POSITIVE_INFINITY, duration = Number.POSITIVE_INFINITY } = flags
+  const count = flags.records ?? (flags.duration === undefined ? RECORDS_DEFAULT : Number.POSITIVE_INFINITY)
+  const valueAt = valueSource(context, recordSize)
+  const turnRecords = Math.min(TURN_RECORDS, Math.ceil(TURN_BYTES / recordSize))
+  const stop = stopOnSignal(context)
+  const failures: unknown[] = []
+  const onFailed = (error: unknown): void => {
+    failures[0] ??= error
+    stop.abort()
+  }
+  const startMs = clock.monotonicMs()
+  let last: Promise<void> = Promise.resolve()
+  for (let index = 0; index < count && !stop.signal.aborted; index++) {
+    const dueMs = Number.isFinite(throughput) ? startMs + (index * 1_000) / throughput : null
+    if (dueMs !== null && dueMs > clock.monotonicMs()) await cluster.pause(dueMs - clock.monotonicMs())
+    else if (index % turnRecords === 0) await new Promise<void>((resolve) => clock.endOfTurn(resolve))
+    if (!producer.hasRoom) await producer.ready()
+    const nowMs = clock.monotonicMs()
+    if (nowMs - startMs >= duration) break
+    // At a fixed rate, a record that a stall held back has waited since it was due (coordinated omission).
+    const sentMs = Math.min(nowMs, dueMs ?? nowMs)
+    last = producer
+      .send(topic, { value: valueAt(index) })
+      .then(() => onAcknowledged(clock.monotonicMs() - sentMs), onFailed)
+  }
+  await Promise.all([producer.flush(), last])
+  if (failures.length > 0) throw failures[0]
+  return clock.monotonicMs() - startMs
+}
+
+async function perfProduce(
+  context: CliContext,
+  cluster: Cluster,
+  topic: string,
+  flags: ProduceFlags,
+): Promise<void> {
+  const { compression, lingerMs, batchBytes, recordSize } = flags
+  const acks = ACKS[flags.acks]
+  const producer = new Producer(cluster, {
+    acks,
+    compression,
+    lingerMs,
+    batchBytes,
+    deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
+  })
+  const latencies = new LatencyHistogram()
+  const totals = (): Totals => ({ records: latencies.count, bytes: latencies.count * recordSize })
+  try {
+    await cluster.topic(topic, true)
+    const onAcknowledged = (latencyMs: number): void => latencies.add(latencyMs)
+    const elapsedMs = await withProgress(
+      context,
+      (sinceMs) => rateText(totals(), sinceMs),
+      () => sendLoad(context, cluster, producer, { topic, flags, onAcknowledged }),
+    )
+    const percentiles = [50, 95, 99, 99.9].map(
+      (percent) => [`p${percent}`, latencies.percentileMs(percent)] as const,
+    )
+    const figures = [
+      ['mean', latencies.meanMs] as const,
+      ...percentiles,
+      ['max', latencies.maxMs] as const,
+    ].map(([name, ms]) => [name, Number(ms.toFixed(2))] as const)
+    await printResult(
+      context.terminal,
+      flags.output,
+      [
+        `Produced ${rateText(totals(), elapsedMs)}`,
+        `Latency in ms: ${figures.map((pair) => pair.join(' ')).join(', ')}`,
+      ],
+      { ...rateFields(totals(), elapsedMs), latencyMs: Object.fromEntries(figures) },
+    )
+  } finally {
+    await producer.close({ signal: AbortSignal.abort() })
+  }
+}
+
+async function perfConsume(
+  context: CliContext,
+  cluster: Cluster,
+  topics: readonly string[],
+  flags: RunFlags & { readonly group?: string; readonly follow?: boolean },
+): Promise<void> {
+  const { clock } = context.world
+  const totals: Totals = { records: 0, bytes: 0 }
+  const stop = stopOnSignal(context)
+  // Neither joining nor leaving a group counts as time spent reading.
+  let startMs: number | null = null
+  let elapsedMs = 0
+  const timer = flags.duration === undefined ? null : clock.schedule(flags.duration, () => stop.abort())
+  const read = (): Promise<void> =>
+    readRecords(cluster, {
+      ...{ topics, start: EARLIEST, group: flags.group, follow: flags.follow ?? false, max: flags.records },
+      isolation: 'read_uncommitted',
+      signal: stop.signal,
+      onAssigned() {
+        startMs ??= clock.monotonicMs()
+      },
+      onRecords(records) {
+        totals.records += records.length
+        for (const { key, value } of records) totals.bytes += (key?.length ?? 0) + (value?.length ?? 0)
+        elapsedMs = clock.monotonicMs() - (startMs ?? 0)
+        return true
+      },
+    })
+  await withProgress(context, () => rateText(totals, elapsedMs), read).finally(() => timer?.cancel())
+  if (totals.records === 0)
+    throw new Error(`no records to read; write some with: sluice perf produce ${topics[0]}`)
+  await printResult(
+    context.terminal,
+    flags.output,
+    `Consumed ${rateText(totals, elapsedMs)}`,
+    rateFields(totals, elapsedMs),
+  )
+}
+
+function parsePositive(text: string): number {
+  if (!/^0*[1-9]/.test(text)) throw new InvalidArgumentError('expected a positive integer.')
+  return parseWholeNumber(text)
+}
+
+function parseSize(text: string): number {
+  const size = /^\d+$/.test(text) ? Number(text) : sizeBytes(text)
+  if (size === null || size > limits.frameSizeBytesMax)
+    throw new InvalidArgumentError(
+      `expected a size such as 100 or 1KiB, up to ${limits.frameSizeBytesMax} bytes.`,
+    )
+  return size
+}
+
+function parseDuration(text: string): number {
+  const ms = durationMs(text)
+  if (!ms) throw new InvalidArgumentError('expected a duration such as 30s or 5m.')
+  return ms
+}
+
+export function addPerfCommands(program: Command, context: CliContext): void {
+  const perf = program.command('perf').description('measure throughput and latency')
+  const define = (usage: string, description: string, recordsDefault: string): Command =>
+    withAliases(
+      withClusterFlags(perf.command(usage).description(description), context)
+        .option(
+          '-n, --records <n>',
+          `stop after this many records (default: ${recordsDefault})`,
+          parsePositive,
+        )
+        .option('-d, --duration <time>', 'stop after this time, such as 30s', parseDuration),
+      { '--num-records': '--records' },
+    )
+  withDeliveryFlags(
+    define('produce <topic>', 'write generated records to a topic', `${RECORDS_DEFAULT} without --duration`),
+  )
+    .option('-s, --record-size <bytes>', 'size of each value', parseSize, 1_000)
+    .option('--throughput <n>', 'records per second; -1 or none means as fast as possible', (text) =>
+      text === '-1' ? Number.POSITIVE_INFINITY : parsePositive(text),
+    )
+    .option('--linger-ms <ms>', 'how long a batch waits for more records', parseWholeNumber)
+    .option('--batch-bytes <bytes>', 'size at which a batch is full', parseSize)
+    .action((topic: string, flags: ProduceFlags) =>
+      withCluster(context, flags, (cluster) => perfProduce(context, cluster, topic, flags)),
+    )
+  define('consume <topic...>', 'read topics from their start and discard the records', 'all')
+    .option('-g, --group <id>', 'join this consumer group, start at its offsets and commit')
+    .option('-F, --follow', 'wait for new records')
+    .action((topics: string[], flags: RunFlags) =>
+      withCluster(context, flags, (cluster) => perfConsume(context, cluster, topics, flags)),
+    )
+}

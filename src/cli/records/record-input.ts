@@ -1,0 +1,131 @@
+/** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
+import type { RecordHeaders } from '../../client/types.ts'
+import { printable, utf8Of } from './bytes.ts'
+import type { RecordCodecs } from './field-codec.ts'
+import { type InputRecord, parseRecord } from './record-json.ts'
+import { jsonObjectsOf, piecesOf, wholeOf } from './split.ts'
+import { decodedInput, peek } from './text-input.ts'
+
+export interface InputFlags {
+  /** `-` is standard input. */
+  readonly file: string
+  readonly input: 'lines' | 'json' | 'jsonl' | 'whole'
+  readonly inputEncoding: string
+  readonly delimiter?: Buffer
+  readonly keySeparator?: Buffer
+  readonly key?: string
+  readonly header?: RecordHeaders
+  readonly partition?: number
+  readonly keepPartition?: boolean
+  readonly nullOnEmpty?: boolean
+  readonly skipEmpty?: boolean
+  readonly skip?: number
+}
+
+const [LINE_FEED, CARRIAGE_RETURN] = [Buffer.of(0x0a), Buffer.of(0x0d)]
+const SUSPICIOUS: Readonly<Record<string, string>> = {
+  '\r': "contains a carriage return; if that ends your lines, use --delimiter '\\r'",
+  '\n': 'contains a line feed, though earlier lines ended with a carriage return',
+  '\0': 'contains a NUL byte; if the input is text, name its encoding with --input-encoding',
+  '\x1a': 'contains Ctrl-Z, the end-of-file mark of DOS',
+  '\ufeff': 'contains a byte order mark, as when files are concatenated',
+}
+const SUSPICIOUS_CHARACTER = new RegExp(`[${Object.keys(SUSPICIOUS).join('')}]`)
+
+function suspicionOf(line: Buffer): string | undefined {
+  const text = utf8Of(line)
+  if (text === null)
+    return 'is not UTF-8; if it is text, name its encoding, as in --input-encoding windows-1252'
+  return SUSPICIOUS[SUSPICIOUS_CHARACTER.exec(text)?.[0] ?? '']
+}
+
+export class RecordInput {
+  /** What `position` counts. */
+  readonly unit: 'line' | 'record'
+  /** The number of the line or record that was read last, or that is being read. */
+  position = 0
+  readonly #flags: InputFlags
+  readonly #codecs: RecordCodecs
+  readonly #topic: string
+  readonly #onWarning: (message: string) => void
+  readonly #warnings = new Set<string>()
+
+  constructor(flags: InputFlags, codecs: RecordCodecs, topic: string, onWarning: (message: string) => void) {
+    if (flags.input !== 'lines' && (flags.delimiter ?? flags.keySeparator) !== undefined)
+      throw new Error(`--input ${flags.input} cannot be combined with --delimiter or --key-separator`)
+    if (flags.keepPartition && !flags.input.startsWith('json'))
+      throw new Error('--keep-partition requires --input json')
+    this.unit = flags.input === 'lines' && flags.delimiter === undefined ? 'line' : 'record'
+    this.#flags = flags
+    this.#codecs = codecs
+    this.#topic = topic
+    this.#onWarning = onWarning
+  }
+
+  async *read(source: AsyncIterable<Buffer>): AsyncGenerator<InputRecord> {
+    const { input, key, header = [], partition, keepPartition, nullOnEmpty, skip = 0 } = this.#flags
+    const fixedKey = key === undefined ? null : await this.#codecs.key.toBytes(Buffer.from(key), this.#topic)
+    this.position = 1
+    for await (const piece of await this.#split(source)) {
+      let record: InputRecord | null = null
+      if (this.position > skip)
+        record = await (input.startsWith('json')
+          ? parseRecord(piece, this.#codecs, this.#topic)
+          : this.#parse(piece))
+      if (record !== null)
+        yield {
+          key: record.key ?? fixedKey,
+          value: nullOnEmpty && record.value?.length === 0 ? null : record.value,
+          headers: record.headers.length === 0 ? header : [...record.headers, ...header],
+          partition: keepPartition ? record.partition : partition,
+          timestampMs: record.timestampMs,
+        }
+      this.position++
+    }
+  }
+
+  async #split(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
+    const { input, inputEncoding, delimiter, file } = this.#flags
+    const text = decodedInput(
+      source,
+      input === 'whole' && inputEncoding === 'auto' ? 'binary' : inputEncoding,
+      file !== '-',
+    )
+    if (input !== 'lines') return input === 'whole' ? wholeOf(text) : jsonObjectsOf(text)
+    if (delimiter !== undefined) return piecesOf(text, delimiter)
+    if (inputEncoding === 'binary') return piecesOf(text, LINE_FEED)
+    // The first chunk of a pipe is too arbitrary to tell its line endings.
+    if (file === '-') return piecesOf(text)
+    const [head, all] = await peek(text)
+    const endsLinesWithCr = !head.includes(LINE_FEED) && head.subarray(0, -1).includes(CARRIAGE_RETURN)
+    return piecesOf(all, endsLinesWithCr ? CARRIAGE_RETURN : undefined)
+  }
+
+  /** Returns null for a line that is skipped. */
+  async #parse(piece: Buffer): Promise<InputRecord | null> {
+    const { keySeparator, skipEmpty, nullOnEmpty, inputEncoding, file } = this.#flags
+    const at = keySeparator === undefined ? -1 : piece.indexOf(keySeparator)
+    if (skipEmpty && piece.length === 0) return null
+    if (keySeparator !== undefined && at < 0) {
+      if (piece.toString().trim() === '') return null
+      throw new Error(
+        `no "${printable(keySeparator)}" between key and value: ${printable(piece).slice(0, 60)}`,
+      )
+    }
+    if (this.unit === 'line' && inputEncoding !== 'binary') this.#warnOnce(suspicionOf(piece))
+    if (this.unit === 'line' && piece.length === 0 && file !== '-' && !nullOnEmpty)
+      this.#warnOnce('is empty; --skip-empty omits such lines')
+    const text = keySeparator === undefined ? piece : piece.subarray(at + keySeparator.length)
+    return {
+      key: at < 0 ? null : await this.#codecs.key.toBytes(piece.subarray(0, at), this.#topic),
+      value: nullOnEmpty && text.length === 0 ? null : await this.#codecs.value.toBytes(text, this.#topic),
+      headers: [],
+    }
+  }
+
+  #warnOnce(suspicion: string | undefined): void {
+    if (suspicion === undefined || this.#warnings.has(suspicion)) return
+    this.#warnings.add(suspicion)
+    this.#onWarning(`line ${this.position} ${suspicion}. It is sent as it is.`)
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * A record as JSON, which `consume` writes and `produce` reads.
+ *
+ * Bytes that are not UTF-8 are written in base64. `keyEncoding`, `valueEncoding`, or the third element of a header then
+ * says so.
+ */
+import type { RecordHeaders } from '../../client/types.ts'
+import type { Row } from '../output.ts'
+import { utf8Of } from './bytes.ts'
+import { type BinaryEncoding, decodeBinary, type FieldCodec, type RecordCodecs } from './field-codec.ts'
+
+export interface InputRecord {
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  readonly headers: RecordHeaders
+  readonly partition?: number | undefined
+  readonly timestampMs?: number | undefined
+}
+
+const FIELDS = [
+  'topic',
+  'partition',
+  'offset',
+  'timestamp',
+  'key',
+  'keyEncoding',
+  'value',
+  'valueEncoding',
+  'headers',
+]
+
+function jsonField(text: Buffer | null, encoding?: BinaryEncoding): [string | null, BinaryEncoding?] {
+  if (text === null) return [null]
+  const utf8 = utf8Of(text)
+  if (utf8 === null) return [text.toString('base64'), 'base64']
+  return encoding === undefined ? [utf8] : [utf8, encoding]
+}
+
+export function headersJson(headers: RecordHeaders): unknown[] {
+  return headers.map(({ key, value }) => [key, ...jsonField(value)])
+}
+
+/** `record` holds the text of `codecs`, or its stored bytes if there are none. */
+export function keyAndValueJson(record: Pick<InputRecord, 'key' | 'value'>, codecs?: RecordCodecs): Row {
+  const [key, keyEncoding] = jsonField(record.key, codecs?.key.encoding)
+  const [value, valueEncoding] = jsonField(record.value, codecs?.value.encoding)
+  return { key, ...(keyEncoding && { keyEncoding }), value, ...(valueEncoding && { valueEncoding }) }
+}
+
+function bytesOf(field: string, text: string, encoding: unknown): Buffer {
+  if (encoding === 'hex' || encoding === 'base64') return decodeBinary(text, encoding)
+  if (encoding !== undefined) throw new Error(`the encoding of ${field} is neither "hex" nor "base64"`)
+  if (!text.isWellFormed()) throw new Error(`${field} contains half of a surrogate pair`)
+  return Buffer.from(text)
+}
+
+/** Accepts pairs, rpk's list of `{key, value}`, and an object. */
+function parseHeaders(json: unknown): RecordHeaders {
+  if (json === undefined || json === null) return []
+  const entries: unknown[] =
+    typeof json === 'object' && !Array.isArray(json) ? Object.entries(json) : [json].flat()
+  return entries.map((entry) => {
+    const named = entry as { readonly key?: unknown; readonly value?: unknown } | null
+    const [key, value, encoding]: unknown[] = Array.isArray(entry) ? entry : [named?.key, named?.value]
+    if (typeof key !== 'string' || (typeof value !== 'string' && value !== null))
+      throw new Error('"headers" must be a list of ["name", "value"] pairs')
+    return { key, value: value === null ? null : bytesOf(`header ${key}`, value, encoding) }
+  })
+}
+
+function integerOf(
+  json: Record<string, unknown>,
+  field: string,
+  min: number,
+  max: number,
+): number | undefined {
+  const value = json[field] ?? undefined
+  if (value === undefined || (Number.isInteger(value) && Number(value) >= min && Number(value) <= max))
+    return value as number | undefined
+  throw new Error(`"${field}" must be an integer from ${min} to ${max}`)
+}
+
+/** `bytes` holds one JSON object. Its topic and offset are ignored. */
+export async function parseRecord(bytes: Buffer, codecs: RecordCodecs, topic: string): Promise<InputRecord> {
+  const text = utf8Of(bytes)
+  if (text === null) throw new Error('not valid UTF-8; name the encoding with --input-encoding')
+  const json: Record<string, unknown> = JSON.parse(text)
+  const unknown = Object.keys(json).find((name) => !FIELDS.includes(name))
+  if (unknown !== undefined || json.value === undefined)
+    throw new Error(
+      `${unknown === undefined ? 'no "value"' : `unknown field "${unknown}"`}; expected {"key": …, "value": …}. To send each line as a value, omit --input`,
+    )
+  const fieldOf = async (name: 'key' | 'value', codec: FieldCodec): Promise<Buffer | null> => {
+    let content = json[name] ?? null
+    if (content === null) return null
+    if (typeof content !== 'string') {
+      // JSON.parse has rounded any integer beyond 2^53.
+      const { parse, stringify } = await import('lossless-json')
+      content = stringify((parse(text) as typeof json)[name]) ?? ''
+    }
+    const encoding = json[`${name}Encoding`]
+    const decoded = bytesOf(`"${name}"`, content as string, encoding)
+    return encoding === undefined ? codec.toBytes(decoded, topic) : decoded
+  }
+  return {
+    key: await fieldOf('key', codecs.key),
+    value: await fieldOf('value', codecs.value),
+    headers: parseHeaders(json.headers),
+    partition: integerOf(json, 'partition', 0, 2 ** 31 - 1),
+    timestampMs: integerOf(json, 'timestamp', -1, 2 ** 52 - 1),
+  }
+}
