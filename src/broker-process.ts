@@ -11,9 +11,8 @@ import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
 import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
 import { brokerGreeting } from './greeting.ts'
 import { limits } from './runtime/limits.ts'
-import type { Log } from './runtime/log.ts'
+import { LOG_LEVELS, type Log, type LogLevel } from './runtime/log.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
-import type { LogLevel } from './runtime/node/log.ts'
 import { createNodeLog } from './runtime/node/log.ts'
 import { createNodeWorld } from './runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from './runtime/peers.ts'
@@ -23,8 +22,6 @@ export interface StartOptions {
   readonly configFile: string | null
   readonly overrides: readonly (readonly [string, string])[]
 }
-
-const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent']
 
 function fail(terminal: Terminal, problems: readonly string[]): never {
   for (const problem of problems) terminal.writeError(`sluice: ${problem}\n`)
@@ -83,14 +80,12 @@ async function connectPeers(): Promise<PeerNetwork> {
 export async function startBrokerProcess(terminal: Terminal, options: StartOptions): Promise<void> {
   const loaded = load(terminal, options)
   const { config } = loaded
-  const log = await createNodeLog(
-    logLevel(terminal, config.statics.get('log.level')),
-    terminal.errorIsTerminal,
-  )
+  const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
+  const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
   const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
   const { createBroker } = await import('./broker/node/broker.ts')
-  const broker = createBroker(config, world)
+  const broker = createBroker(config, { ...world, logThreshold })
   terminal.stayAlive()
   let stoppingSinceMs: number | null = null
   const stop = (signal: string): void => {

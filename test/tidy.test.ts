@@ -33,6 +33,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
+    'monitoring',
     'coordinators',
     'replication',
     'fetch',
@@ -46,6 +47,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
+    'monitoring',
     'explain',
     'coordinators',
     'replication',
@@ -59,6 +61,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   explain: ['coordinators', 'partitions'],
+  monitoring: ['coordinators', 'controller', 'partitions', 'config'],
   coordinators: ['controller', 'partitions', 'config'],
   replication: ['fetch', 'requests', 'network', 'partitions', 'security', 'config'],
   fetch: ['requests', 'partitions', 'config'],

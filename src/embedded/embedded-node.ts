@@ -8,6 +8,7 @@
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
+import type { MetricsExporter } from '../runtime/metrics.ts'
 // The quorum imports this lazily. Every embedded node needs it, so load it up front.
 import '../broker/quorum/transport/peer-codec.ts'
 import type { Clock } from '../runtime/clock.ts'
@@ -36,6 +37,7 @@ export interface NodeEnvironment {
   readonly realNetwork: Network
   readonly tls: Tls
   readonly http: HttpClient
+  readonly metricsExporter: MetricsExporter
   readonly calendar: Calendar
   readonly network: VirtualNetwork
   readonly peers: VirtualPeers
@@ -141,6 +143,7 @@ export class EmbeddedNode {
         network: ownNetwork,
         tls: this.#environment.tls,
         http: this.#environment.http,
+        metricsExporter: this.#environment.metricsExporter,
         peers: peers.of(ends),
         random: this.#environment.random.stream(`${this.host}-${this.#incarnationCount}`),
         log: logOf(this.id),

@@ -3,12 +3,14 @@
  *
  * It starts quickly because it uses no child processes, no gRPC and, by default, no disk.
  */
+
 import { Cluster } from '../client/cluster.ts'
 import type { Network } from '../runtime/network.ts'
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { createNodeDisk } from '../runtime/node/disk.ts'
 import { hostTurn } from '../runtime/node/host-turn.ts'
 import { nodeHttpClient } from '../runtime/node/http/client.ts'
+import { nodeMetricsExporter } from '../runtime/node/metrics/exporter.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { temporaryDirectory } from '../runtime/node/temporary-directory.ts'
@@ -177,6 +179,7 @@ export class RealWorld implements ClusterWorld {
       realNetwork: nodeNetwork,
       tls: nodeTls,
       http: nodeHttpClient,
+      metricsExporter: nodeMetricsExporter,
       calendar: this.#calendar,
       network: this.#network,
       peers: new VirtualPeers(this.links),

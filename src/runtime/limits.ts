@@ -298,6 +298,11 @@ export const limits = {
   quorumCheckMs: 1_500,
   quorumChecksPerWarning: 20,
   healthPartitionsListedMax: 100,
+  /** Log lines of each kind of change, such as a new leader, per window. */
+  changeLogLinesPerWindowMax: 200,
+  changeLogWindowMs: 10_000,
+  /** How long a scrape waits for another broker's end offsets. */
+  lagRequestTimeoutMs: 1_000,
   /** The history behind `sluice explain`, for groups and for partitions each. */
   historyEventsMax: 10_000,
   historyEventsPerSubjectMax: 100,

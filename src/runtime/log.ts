@@ -13,6 +13,16 @@ export interface Log {
   child(fields: LogFields): Log
 }
 
+/** In rising order of severity. */
+export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const
+
+export type LogLevel = (typeof LOG_LEVELS)[number]
+
+/** The lowest level that a log and its children write. It may be changed at any time. */
+export interface LogThreshold {
+  level: LogLevel
+}
+
 export const silentLog: Log = {
   debug() {},
   info() {},

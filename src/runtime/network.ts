@@ -53,15 +53,18 @@ export interface Listener {
 export interface HttpResponse {
   readonly status: number
   readonly contentType: string
-  readonly body: string
+  readonly body: string | Buffer
 }
+
+/** Must neither throw nor reject. */
+export type HttpHandler = (path: string) => HttpResponse | Promise<HttpResponse>
 
 export interface Network {
   listen(host: string, port: number, accept: (connection: Connection) => void): Promise<Listener>
   /** Rejects with an error that has a system `code`, also on timeout. */
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>
   /** Serves GET requests over plain HTTP, for health probes and metrics. */
-  serveHttp(host: string, port: number, handle: (path: string) => HttpResponse): Promise<Listener>
+  serveHttp(host: string, port: number, handle: HttpHandler): Promise<Listener>
   /** The IP addresses of this machine's interfaces. */
   localAddresses(): string[]
 }

@@ -2,11 +2,13 @@
  * Everything that a broker touches outside its own memory. Real, embedded and simulated nodes run the same
  * code with different worlds.
  */
+
 import type { Clock } from './clock.ts'
 import type { CodecPool } from './codec-pool.ts'
 import type { Disk } from './disk.ts'
 import type { HttpClient } from './http-client.ts'
-import type { Log } from './log.ts'
+import type { Log, LogThreshold } from './log.ts'
+import type { MetricsExporter } from './metrics.ts'
 import type { Network } from './network.ts'
 import type { PeerNetwork } from './peers.ts'
 import type { Random } from './random.ts'
@@ -28,9 +30,13 @@ export interface World {
   readonly tls?: Tls
   /** Unset in the simulator. */
   readonly http?: HttpClient
+  /** Unset in the simulator. */
+  readonly metricsExporter?: MetricsExporter
   readonly peers: PeerNetwork
   readonly random: Random
   readonly log: Log
+  /** Unset where the log's level is not the node's to change. */
+  readonly logThreshold?: LogThreshold
   /** Limit on open files and sockets combined. */
   readonly descriptorsMax: number
 }

@@ -2,6 +2,7 @@
  * `/metrics` on three broker processes: the names that Kafka dashboards use, and their values after a node
  * dies.
  */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
@@ -10,6 +11,7 @@ import { until } from '../faults/support/script.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { freePort } from './support/free-port.ts'
+import { scrapePort } from './support/scrape.ts'
 
 const NODES = [1, 2, 3] as const
 const CONTROLLER = 'kafka_controller_kafkacontroller_'
@@ -76,17 +78,7 @@ let cluster: BrokerCluster
 let client: Cluster
 const ports = new Map<number, number>()
 
-/** Returns a node's series, keyed by name and labels. */
-async function scrape(node: number): Promise<ReadonlyMap<string, number>> {
-  const response = await fetch(`http://127.0.0.1:${ports.get(node)}/metrics`)
-  const series = (await response.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
-  return new Map(
-    series.map((line) => [
-      line.slice(0, line.lastIndexOf(' ')),
-      Number(line.slice(line.lastIndexOf(' ') + 1)),
-    ]),
-  )
-}
+const scrape = (node: number) => scrapePort(ports.get(node))
 
 const scrapeAll = (nodes: readonly number[]) => Promise.all(nodes.map(scrape))
 

@@ -11,10 +11,9 @@ import {
   describeConfigs,
 } from '../../protocol/messages/describe-configs.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
+import { describeLoggers } from './common/broker-logger.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
-
-const NO_LOGGERS: ReadonlyMap<string, string> = new Map([['root', 'INFO']])
 
 /**
  * Kafka hides these configs like all that it does not define. They are not secret and `sluice acl check` needs them, so a
@@ -47,6 +46,7 @@ const access: AccessTo<typeof describeConfigs> = needsEach({
 
 export const describeConfigsHandler = serve(describeConfigs, access, (request, call) => {
   const { nodeId, statics } = call.broker.config
-  const response = describe(call.broker.quorum.image, request, { nodeId, statics, loggers: NO_LOGGERS })
+  const loggers = describeLoggers(call.broker.world.logThreshold)
+  const response = describe(call.broker.quorum.image, request, { nodeId, statics, loggers })
   call.reply(withAuthorizerPolicy(response, request, statics))
 })

@@ -222,6 +222,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
     this.#unsubscribeClose()
     const { session } = this.#context
     const parts = session === null ? outcome.parts : this.#partsForSession(session, outcome.parts)
+    this.#count(parts)
     const { apiVersion } = this.#call
     const leaders =
       outcome.failed && apiVersion >= FIRST_VERSION_WITH_LEADERS ? new CurrentLeaders(this.#call) : null
@@ -236,6 +237,15 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
       },
       outcome.release,
     )
+  }
+
+  #count(parts: readonly FetchedPartition[]): void {
+    const { broker, connection } = this.#call
+    if (connection.closed) return
+    for (const { partition, wanted, sizeBytes, errorCode: code } of parts) {
+      const topic = partition?.topic ?? wanted.topic
+      broker.traffic.onFetched(topic, wanted.topicId, sizeBytes, code !== 0)
+    }
   }
 
   /** An incremental response includes only the partitions that changed. */

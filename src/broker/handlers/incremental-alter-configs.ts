@@ -3,11 +3,13 @@
  * broker has applied them.
  */
 
+import { configResourceType } from '../../coordination/configs/definition.ts'
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { decisionCommand } from '../controller/command.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
+import { alterLoggers } from './common/broker-logger.ts'
 import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { checkLocally } from './common/local-config-check.ts'
 
@@ -28,7 +30,20 @@ const access: AccessTo<typeof incrementalAlterConfigs> = needsEach({
 
 export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, access, (request, call) => {
   const { broker, apiVersion } = call
-  const response = checkLocally(broker, request.resources, (resources) =>
+  const isLogger = ({ resourceType }: { readonly resourceType: number }): boolean =>
+    resourceType === configResourceType.brokerLogger
+  const ofLoggers = request.resources.filter(isLogger).map((resource) => ({
+    resourceType: resource.resourceType,
+    resourceName: resource.resourceName,
+    ...alterLoggers(broker, resource, request.validateOnly),
+  }))
+  const stored = request.resources.filter((resource) => !isLogger(resource))
+  // An operator may raise the log level to find out why there is no controller.
+  if (ofLoggers.length > 0 && stored.length === 0) {
+    call.reply({ throttleTimeMs: 0, responses: ofLoggers })
+    return
+  }
+  const response = checkLocally(broker, stored, (resources) =>
     broker.controller.call(
       incrementalAlterConfigsCommand,
       apiVersion,
@@ -36,5 +51,8 @@ export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, acc
       requesterOf(call),
     ),
   )
-  replyAsync(call, response)
+  replyAsync(
+    call,
+    response.then((body) => ({ ...body, responses: [...body.responses, ...ofLoggers] })),
+  )
 })

@@ -9,7 +9,7 @@
  */
 
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
-import { errorCode } from '../../protocol/errors.ts'
+import { errorCode, errorName } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, isTransactional } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -223,7 +223,7 @@ class ProduceInFlight {
 
   #recordOutcome(part: PartitionResult, partition: Partition, outcome: AppendOutcome): void {
     if (!outcome.ok) {
-      const { partitions } = this.#call.broker
+      const { partitions, rejectedBatches } = this.#call.broker
       part.errorCode = outcome.errorCode
       part.message = outcome.message
       // This error is fatal to a producer, and a deposed leader may only be missing sequences that the new
@@ -234,12 +234,22 @@ class ProduceInFlight {
       )
         part.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
       part.recordErrors = outcome.recordErrors
+      rejectedBatches.warn({
+        topic: partition.topic,
+        partition: partition.index,
+        peer: this.#call.connection.socket.remoteAddress,
+        error: errorName(part.errorCode),
+        reason: outcome.message,
+      })
       return
     }
     part.baseOffset = outcome.baseOffset
     part.logAppendTimeMs = outcome.logAppendTimeMs
     part.logStartOffset = outcome.logStartOffset
-    this.#call.broker.partitions.recordProduced(partition, outcome)
+    if (!outcome.duplicate) {
+      const { broker } = this.#call
+      broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)
+    }
     if (this.#acks === ACKS_NONE) return
     this.#unsettled++
     part.isWaiting = true
@@ -276,14 +286,21 @@ class ProduceInFlight {
 
   /** With acks=0, closing the connection is the only way to signal an error to the client. */
   #completeWithoutResponse(): void {
+    this.#countResults()
     const failed = this.#parts.find((part) => part.errorCode !== 0)
     if (failed === undefined) this.#call.completeWithoutResponse()
     else this.#call.connection.close(`a produce request with acks=0 failed with error ${failed.errorCode}`)
   }
 
+  #countResults(): void {
+    const { traffic } = this.#call.broker
+    for (const part of this.#parts) traffic.onProduceCompleted(part.topic, part.errorCode !== 0)
+  }
+
   #respond(): void {
     this.#responded = true
     this.#cancelTimer()
+    this.#countResults()
     const responses: { name: string; topicId: string; partitionResponses: PartitionResponse[] }[] = []
     const { apiVersion } = this.#call
     const hasLeaderHints =

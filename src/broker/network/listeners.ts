@@ -48,6 +48,7 @@ export class Listeners {
   #sweep: Timer | null = null
   #isClosed = false
   readonly #dispatcher: RequestDispatcher
+  readonly #metrics: MetricsRegistry
   /**
    * Which requests stay queued: all until the broker is ready, and Produce requests at the start of a
    * controlled shutdown.
@@ -65,6 +66,7 @@ export class Listeners {
     this.#world = world
     this.#connectionLimits = connectionLimits
     this.#dispatcher = dispatcher
+    this.#metrics = metrics
     this.#host = {
       clock: world.clock,
       log: world.log,
@@ -115,6 +117,12 @@ export class Listeners {
         (socket) => this.#acceptor.accept(endpoint.name, socket),
       )
       this.#listeners.push({ endpoint, listener })
+      this.#metrics.gauge(
+        'kafka_server_socket_server_metrics_connection_count',
+        'Open connections of the listener.',
+        () => [...this.#connections].filter(({ listenerName }) => listenerName === endpoint.name).length,
+        { listener: endpoint.name },
+      )
       if (!this.#isClosed) continue
       // `close` ran before this listener was bound.
       await listener.close()

@@ -2,6 +2,7 @@
 
 import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
@@ -22,6 +23,8 @@ import { FetchSessions } from '../fetch/fetch-sessions.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
+import { burstLimitedLog } from '../monitoring/burst-limited-log.ts'
+import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
@@ -35,6 +38,7 @@ import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
+import { startMonitoring } from './monitoring.ts'
 import type { NodeSecurity } from './node-security.ts'
 
 /** The connect timeout for the check that a new voter is reachable. */
@@ -65,21 +69,15 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
   quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
-  const isrChanges = new IsrChangeLog(config.nodeId, world)
+  const isrChanges = new IsrChangeLog(config.nodeId, {
+    ...world,
+    log: burstLimitedLog(world.clock, world.log, 'ISR changes'),
+  })
   const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const suspectedLeaders = new SuspectedLeaders(world.clock)
   quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
-  const fetchers = new ReplicaFetchers({
-    nodeId: config.nodeId,
-    world,
-    settings,
-    metrics,
-    brokerEpoch,
-    interBrokerListener: () => config.interBrokerListener,
-    security: context.security.interBroker,
-    suspectedLeaders,
-  })
+  const fetchers = createFetchers(context, suspectedLeaders, brokerEpoch)
   const partitions = new PartitionRegistry(
     config.nodeId,
     storage.logs,
@@ -115,7 +113,10 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     transactions: new TransactionCoordinators(() => services, metrics),
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
+    traffic: new TopicTraffic(metrics, () => quorum.image),
+    rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }
+  startMonitoring(services, quorum)
   return {
     services,
     close() {
@@ -128,6 +129,23 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       partitions.stop()
     },
   }
+}
+
+function createFetchers(
+  { config, world, settings, metrics, security }: NodeContext,
+  suspectedLeaders: SuspectedLeaders,
+  brokerEpoch: () => bigint,
+): ReplicaFetchers {
+  return new ReplicaFetchers({
+    nodeId: config.nodeId,
+    world,
+    settings,
+    metrics,
+    brokerEpoch,
+    interBrokerListener: () => config.interBrokerListener,
+    security: security.interBroker,
+    suspectedLeaders,
+  })
 }
 
 function createControllerLease(quorum: ClusterQuorum, majority: MajorityContact): ControllerLease {

@@ -8,6 +8,7 @@
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Listener } from '../../runtime/network.ts'
@@ -21,6 +22,7 @@ import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
+import { countQuorumTraffic } from '../monitoring/quorum-traffic.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
@@ -130,10 +132,8 @@ export class Node {
     const config = this.#config
     if (config.observability !== null)
       this.#observability = await serveObservability(
-        this.#world.network,
         config.observability,
-        this.#metrics,
-        config.nodeId,
+        { nodeId: config.nodeId, world: this.#world, metrics: this.#metrics, settings: this.#settings },
         () => (this.#ready ? (this.#parts?.services.health ?? null) : null),
       )
     const { disk } = this.#world
@@ -153,7 +153,7 @@ export class Node {
       this.#config,
       this.#settings,
       storage,
-      this.#world,
+      { ...this.#world, peers: countQuorumTraffic(this.#world.peers, this.#metrics) },
       tls,
       this.#rejoin !== null,
     )
@@ -218,7 +218,9 @@ export class Node {
     this.#ready = true
     this.#world.log.info('Broker started', {
       nodeId: config.nodeId,
+      version: SOFTWARE_VERSION,
       clusterId: storage.clusterId,
+      logDirs: config.logDirectories.join(),
       partitions: partitions.count,
     })
   }

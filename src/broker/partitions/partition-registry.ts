@@ -17,8 +17,7 @@ import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { type Log, silentLog } from '../../runtime/log.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
-import type { AppendSuccess } from '../../storage/log/append-outcome.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { AppendOrder } from './append-order.ts'
@@ -91,8 +90,6 @@ export class PartitionRegistry {
   readonly replication: LeaderReplication
   readonly #nodeId: number
   readonly #cluster: PartitionReplication
-  readonly #messagesIn: Counter
-  readonly #bytesIn: Counter
   /** Keyed by topic name and partition index. */
   readonly #unplaced = new Map<string, UnplacedReplica>()
   #placementRetryMs = 0
@@ -121,14 +118,6 @@ export class PartitionRegistry {
     this.#store = store
     this.#settings = settings
     this.#clock = clock
-    this.#messagesIn = metrics.counter(
-      'kafka_server_brokertopicmetrics_messagesin_total',
-      'Records appended by producers.',
-    )
-    this.#bytesIn = metrics.counter(
-      'kafka_server_brokertopicmetrics_bytesin_total',
-      'Bytes of records appended by producers.',
-    )
     this.#gauges = new ReplicationGauges(metrics, this)
   }
 
@@ -218,11 +207,6 @@ export class PartitionRegistry {
         const partition = this.#byId.get(topicId)?.partitions.get(index)
         partition?.onLogSummary(replica, brokerEpoch, currentLeaderEpoch, summary, this.#clock.monotonicMs())
       }
-  }
-
-  recordProduced(_partition: Partition, outcome: AppendSuccess): void {
-    this.#messagesIn.add(outcome.recordCount)
-    this.#bytesIn.add(outcome.sizeBytes)
   }
 
   /** Applies a metadata change. The broker serves the new state when this returns. */

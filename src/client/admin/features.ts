@@ -1,13 +1,15 @@
 /** Admin operations on the cluster's feature levels (KIP-584). */
+
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { updateFeatures as updateFeaturesApi } from '../../protocol/messages/update-features.ts'
+import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { type ChangeOptions, checked, TIMEOUT_MS } from './batch.ts'
 
 const UPGRADE = 1
 const SAFE_DOWNGRADE = 2
-const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: '0.1.0' }
+const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: SOFTWARE_VERSION }
 
 export interface FeatureDescription {
   readonly name: string

@@ -4,11 +4,13 @@
  * API versions are negotiated once, after connecting (KIP-35). Every request has a timeout. A timeout closes
  * the connection, because later responses would be queued behind the missing one.
  */
+
 import { compile } from '../../protocol/codec/compile.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../protocol/schema/message.ts'
+import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Network, Connection as Socket } from '../../runtime/network.ts'
@@ -40,7 +42,6 @@ const CLOSE_TIMEOUT_MS = 1_000
 /** The first two bytes of a TLS alert, which a TLS listener sends in response to a plaintext request. */
 const TLS_ALERT = 0x1503
 const SOFTWARE_NAME = 'sluice'
-const SOFTWARE_VERSION = '0.1.0'
 
 export class BrokerConnection {
   readonly host: string

@@ -145,6 +145,8 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.enable': { type: 'BOOLEAN', default: 'false' },
   'balancer.interval.ms': { type: 'INT', default: '30000', valid: '[500,...]' },
   'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
+  'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
+  'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
 }
 
 /** Includes the dynamic-only configs. */

@@ -76,6 +76,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'num.partitions': 'Partition count of topics created without one.',
   'num.replica.fetchers': 'Parallel fetchers from a follower to each leader.',
   'observability.listener': '`HOST:PORT` that serves `/metrics` and the health checks.',
+  'observability.names.enable': 'Exports the series that name topics and groups.',
+  'observability.series.max': 'Most series of topics, partitions or groups that a node exports per metric.',
   'offset.metadata.max.bytes': 'Largest metadata string in an offset commit.',
   'offsets.commit.timeout.ms': 'Time an offset commit waits for replication.',
   'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',

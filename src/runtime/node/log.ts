@@ -4,9 +4,7 @@
  * It writes to stderr, because stdout carries command output such as `listening on …`.
  */
 import { type Logger, pino } from 'pino'
-import type { Log, LogFields } from '../log.ts'
-
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
+import { LOG_LEVELS, type Log, type LogFields, type LogLevel, type LogThreshold } from '../log.ts'
 
 /** JSON has no bigint, so those values become strings. */
 function printable(fields: LogFields | undefined): Record<string, unknown> {
@@ -17,23 +15,34 @@ function printable(fields: LogFields | undefined): Record<string, unknown> {
   return result
 }
 
-function wrap(logger: Logger): Log {
+function wrap(logger: Logger, threshold: LogThreshold): Log {
+  const writer =
+    (level: Exclude<LogLevel, 'silent'>) =>
+    (event: string, fields?: LogFields): void => {
+      if (LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(threshold.level))
+        logger[level](printable(fields), event)
+    }
   return {
-    debug: (event, fields) => logger.debug(printable(fields), event),
-    info: (event, fields) => logger.info(printable(fields), event),
-    warn: (event, fields) => logger.warn(printable(fields), event),
-    error: (event, fields) => logger.error(printable(fields), event),
-    child: (fields) => wrap(logger.child(printable(fields))),
+    debug: writer('debug'),
+    info: writer('info'),
+    warn: writer('warn'),
+    error: writer('error'),
+    child: (fields) => wrap(logger.child(printable(fields)), threshold),
   }
 }
 
-/** `terminal` selects the human-readable format. */
-export async function createNodeLog(level: LogLevel, terminal: boolean): Promise<Log> {
-  if (!terminal) return wrap(pino({ level, base: null }, pino.destination({ fd: 2, sync: true })))
+/** `terminal` selects the human-readable format. Every line has the fields of `common`. */
+export async function createNodeLog(
+  threshold: LogThreshold,
+  terminal: boolean,
+  common: LogFields = {},
+): Promise<Log> {
+  const options = { level: 'debug', base: null, mixin: () => printable(common) }
+  if (!terminal) return wrap(pino(options, pino.destination({ fd: 2, sync: true })), threshold)
   const { default: pretty } = await import('pino-pretty')
   return wrap(
     pino(
-      { level, base: null },
+      options,
       pretty({
         destination: 2,
         sync: true,
@@ -42,5 +51,6 @@ export async function createNodeLog(level: LogLevel, terminal: boolean): Promise
         translateTime: 'SYS:HH:MM:ss.l',
       }),
     ),
+    threshold,
   )
 }

@@ -7,7 +7,7 @@
  */
 import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import type { Connection, HttpResponse, Listener, Network, Receiver } from '../network.ts'
+import type { Connection, HttpHandler, Listener, Network, Receiver } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
 
 /** Undocumented fields of a socket's native handle, checked before use. */
@@ -252,11 +252,7 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
 }
 
 /** Loaded on demand, because `node:http` takes longer to load than the broker itself. */
-async function serveHttp(
-  host: string,
-  port: number,
-  handle: (path: string) => HttpResponse,
-): Promise<Listener> {
+async function serveHttp(host: string, port: number, handle: HttpHandler): Promise<Listener> {
   const http = await import('./http/server.ts')
   return http.serveHttp(host, port, handle)
 }

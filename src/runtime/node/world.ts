@@ -1,4 +1,5 @@
 /** The production `World`: real files, sockets and clocks. */
+
 import type { Log } from '../log.ts'
 import type { PeerNetwork } from '../peers.ts'
 import type { World } from '../world.ts'
@@ -7,6 +8,7 @@ import { nodeCodecPool } from './codec-pool.ts'
 import { descriptorsMax } from './descriptors.ts'
 import { createNodeDisk } from './disk.ts'
 import { nodeHttpClient } from './http/client.ts'
+import { nodeMetricsExporter } from './metrics/exporter.ts'
 import { nodeNetwork } from './network.ts'
 import { nodeRandom } from './random.ts'
 import { nodeTls } from './tls.ts'
@@ -23,6 +25,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     tls: nodeTls,
     peers,
     http: nodeHttpClient,
+    metricsExporter: nodeMetricsExporter,
     random: nodeRandom,
     log,
     descriptorsMax: descriptorsMax(),

@@ -6,6 +6,7 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import type { Connection, Network } from '../../../src/runtime/network.ts'
 import { TestClock } from '../../storage/support/world.ts'
+import { metricLines } from '../support/metric-values.ts'
 import { FakeSocket } from './support/fake-socket.ts'
 
 const CONNECTIONS_MAX = 10
@@ -84,7 +85,7 @@ describe('clients that connect before the broker is ready', () => {
     const socket = dial()
     socket.feed(Buffer.concat([REQUEST, PRODUCE]))
     socket.destroy()
-    expect(metrics.text()).toContain('\nkafka_network_request_memory_bytes 0\n')
+    expect(metricLines(metrics)).toContain('\nkafka_network_request_memory_bytes 0\n')
   })
 
   it('are not read beyond the memory budget', async () => {

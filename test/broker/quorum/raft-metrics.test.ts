@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { RaftMetrics, stateName } from '../../../src/broker/quorum/raft-metrics.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { metricLines } from '../support/metric-values.ts'
 import { QuorumCluster, type QuorumNode, setConfig } from './support/quorum-cluster.ts'
 
 function observed(cluster: QuorumCluster, node: QuorumNode): (name: string) => number {
   const registry = new MetricsRegistry()
   new RaftMetrics(registry, node.quorum, cluster.clock)
   return (name) => {
-    const line = registry
-      .text()
+    const line = metricLines(registry)
       .split('\n')
       .find((text) => text.startsWith(`${name} `))
     if (line === undefined) throw new Error(`there is no ${name}`)

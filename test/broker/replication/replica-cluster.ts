@@ -15,6 +15,7 @@ import { fetchHandler } from '../../../src/broker/handlers/fetch.ts'
 import { listOffsetsHandler } from '../../../src/broker/handlers/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from '../../../src/broker/handlers/offset-for-leader-epoch.ts'
 import { produceHandler } from '../../../src/broker/handlers/produce.ts'
+import { TopicTraffic } from '../../../src/broker/monitoring/topic-traffic.ts'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal, PartitionController } from '../../../src/broker/partitions/partition-controller.ts'
@@ -128,6 +129,9 @@ export class ReplicaNode {
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
       suspectedLeaders,
+      traffic: new TopicTraffic(this.metrics, image),
+      rejectedBatches: { warn() {} },
+      usage: { onProduced() {}, onFetched() {} },
       quorum: {
         clusterId: 'cluster',
         get image() {

@@ -1,4 +1,5 @@
 /** Interceptors see every decoded request and its response, and can reject the one or change the other. */
+
 import { expect, it } from 'vitest'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
 import type { Handler } from '../../../src/broker/requests/call.ts'
@@ -13,6 +14,7 @@ import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import type { Connection } from '../../../src/runtime/network.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { FakeSocket } from '../network/support/fake-socket.ts'
+import { metricLines } from '../support/metric-values.ts'
 
 const REQUEST = Buffer.concat(
   encodeRequest(heartbeat, 3, 7, 'app', { groupId: 'g', generationId: 1, memberId: 'm' }),
@@ -59,7 +61,7 @@ async function sendThrough(...interceptors: RequestInterceptor[]) {
   listeners.admit()
   socket.feed(REQUEST)
   clock.advance(0)
-  return { socket, handled, metrics: metrics.text() }
+  return { socket, handled, metrics: metricLines(metrics) }
 }
 
 it('receives the decoded request and its context', async () => {

@@ -1,4 +1,5 @@
 /** The audit log's rate limits, and which requests count as changes. */
+
 import { expect, it } from 'vitest'
 import { changeAudit } from '../../../src/broker/requests/change-audit.ts'
 import { AuditLog } from '../../../src/broker/security/audit-log.ts'
@@ -6,6 +7,7 @@ import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremen
 import { limits } from '../../../src/runtime/limits.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import { TestClock } from '../../storage/support/world.ts'
+import { metricLines } from '../support/metric-values.ts'
 
 function open() {
   const clock = new TestClock()
@@ -37,7 +39,7 @@ it('limits each kind of event separately, and reports how many it left out', () 
   clock.advance(limits.auditWindowMs)
   audit.loginFailed(failedLogin(null))
   expect(lines.at(-1)).toMatchObject({ audit: 'authentication', suppressed: 7 })
-  expect(metrics.text()).toContain(`failed_authentication_total ${limits.auditEventsPerWindowMax + 8}`)
+  expect(metricLines(metrics)).toContain(`failed_authentication_total ${limits.auditEventsPerWindowMax + 8}`)
 })
 
 it('shortens names and escapes their control characters', () => {

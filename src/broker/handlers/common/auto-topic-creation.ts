@@ -46,6 +46,8 @@ export async function createMissingTopics(
   const failures = new Map<string, number>()
   const reply = await forwardCreateTopics(broker, createTopics.versions.max, request, requester)
   for (const { name, errorCode: code } of reply.topics) {
+    if (code === 0)
+      broker.world.log.info(`Created topic ${name} automatically on its first use`, { topic: name })
     if (code === 0 || code === errorCode.TOPIC_ALREADY_EXISTS) continue
     // A full disk, an unreachable controller and a quota may recover, so return a code that clients retry.
     const isRetriable =

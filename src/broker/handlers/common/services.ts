@@ -1,6 +1,7 @@
 /** The parts of the broker that handlers use, assembled once at startup. */
 
 import type { MetricsRegistry } from '../../../runtime/metrics.ts'
+import type { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -14,6 +15,7 @@ import type { GroupCoordinators } from '../../coordinators/groups/group-coordina
 import type { ChannelServices } from '../../coordinators/transactions/broker-channel.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
@@ -44,6 +46,8 @@ export interface BrokerServices {
   readonly connectToBroker: ChannelServices['connectToBroker']
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
+  readonly traffic: TopicTraffic
+  readonly rejectedBatches: RateLimitedWarning
   readonly fetchSessions: FetchSessions
   readonly suspectedLeaders: SuspectedLeaders
 }

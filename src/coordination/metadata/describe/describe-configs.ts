@@ -2,8 +2,9 @@
  * DescribeConfigs: returns each resource's configs with their sources and synonyms.
  *
  * Configs are listed in the requested order, or alphabetically if no keys were requested. As in Kafka, a
- * broker describes only itself and the cluster defaults. The documentation field is always null.
+ * broker describes only itself and the cluster defaults.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   DescribeConfigsRequest,
@@ -16,6 +17,7 @@ import {
   configResourceType,
 } from '../../configs/definition.ts'
 import { type ConfigRow, describeRow, describeUnknownRow, isShown } from '../../configs/describe-row.ts'
+import { documentationOf } from '../../configs/documentation.ts'
 import {
   configSource,
   definitionsOfType,
@@ -57,7 +59,11 @@ export function describeConfigs(
       errorMessage: null,
       resourceType,
       resourceName,
-      configs: selectRequested(rows, requested),
+      configs: selectRequested(rows, requested).map((row) =>
+        request.includeDocumentation
+          ? { ...row, documentation: documentationOf(resourceType, row.name) }
+          : row,
+      ),
     }
   })
   return { throttleTimeMs: 0, results }

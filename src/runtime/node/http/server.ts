@@ -1,24 +1,23 @@
 /** `Network.serveHttp` on the Node.js HTTP server. It serves GET and HEAD, and reads no request bodies. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { HttpResponse, Listener } from '../../network.ts'
+import type { HttpHandler, Listener } from '../../network.ts'
 import { listeningInterface } from '../listening-interface.ts'
 
-export async function serveHttp(
-  host: string,
-  port: number,
-  handle: (path: string) => HttpResponse,
-): Promise<Listener> {
-  const server = createServer({ keepAliveTimeout: 5_000, requestTimeout: 10_000 }, (request, response) => {
-    // An invalid URL must not throw, which would end the process. It matches no path instead.
-    const path = URL.parse(request.url ?? '/', 'http://localhost')?.pathname ?? ''
-    const { status, contentType, body } =
-      request.method === 'GET' || request.method === 'HEAD'
-        ? handle(path)
-        : { status: 405, contentType: 'text/plain', body: 'only GET is served\n' }
-    response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(body) })
-    response.end(request.method === 'HEAD' ? undefined : body)
-  })
+export async function serveHttp(host: string, port: number, handle: HttpHandler): Promise<Listener> {
+  const server = createServer(
+    { keepAliveTimeout: 5_000, requestTimeout: 10_000 },
+    async (request, response) => {
+      // An invalid URL must not throw, which would end the process. It matches no path instead.
+      const path = URL.parse(request.url ?? '/', 'http://localhost')?.pathname ?? ''
+      const { status, contentType, body } =
+        request.method === 'GET' || request.method === 'HEAD'
+          ? await handle(path)
+          : { status: 405, contentType: 'text/plain', body: 'only GET is served\n' }
+      response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(body) })
+      response.end(request.method === 'HEAD' ? undefined : body)
+    },
+  )
   server.maxConnections = 64
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)

@@ -18,6 +18,7 @@ import {
   issueCertificate,
 } from '../../../../src/security/tls/certificates.ts'
 import { accepted } from '../../config/support.ts'
+import { metricLines } from '../../support/metric-values.ts'
 
 const HOST = '127.0.0.1'
 const DAY_MS = 86_400_000
@@ -107,7 +108,7 @@ async function open(overrides: Record<string, string> = {}) {
     /** The lifetime of the certificate in use, which tells the generations apart. */
     days: () =>
       Math.round(
-        (Number(/_seconds\{listener="SSL"\} (\d+)/.exec(metrics.text())?.[1]) * 1_000 - nowMs) / DAY_MS,
+        (Number(/_seconds\{listener="SSL"\} (\d+)/.exec(metricLines(metrics))?.[1]) * 1_000 - nowMs) / DAY_MS,
       ),
   }
 }

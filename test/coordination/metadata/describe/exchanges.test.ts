@@ -88,9 +88,9 @@ function withKafkasDefaults(
 ): ReturnType<typeof describeConfigs> {
   const results = response.results.map((result) => ({
     ...result,
-    // Kafka has no balancer.
+    // Kafka does not have these configs.
     configs: result.configs
-      .filter(({ name }) => !name.startsWith('balancer.'))
+      .filter(({ name }) => !/^(balancer|observability|usage)\./.test(name))
       .map((row) => {
         const value = KAFKAS_DEFAULTS[row.name]
         if (value === undefined) return row

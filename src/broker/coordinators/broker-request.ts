@@ -1,0 +1,32 @@
+/** Sends a rare request to another broker, on a connection that lasts only as long as the request. */
+import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
+import type { Api } from '../../protocol/schema/message.ts'
+import type { ChannelServices } from './transactions/broker-channel.ts'
+
+/** Rejects if there is no response. `timeoutMs` applies to each step. The response must have no `bytes` field. */
+export type RequestToBroker = <Q extends Fields, R extends Fields>(
+  brokerId: number,
+  api: Api<Q, R>,
+  body: StructInput<Q>,
+  timeoutMs: number,
+) => Promise<StructValue<R>>
+
+/** `name` becomes part of the client id. */
+export function brokerRequests(services: () => ChannelServices, name: string): RequestToBroker {
+  return async (brokerId, api, body, timeoutMs) => {
+    const { quorum, config, connectToBroker } = services()
+    const endPoints = quorum.image.brokers.get(brokerId)?.endPoints ?? []
+    const endpoint = endPoints.find((one) => one.name === config.interBrokerListener) ?? endPoints[0]
+    if (endpoint === undefined) throw new Error(`broker ${brokerId} is not registered`)
+    const connection = await connectToBroker(endpoint.host, endpoint.port, {
+      clientId: `broker-${config.nodeId}-${name}`,
+      connectTimeoutMs: timeoutMs,
+      responseTimeoutMs: timeoutMs,
+    })
+    try {
+      return await connection.request(api, body, (response) => response)
+    } finally {
+      connection.close()
+    }
+  }
+}

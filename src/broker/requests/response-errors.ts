@@ -1,0 +1,28 @@
+/** Finds the error codes in a response of any API. The schema says where they can be, so nothing else is visited. */
+import type { Fields } from '../../protocol/schema/field.ts'
+
+/** Calls `found` with each code other than NONE. */
+export type ErrorFinder = (value: unknown, found: (code: number) => void) => void
+
+/** Returns null for a struct without error codes. The finder also accepts an array of such structs. */
+export function errorFinder(fields: Fields): ErrorFinder | null {
+  const codeNames: string[] = []
+  const children: { readonly name: string; readonly find: ErrorFinder }[] = []
+  for (const [name, field] of Object.entries(fields)) {
+    if (field.kind === 'int16' && /errorCode$/i.test(name)) codeNames.push(name)
+    const find = errorFinder((field.element ?? field).fields ?? {})
+    if (find !== null) children.push({ name, find })
+  }
+  if (codeNames.length + children.length === 0) return null
+  const find: ErrorFinder = (value, found) => {
+    if (value === null || value === undefined) return
+    if (Array.isArray(value)) {
+      for (const element of value) find(element, found)
+      return
+    }
+    const struct = value as Readonly<Record<string, unknown>>
+    for (const name of codeNames) if (struct[name]) found(struct[name] as number)
+    for (const child of children) child.find(struct[child.name], found)
+  }
+  return find
+}

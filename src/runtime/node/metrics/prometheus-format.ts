@@ -1,0 +1,52 @@
+/** Formats metrics in Prometheus's text format with `prom-client`, which also measures the process. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { collectDefaultMetrics, type Metric, Registry } from 'prom-client'
+import type { MetricFamily } from '../../metrics.ts'
+import { kafkaProcessMetrics } from './kafka-process-metrics.ts'
+
+/** Samples that are formatted in one turn of the event loop, at about 2 µs each. A metric is never split. */
+const SAMPLES_PER_TURN = 2_000
+/** These duplicate `nodejs_active_resources`, or are gauges with a counter's suffix, which `promtool` rejects. */
+const OMITTED = /^nodejs_active_(handles|requests|resources_total)/
+
+/** Shared by the nodes of a process, because the library's observers cannot be stopped. */
+let processRegistry: Registry | undefined
+
+function startProcessMetrics(): Registry {
+  const register = new Registry()
+  collectDefaultMetrics({ register })
+  for (const { name } of register.getMetricsAsArray())
+    if (OMITTED.test(name)) register.removeSingleMetric(name)
+  return register
+}
+
+/** The registry reads a metric only through `get`. The library's own classes cannot be given a histogram's counts. */
+function asMetric({ name, help, type, samples }: MetricFamily): Metric {
+  const values = samples.map(({ suffix = '', labels, value }) => ({
+    metricName: name + suffix,
+    labels,
+    value,
+  }))
+  return { name, get: async () => ({ name, help, type, values }) } as unknown as Metric
+}
+
+export function prometheusFormat(): (families: readonly MetricFamily[]) => Promise<Buffer> {
+  processRegistry ??= startProcessMetrics()
+  const ofProcess = processRegistry
+  const readKafkaMetrics = kafkaProcessMetrics()
+  return async (families) => {
+    const registry = new Registry()
+    const chunks: Buffer[] = []
+    let samplesInTurn = 0
+    for (const family of [...families, ...readKafkaMetrics()]) {
+      samplesInTurn += family.samples.length
+      if (samplesInTurn > SAMPLES_PER_TURN) {
+        await nextTurn()
+        samplesInTurn = family.samples.length
+      }
+      registry.registerMetric(asMetric(family))
+      chunks.push(Buffer.from(`${await registry.getSingleMetricAsString(family.name)}\n`))
+    }
+    return Buffer.concat([...chunks, Buffer.from(await ofProcess.metrics())])
+  }
+}
