@@ -1,7 +1,8 @@
 /** Runs the built CLI against a broker process. */
-import { spawn } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { execFile, spawn } from 'node:child_process'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 
@@ -41,6 +42,61 @@ async function sluice(words: string, input = ''): Promise<string> {
   expect(code).toBe(0)
   return output
 }
+
+/** Runs a bash script in which `sluice` is the built program. */
+function bash(script: string): Promise<{ stdout: string; stderr: string }> {
+  const env = { ...process.env, SLUICE_BOOTSTRAP: broker.bootstrap, NODE: process.execPath, PROGRAM }
+  return promisify(execFile)('bash', ['-c', `sluice() { "$NODE" "$PROGRAM" "$@"; }\n${script}`], { env })
+}
+
+describe('in a shell', () => {
+  it('consume leaves its group when the pipe closes', async () => {
+    const { stdout, stderr } = await bash(`
+      seq 100000 | sluice produce piped -p 0 2>/dev/null
+      sluice consume piped -g piped | head -1
+      echo "\${PIPESTATUS[0]}"
+      sluice group describe piped --summary -o jsonl`)
+    const [first, code, summary] = stdout.split('\n')
+    expect([first, code, stderr]).toEqual(['1', '0', ''])
+    expect(JSON.parse(summary)).toMatchObject({ state: 'Empty', members: 0 })
+    expect(JSON.parse(summary).totalLag).toBeGreaterThan(0)
+  })
+
+  it.runIf(existsSync('/dev/full'))('a write error is one line', async () => {
+    expect(
+      await bash('echo a | sluice produce full 2>/dev/null; sluice consume full >/dev/full; echo $?'),
+    ).toEqual({
+      stdout: '1\n',
+      stderr: expect.stringMatching(/^sluice: cannot write to standard output: ENOSPC.*\n$/),
+    })
+  })
+
+  it('produce reports its count after Ctrl-C, though its input stays open', async () => {
+    await sluice('topic create stopped')
+    const child = spawn(process.execPath, [PROGRAM, 'produce', 'stopped', '--bootstrap', broker.bootstrap])
+    let errors = ''
+    child.stderr.on('data', (chunk) => (errors += chunk))
+    child.stdin.write('a\n')
+    await sluice('consume stopped -b -F -n 1')
+    child.kill('SIGINT')
+    expect(await new Promise((done) => child.on('close', done))).toBe(130)
+    expect(errors).toBe('sluice: stopped by SIGINT\n1 record sent. To resume at line 2, use --skip 1.\n')
+  })
+
+  it('bash completes commands and values', async () => {
+    const { stdout } = await bash(`
+      eval "$(sluice completion bash)"
+      tab() { COMP_WORDS=(sluice "$@"); COMP_CWORD=$#; _sluice sluice; echo "\${COMPREPLY[*]}"; }
+      tab topic del
+      tab produce t --acks =`)
+    expect(stdout).toBe('delete delete-records\n0 1 -1 all\n')
+  })
+
+  it('--version prints the version of the package', async () => {
+    const { version } = JSON.parse(readFileSync(resolve(PROGRAM, '../../package.json'), 'utf8'))
+    expect(await sluice('--version')).toBe(`sluice ${version}\n`)
+  })
+})
 
 describe('sluice topic', () => {
   it('creates, lists, describes, grows, alters and deletes', async () => {
@@ -139,12 +195,25 @@ describe('sluice log dump', () => {
     expect(torn.code).toBe(1)
     expect(torn.errors).toContain('incomplete or corrupt batch at byte 0')
   })
+
+  it("takes a partition's directory, and decodes the metadata log", async () => {
+    const directory = join(broker.dataDirectory, '__cluster_metadata-0')
+    const rows = JSON.parse(await sluice(`log dump ${directory} --records -o json`))
+    expect(rows.map((row) => row.decoded.type)).toEqual(
+      expect.arrayContaining(['leaderChange', 'RegisterBrokerRecord']),
+    )
+  })
 })
 
 describe('sluice wire', () => {
   it('round-trips JSON lines and continues after an invalid line', async () => {
     const json =
       '{"api":"Heartbeat","version":0,"kind":"request","json":{"groupId":"g","generationId":1,"memberId":"m"}}'
+    expect(await run(['wire', 'encode', '--strict'], `nonsense\n${json}\n`)).toMatchObject({
+      code: 1,
+      errors: 'sluice: could not encode 1 line\n',
+      output: expect.stringContaining('"hex"'),
+    })
     const encoded = await sluice('wire encode', `${json}\nnonsense\n`)
     const [first = '', second = ''] = encoded.split('\n')
     expect(JSON.parse(first).hex).toBe('0001670000000100016d')
@@ -166,6 +235,7 @@ describe('failures', () => {
     [['group', 'describe', 'nobody'], 'nobody'],
     [['consume', 'nowhere'], 'does not exist'],
     [['topic', 'list', '--bootstrap', '127.0.0.1:1'], 'is the broker running there?'],
+    [['produce', 't', '-f', 'nope.txt'], 'sluice: cannot read nope.txt: no such file\n'],
     [['no-such-command'], 'unknown command'],
     [['topic', 'create', 'x', '-p', 'many'], 'non-negative integer'],
   ])('%j prints an error and exits with a non-zero code', async (words, sentence) => {
@@ -178,6 +248,15 @@ describe('failures', () => {
   it('start reports an invalid config or a locked directory', async () => {
     const bad = await run(['start', '--set', 'log.retention.ms=abc'])
     expect(bad).toMatchObject({ code: 1, errors: expect.stringContaining('Not a number of type LONG') })
+    const busy = await run([
+      'start',
+      '--listen',
+      `${broker.port}`,
+      '--data-dir',
+      `${broker.dataDirectory}/other`,
+    ])
+    expect(busy.errors).toContain(`sluice: 127.0.0.1:${broker.port} is in use`)
+    expect(busy.errors).not.toContain('"level":40')
     const taken = await run(['start', '--listen', '127.0.0.1:0', '--data-dir', broker.dataDirectory])
     expect(taken).toMatchObject({ code: 1, errors: expect.stringContaining('is used by another broker') })
   })

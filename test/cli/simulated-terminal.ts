@@ -17,16 +17,21 @@ export interface CommandResult {
 
 async function* emptyInput(): AsyncGenerator<Buffer> {}
 
-/** `words` is split at spaces. `input` is standard input. */
+export async function* streamOf(...chunks: (string | Buffer)[]): AsyncGenerator<Buffer> {
+  for (const chunk of chunks) yield Buffer.from(chunk)
+}
+
+/** `words` is split at spaces, unless it is a list. `input` is standard input. */
 export async function sluiceIn(
   world: SimulatedCluster,
-  words: string,
+  words: string | readonly string[],
   input: AsyncIterable<Buffer> = emptyInput(),
+  overrides: Partial<Terminal> = {},
 ): Promise<CommandResult> {
   const written: Buffer[] = []
   const result = { errors: '', exitCode: 0 }
   const terminal: Terminal = {
-    arguments: words.split(' '),
+    arguments: typeof words === 'string' ? words.split(' ') : words,
     environment: { SLUICE_BOOTSTRAP: world.nodes.map((id) => `node-${id}:9092`).join(',') },
     workingDirectory: '/',
     outputIsTerminal: false,
@@ -49,6 +54,7 @@ export async function sluiceIn(
     exit: (code) => {
       throw new Error(`The program called exit(${code})`)
     },
+    ...overrides,
   }
   const client = world.client().world
   // `advance` moves the cluster's wall clock further than a simulated client's.

@@ -112,3 +112,10 @@ it('stops all nodes when one fails to start', async () => {
   )
   expect(await cluster.result).toEqual(failure('node 2 failed to start'))
 })
+
+it('takes a properties file as its argument, and names the line of an invalid value', async () => {
+  writeFileSync(join(directory, 'server.properties'), '# comment\nlog.retention.ms=abc\n')
+  expect(await sluice('start server.properties --listen 0 --roles both').result).toEqual(
+    failure('(set by server.properties:2)'),
+  )
+})

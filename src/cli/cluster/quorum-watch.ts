@@ -12,7 +12,7 @@ const POLL_MS = 250
 
 /** Null if the broker does not report its health, as Kafka and Sluice 0.1.0 do not, or if the user may not see it. */
 export async function healthIfServed(cluster: Cluster): Promise<DescribeHealthResponse | null> {
-  // An unreachable cluster is the caller's error too, and its own request reports it.
+  // If no broker is reachable, the caller's own request reports that.
   return clusterHealth(cluster, HEALTH_TIMEOUT_MS).catch(() => null)
 }
 
@@ -32,6 +32,8 @@ export async function withQuorum<T>(
   const first = await healthIfServed(cluster)
   if (first === null) return read()
   // A broker serves a connection's requests in order, so a health request would wait behind the one that hangs.
+  // For the same reason, the lane must know the broker's address beforehand.
+  await cluster.retrying(() => cluster.refresh([]))
   const lane = cluster.lane()
   const poll = async (): Promise<DescribeHealthResponse> =>
     (await lane.connection(first.reportingNodeId)).request(describeHealth, {})

@@ -1,6 +1,5 @@
 /** Finds the broker that serves each item of an admin operation. */
-import { errorCode } from '../../protocol/errors.ts'
-import { brokerError, type ClientError } from '../client-error.ts'
+import { type ClientError, noLeaderError } from '../client-error.ts'
 import type { Cluster, CoordinatorType, TopicMetadata } from '../cluster.ts'
 import type { TopicPartition } from '../types.ts'
 
@@ -60,8 +59,9 @@ export const toLeader: Route<TopicPartition> = {
     })
     return async ({ topic, partition }) => {
       const leader = (await leadersOf(topic)).get(partition) ?? (await cluster.leader(topic, partition))
-      if (leader < 0) throw brokerError(errorCode.LEADER_NOT_AVAILABLE, `${topic}-${partition}`)
-      return leader
+      if (leader >= 0) return leader
+      const known = cluster.cachedTopic(topic)?.partitions.find((one) => one.partitionIndex === partition)
+      throw noLeaderError(`${topic}-${partition}`, known)
     }
   },
   onFailed(cluster, { topic }, error) {
