@@ -1,4 +1,5 @@
 /** What the three schema formats have in common. The registry and the serializers use a schema only through this. */
+import type { Declarations } from './declarations.ts'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
@@ -58,12 +59,31 @@ export interface ParsedSchema {
   formatted(format: string): string
   /** Why this schema cannot read data that was written with `writer`, which has the same type. Empty if it can. */
   incompatibilities(writer: ParsedSchema, options: CompatibilityOptions): Incompatibility[]
+  /** Changes from `writer` that the format allows, but that change the meaning of data. */
+  warnings?(writer: ParsedSchema, options: CompatibilityOptions): string[]
+  /** The full name of the Avro type or the first Protobuf message, or the `title` of a JSON Schema. */
+  readonly recordName: string | undefined
   /** `message` selects a Protobuf message to encode by its full name. The default is the first. */
   codec(message?: string): Codec
+  /** The full name of the Protobuf message that a payload holds. `codec(name).toJson` can print its value. */
+  messageOf?(payload: Buffer): string
+  /** Decodes Avro payloads of `writer` into values of this schema. */
+  resolver?(writer: ParsedSchema): (payload: Buffer) => unknown
+  /** See `typescriptTypes`. */
+  declare(declarations: Declarations): void
+}
+
+export interface ParseOptions {
+  /** The schema is registered already. Invalid Avro defaults and names, which some registries admit, are tolerated. */
+  readonly registered?: boolean
 }
 
 /** `dependencies` holds the references and theirs, each after those it uses. Throws `InvalidSchemaError`. */
-export type SchemaParser = (text: string, dependencies: readonly Dependency[]) => ParsedSchema
+export type SchemaParser = (
+  text: string,
+  dependencies: readonly Dependency[],
+  options?: ParseOptions,
+) => ParsedSchema
 
 export class InvalidSchemaError extends Error {
   override readonly name = 'InvalidSchemaError'

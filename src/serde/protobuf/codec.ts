@@ -1,0 +1,56 @@
+/** The Protobuf codec, on @bufbuild/protobuf. */
+import {
+  type DescMessage,
+  fromBinary,
+  fromJson,
+  type JsonValue,
+  type Registry,
+  toBinary,
+  toJsonString,
+} from '@bufbuild/protobuf'
+import { reflect } from '@bufbuild/protobuf/reflect'
+import { parseJson } from '../json.ts'
+import { VALUE_DEPTH_MAX } from '../limits.ts'
+import type { Codec } from '../schema.ts'
+import { attempt } from '../value-checks.ts'
+import { fromMessage } from './from-message.ts'
+import { readMessageIndexes, writeMessageIndexes } from './message-indexes.ts'
+import { toMessage } from './to-message.ts'
+
+/** Encodes `type`. Decodes the message that the payload's indexes name, or `type` if it has none. */
+export function protobufCodec(type: DescMessage, registry: Registry): Codec {
+  const indexes = writeMessageIndexes(type)
+  return {
+    encode: (value) =>
+      attempt(`encode the value as ${type.typeName}`, () =>
+        Buffer.concat([indexes, toBinary(type, toMessage(type, value).message)]),
+      ),
+    decode: (payload) =>
+      attempt('decode the Protobuf payload', () => {
+        const { message = type, body } = readMessageIndexes(type.file, payload)
+        const decoded = fromBinary(message, body, {
+          readUnknownFields: false,
+          recursionLimit: VALUE_DEPTH_MAX,
+        })
+        return fromMessage(reflect(message, decoded))
+      }),
+    fromJson: (text) =>
+      attempt("read Protobuf's JSON encoding", () => {
+        const json = parseJson<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)
+        return fromMessage(reflect(type, fromJson(type, json, { registry })))
+      }),
+    toJson: (value) =>
+      attempt("write Protobuf's JSON encoding", () =>
+        toJsonString(type, toMessage(type, value).message, {
+          registry,
+          useProtoFieldName: true,
+          alwaysEmitImplicit: true,
+        }),
+      ),
+  }
+}
+
+/** Protobuf's JSON encoding accepts a string wherever it accepts a number. */
+function exactNumber(text: string): number | string {
+  return /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? text : Number(text)
+}

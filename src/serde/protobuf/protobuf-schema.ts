@@ -1,0 +1,116 @@
+/** `ParsedSchema` for Protobuf, from a .proto file or from a FileDescriptorProto in base64. */
+import { type DescFile, type DescMessage, type FileRegistry, toBinary } from '@bufbuild/protobuf'
+import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
+import type { Declarations } from '../declarations.ts'
+import {
+  type Codec,
+  type CompatibilityOptions,
+  type Dependency,
+  type Incompatibility,
+  InvalidSchemaError,
+  type ParsedSchema,
+  type SchemaParser,
+  SerdeError,
+} from '../schema.ts'
+import { cleanText, forEachDependency, quote } from '../schema-text.ts'
+import { attempt } from '../value-checks.ts'
+import { protobufCodec } from './codec.ts'
+import { type LinkedFile, ProtobufChecker } from './compatibility.ts'
+import { join } from './descriptors.ts'
+import { FileSet, isSerialized } from './file-set.ts'
+import { readMessageIndexes } from './message-indexes.ts'
+import { ProtoPrinter } from './printer.ts'
+import { declareProtobuf } from './typescript.ts'
+
+export const parseProtobufSchema: SchemaParser = (source, dependencies) => {
+  const text = cleanText(source)
+  try {
+    const schema = new ProtobufSchema(text, dependencies)
+    // Parsing the printed text validates a descriptor as strictly as a file, and gives both the same canonical text.
+    return isSerialized(text) ? new ProtobufSchema(schema.canonical, dependencies) : schema
+  } catch (error) {
+    if (error instanceof InvalidSchemaError) throw error
+    throw new InvalidSchemaError(`Invalid Protobuf schema: ${(error as Error).message.slice(0, 300)}`)
+  }
+}
+
+class ProtobufSchema implements ParsedSchema {
+  readonly schemaType = 'PROTOBUF'
+  readonly canonical: string
+  readonly recordName: string | undefined
+  readonly #files = new FileSet()
+  readonly #file: FileDescriptorProto
+  #registry: FileRegistry | undefined
+
+  constructor(text: string, dependencies: readonly Dependency[]) {
+    forEachDependency(dependencies, (dependency, name) => this.#files.addDependency(dependency, name))
+    this.#file = this.#files.addRoot(text)
+    // What is stored must be readable again, and indentation can make it larger.
+    this.canonical = cleanText(this.#print(false))
+    const [first] = this.#file.messageType
+    this.recordName = first && join(this.#file.package, first.name)
+  }
+
+  normalized(): string {
+    return this.#print(true)
+  }
+
+  formatted(format: string): string {
+    if (format.toLowerCase() !== 'serialized') return this.canonical
+    return Buffer.from(toBinary(FileDescriptorProtoSchema, this.#file)).toString('base64')
+  }
+
+  incompatibilities(writer: ParsedSchema, options: CompatibilityOptions): Incompatibility[] {
+    if (!(writer instanceof ProtobufSchema)) return schemaTypeChanged(this, writer)
+    return withinBudget((budget) =>
+      new ProtobufChecker(this.#linked(), writer.#linked(), rolesOf(options), budget).check(),
+    )
+  }
+
+  codec(message?: string): Codec {
+    return protobufCodec(this.#message(message), this.#types())
+  }
+
+  messageOf(payload: Buffer): string {
+    const { message } = attempt('decode the Protobuf payload', () =>
+      readMessageIndexes(this.#described(), payload),
+    )
+    return (message ?? this.#message(undefined)).typeName
+  }
+
+  declare(declarations: Declarations): void {
+    declareProtobuf([this.#message(undefined), ...this.#described().messages.slice(1)], declarations)
+  }
+
+  #message(name: string | undefined): DescMessage {
+    const [file, types] = [this.#described(), this.#types()]
+    const message =
+      name === undefined
+        ? file.messages[0]
+        : (types.getMessage(name) ?? types.getMessage(join(this.#file.package, name)))
+    if (message?.file === file) return message
+    throw new SerdeError(`The Protobuf schema has no message${name === undefined ? '' : ` ${quote(name)}`}`)
+  }
+
+  #described(): DescFile {
+    return this.#types().getFile(this.#file.name) as DescFile
+  }
+
+  #types(): FileRegistry {
+    return (this.#registry ??= attempt('use the Protobuf schema', () => this.#files.registryOf(this.#file)))
+  }
+
+  #linked(): LinkedFile {
+    return { file: this.#file, symbols: this.#files.symbols }
+  }
+
+  #print(normalize: boolean): string {
+    return new ProtoPrinter(
+      this.#file,
+      this.#files.symbols,
+      this.#files.extensionsOf(this.#file),
+      normalize,
+    ).print()
+  }
+}
