@@ -1,6 +1,7 @@
 # A cluster of three nodes: `docker compose up`.
 # Clients on this machine: localhost:9092,localhost:9093,localhost:9094
 # Clients in other containers of the network: sluice-1:29092,sluice-2:29092,sluice-3:29092
+# `docker compose --profile platform up` adds the Schema Registry at localhost:8081.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 x-node: &node
   image: sluice
@@ -15,6 +16,17 @@ x-node: &node
     SLUICE_INTER_BROKER_LISTENER_NAME: INSIDE
     # For `docker compose exec sluice-1 sluice ...`.
     SLUICE_BOOTSTRAP: localhost:29092
+
+x-service: &service
+  image: sluice
+  # The nodes build the image.
+  pull_policy: never
+  restart: unless-stopped
+  profiles: [platform]
+  depends_on:
+    sluice-1: { condition: service_healthy }
+    sluice-2: { condition: service_healthy }
+    sluice-3: { condition: service_healthy }
 
 services:
   sluice-1:
@@ -49,6 +61,15 @@ services:
       SLUICE_ADVERTISED_LISTENERS: INSIDE://sluice-3:29092,OUTSIDE://localhost:9094
     ports: ['127.0.0.1:9094:9094', '127.0.0.1:9646:9644']
     volumes: ['sluice-3:/data']
+
+  registry:
+    <<: *service
+    command: registry start --listen 0.0.0.0:8081 --set host.name=registry --set allowed.hosts=registry
+    environment: &service-settings
+      SLUICE_BOOTSTRAP: sluice-1:29092,sluice-2:29092,sluice-3:29092
+    healthcheck:
+      test: [CMD, /sluice/docker/healthcheck, ':8081', /readyz]
+    ports: ['127.0.0.1:8081:8081']
 
 volumes:
   sluice-1:

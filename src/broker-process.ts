@@ -9,13 +9,15 @@ import type { BrokerConfig } from './broker/config/broker-config.ts'
 import { formatAddress } from './broker/config/endpoints.ts'
 import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
 import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
-import { brokerGreeting } from './greeting.ts'
+import { brokerGreeting, connectable } from './greeting.ts'
+import type { LocalServices } from './local-services.ts'
 import { limits } from './runtime/limits.ts'
 import { LOG_LEVELS, type Log, type LogLevel } from './runtime/log.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { createNodeLog } from './runtime/node/log.ts'
 import { createNodeWorld } from './runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from './runtime/peers.ts'
+import { onSupervisorExit } from './runtime/processes.ts'
 import type { Terminal } from './runtime/terminal.ts'
 
 export interface StartOptions {
@@ -58,12 +60,6 @@ function logConfig(log: Log, { config, warnings, irrelevant }: LoadedConfig & { 
   if (exposure !== null) log.warn(exposure)
 }
 
-/** The supervisor of `--nodes` never writes to standard input, so the first read completes when it exits. */
-function onSupervisorExit(terminal: Terminal, callback: () => void): void {
-  if (terminal.environment.SLUICE_SUPERVISED !== 'true') return
-  terminal.readInput()[Symbol.asyncIterator]().next().then(callback, callback)
-}
-
 function hasPeers({ nodeId, quorum }: BrokerConfig): boolean {
   return (
     quorum.listener !== null ||
@@ -77,7 +73,11 @@ async function connectPeers(): Promise<PeerNetwork> {
   return createGrpcPeers()
 }
 
-export async function startBrokerProcess(terminal: Terminal, options: StartOptions): Promise<void> {
+export async function startBrokerProcess(
+  terminal: Terminal,
+  options: StartOptions,
+  services: LocalServices,
+): Promise<void> {
   const loaded = load(terminal, options)
   const { config } = loaded
   const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
@@ -88,7 +88,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   const broker = createBroker(config, { ...world, logThreshold })
   terminal.stayAlive()
   let stoppingSinceMs: number | null = null
-  const stop = (signal: string): void => {
+  const stop = (signal: string, exitCode = 0): void => {
     const nowMs = world.clock.monotonicMs()
     if (stoppingSinceMs !== null) {
       if (nowMs - stoppingSinceMs > limits.duplicateSignalMs) terminal.exit(130)
@@ -96,13 +96,16 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
     }
     stoppingSinceMs = nowMs
     log.info('Shutting down', { signal })
-    broker.stop().then(
-      () => terminal.exit(0),
-      (error: unknown) => {
-        log.error('Graceful shutdown failed', { error: String(error) })
-        terminal.exit(1)
-      },
-    )
+    services
+      .stop()
+      .then(() => broker.stop())
+      .then(
+        () => terminal.exit(exitCode),
+        (error: unknown) => {
+          log.error('Graceful shutdown failed', { error: String(error) })
+          terminal.exit(1)
+        },
+      )
   }
   terminal.onSignal('SIGTERM', () => stop('SIGTERM'))
   terminal.onSignal('SIGINT', () => stop('SIGINT'))
@@ -123,5 +126,7 @@ export async function startBrokerProcess(terminal: Terminal, options: StartOptio
   for (const { host, port } of broker.endpoints)
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)
   if (broker.endpoints.length === 0) await terminal.write(`node ${config.nodeId} takes part in the quorum\n`)
-  await terminal.write(brokerGreeting(config, broker.endpoints))
+  if (await services.start(broker.endpoints.slice(0, 1).map(connectable)))
+    await terminal.write(brokerGreeting(config, broker.endpoints))
+  else stop('failed service', 1)
 }

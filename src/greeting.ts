@@ -14,7 +14,7 @@ function isLocal({ host }: Address): boolean {
   return isWildcardHost(host) || host === '127.0.0.1' || host === 'localhost'
 }
 
-function connectable(address: Address): string {
+export function connectable(address: Address): string {
   return isLocal(address) ? `localhost:${address.port}` : formatAddress(address)
 }
 

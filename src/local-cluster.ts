@@ -5,7 +5,8 @@
  */
 import { type LocalNode, planLocalCluster } from './broker/config/local-cluster-plan.ts'
 import type { StartOptions } from './cli/start.ts'
-import { clusterGreeting, WARNING_PREFIX } from './greeting.ts'
+import { clusterGreeting, connectable, WARNING_PREFIX } from './greeting.ts'
+import type { LocalServices } from './local-services.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { shellCommand } from './runtime/node/invocation.ts'
 import type { Processes, StartedProcess } from './runtime/processes.ts'
@@ -16,6 +17,7 @@ export async function runLocalCluster(
   terminal: Terminal,
   processes: Processes,
   options: StartOptions,
+  services: LocalServices,
 ): Promise<void> {
   const { nodes, problems, warnings } = planLocalCluster(options.nodes, {
     file: options.configFile,
@@ -24,17 +26,31 @@ export async function runLocalCluster(
     readFile: readHostFile,
   })
   for (const message of [...warnings, ...problems]) terminal.writeError(`sluice: ${message}\n`)
-  terminal.exit(problems.length > 0 ? 1 : await supervise(terminal, processes, nodes))
+  terminal.exit(problems.length > 0 ? 1 : await supervise(terminal, processes, nodes, services))
 }
 
-function supervise(terminal: Terminal, processes: Processes, nodes: readonly LocalNode[]): Promise<number> {
+function supervise(
+  terminal: Terminal,
+  processes: Processes,
+  nodes: readonly LocalNode[],
+  services: LocalServices,
+): Promise<number> {
   const children = new Map<number, StartedProcess>()
   const ready = new Set<number>()
   let exitCode = 0
   let isStopping = false
   const stopAll = (): void => {
     isStopping = true
-    for (const child of children.values()) child.signal('SIGTERM')
+    void services.stop().then(() => {
+      for (const child of children.values()) child.signal('SIGTERM')
+    })
+  }
+  const onAllReady = async ({ isSecured }: LocalNode): Promise<void> => {
+    const addresses = nodes.map(({ address }) => address)
+    if (await services.start(addresses.map(connectable)))
+      return terminal.write(clusterGreeting(addresses, isSecured))
+    exitCode = 1
+    stopAll()
   }
   const onUnexpectedExit = (node: LocalNode, cause: string): void => {
     if (ready.has(node.id)) {
@@ -59,13 +75,7 @@ function supervise(terminal: Terminal, processes: Processes, nodes: readonly Loc
           if (!text.startsWith('listening on ') || ready.has(node.id)) return
           void terminal.write(`node ${node.id} ${text}\n`)
           ready.add(node.id)
-          if (ready.size === nodes.length)
-            void terminal.write(
-              clusterGreeting(
-                nodes.map(({ address }) => address),
-                node.isSecured,
-              ),
-            )
+          if (ready.size === nodes.length) void onAllReady(node)
         },
         onExit(isClean, cause) {
           children.delete(node.id)

@@ -6,6 +6,7 @@
 
 import type { Recover } from './cli/cluster/recover.ts'
 import { runProgram, type StartBroker } from './cli/program.ts'
+import type { StartService } from './cli/services/services.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { nodeHttpClient } from './runtime/node/http/client.ts'
@@ -27,14 +28,21 @@ const world = {
 }
 
 const start: StartBroker = async (options) => {
+  const { nodeProcesses } = await import('./runtime/node/processes.ts')
+  const { LocalServices } = await import('./local-services.ts')
+  const services = new LocalServices(terminal, nodeProcesses, options.services)
   if (options.nodes > 1) {
     const { runLocalCluster } = await import('./local-cluster.ts')
-    const { nodeProcesses } = await import('./runtime/node/processes.ts')
-    await runLocalCluster(terminal, nodeProcesses, options)
+    await runLocalCluster(terminal, nodeProcesses, options, services)
     return
   }
   const { startBrokerProcess } = await import('./broker-process.ts')
-  await startBrokerProcess(terminal, options)
+  await startBrokerProcess(terminal, options, services)
+}
+
+const startService: StartService = async (name, options) => {
+  const { startServiceProcess } = await import('./service-process.ts')
+  await startServiceProcess(terminal, name, options)
 }
 
 const recoverQuorum: Recover = async (options) => {
@@ -43,4 +51,11 @@ const recoverQuorum: Recover = async (options) => {
   return await recover({ ...world, disk: createNodeDisk() }, options)
 }
 
-await runProgram(terminal, world, start, recoverQuorum, { files: nodePrivateFiles, shellCommand, quote })
+await runProgram(
+  terminal,
+  world,
+  start,
+  recoverQuorum,
+  { files: nodePrivateFiles, shellCommand, quote },
+  startService,
+)

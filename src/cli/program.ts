@@ -27,6 +27,7 @@ import { addPerfCommands } from './perf/perf.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
+import { addServiceCommands, type StartService } from './services/services.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addPartitionCommands } from './topics/partition.ts'
 import { addTopicCommands } from './topics/topic.ts'
@@ -67,6 +68,7 @@ export async function runProgram(
   startBroker: StartBroker,
   recover: Recover,
   securityHost: SecurityHost,
+  startService: StartService,
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
@@ -77,6 +79,7 @@ export async function runProgram(
     .hook('preAction', forwardConnectionFlags)
   withConnectionFlags(program, context)
   addStartCommand(program, startBroker)
+  addServiceCommands(program, context, startService)
   addTopicCommands(program, context)
   addProduceCommand(program, context)
   addConsumeCommand(program, context)

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { limits } from '../runtime/limits.ts'
 import { collectText } from './context.ts'
+import { parseServiceNames, type ServiceName } from './services/services.ts'
 
 export interface StartOptions {
   /** Path of a properties file. */
@@ -10,6 +11,8 @@ export interface StartOptions {
   readonly overrides: readonly (readonly [string, string])[]
   /** With more than one, each node runs in a child process. */
   readonly nodes: number
+  /** The services to run beside the nodes. */
+  readonly services: readonly ServiceName[]
 }
 
 interface Flags {
@@ -20,6 +23,7 @@ interface Flags {
   readonly config?: string
   readonly quorum?: string
   readonly nodes?: number
+  readonly with?: ServiceName[]
   readonly roles?: string
   readonly rack?: string
   readonly set?: [string, string][]
@@ -65,7 +69,7 @@ function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
     throw new Error(`two properties files are named, ${file} and ${flags.config}; name one`)
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
-  return { configFile: config, overrides: overridesOf(flags), nodes }
+  return { configFile: config, overrides: overridesOf(flags), nodes, services: flags.with ?? [] }
 }
 
 export function addStartCommand(program: Command, start: (options: StartOptions) => Promise<void>): void {
@@ -92,6 +96,7 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       'run a cluster of n nodes on this machine, on consecutive ports starting at --listen',
       nodeCount,
     )
+    .option('--with <services>', 'also run these services, separated by commas, or all', parseServiceNames)
     .option('--config <file>', "a properties file with Kafka's config names (default: $SLUICE_CONFIG)")
     .option(
       '--set <key=value>',

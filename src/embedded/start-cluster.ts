@@ -1,4 +1,5 @@
 /** Starts a cluster of real brokers in this process. Any Kafka client can connect to it over loopback. */
+import type { RunningService } from '../services/common/service.ts'
 import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
 import { RealWorld } from './real-world.ts'
@@ -9,12 +10,16 @@ import { validateOptions } from './validate-options.ts'
 export interface StartOptions extends TestClusterOptions, SecurityOptions {
   /** Default: `'memory'`. */
   readonly storage?: StorageKind
+  /** Also starts a Schema Registry, without authentication. */
+  readonly registry?: boolean
 }
 
 /** A cluster that clients reach over loopback. */
 export interface StartedCluster extends TestCluster {
   /** The `host:port` of every node. The addresses stay the same across restarts. */
   readonly bootstrap: string[]
+  /** The URL of the Schema Registry. Throws unless the cluster was started with `registry: true`. */
+  readonly registryUrl: string
   /**
    * The brokers, TLS and SASL options for a client of one of `users`. Without a user, they are those of a super user.
    * The default mechanism is `'scram-sha-512'`.
@@ -24,6 +29,7 @@ export interface StartedCluster extends TestCluster {
 
 class RealCluster extends ControlledCluster implements StartedCluster {
   readonly #real: RealWorld
+  #registry: RunningService | null = null
 
   constructor(world: RealWorld) {
     super(world)
@@ -32,6 +38,22 @@ class RealCluster extends ControlledCluster implements StartedCluster {
 
   get bootstrap(): string[] {
     return this.#real.bootstrap
+  }
+
+  get registryUrl(): string {
+    if (this.#registry === null)
+      throw new Error('the cluster has no registry; start it with { registry: true }')
+    return this.#registry.url
+  }
+
+  async startRegistry(): Promise<void> {
+    const { startEmbeddedRegistry } = await import('./services/registry.ts')
+    this.#registry = await startEmbeddedRegistry(this.clientOptions())
+  }
+
+  override async close(): Promise<void> {
+    await this.#registry?.close()
+    await super.close()
   }
 
   clientOptions(user?: string, mechanism: PasswordMechanism = 'scram-sha-512'): ClientOptions {
@@ -43,13 +65,15 @@ class RealCluster extends ControlledCluster implements StartedCluster {
 export async function startCluster(options: StartOptions = {}): Promise<StartedCluster> {
   validateOptions(options)
   const world = new RealWorld(options, options.storage ?? 'memory')
+  const cluster = new RealCluster(world)
   try {
     await world.start(options)
+    if (options.registry) await cluster.startRegistry()
   } catch (error) {
     await world.close()
     throw error
   }
   const count = world.nodes.length
   world.history.record(count === 1 ? 'one node serves' : `${count} nodes serve`)
-  return new RealCluster(world)
+  return cluster
 }

@@ -113,9 +113,9 @@ class VirtualCluster extends ControlledCluster implements SimulatedCluster {
 /** Like `startCluster`, but without sockets. The default `seed` is 1. */
 export async function startSimulation(options: TestClusterOptions = {}): Promise<SimulatedCluster> {
   validateOptions(options)
-  // Hashing and TLS run in real time, and would break the determinism.
-  const secured = ['tls', 'users', 'acls'].find((name) => name in options)
-  if (secured !== undefined) throw new TypeError(`options.${secured} works only with startCluster`)
+  // Hashing, TLS and HTTP run in real time, and would break the determinism.
+  const real = ['tls', 'users', 'acls', 'registry'].find((name) => name in options)
+  if (real !== undefined) throw new TypeError(`options.${real} works only with startCluster`)
   const world = new VirtualWorld(options)
   await world.simulation.start()
   if (hasInitialData(options))

@@ -141,7 +141,7 @@ const acl: Check = (value, path) => {
     throw new TypeError(`${path} needs a topic, a group, a transactionalId or cluster: true`)
 }
 
-const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown }>({
+const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown; registry: unknown }>({
   nodes: optional(number),
   topics: optional(arrayOf(stringOr(topic))),
   configs: optional(brokerConfigs),
@@ -151,6 +151,7 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown 
   acls: optional(arrayOf(acl)),
   seed: optional(number),
   latency: optional(stringOr(shape({ leastMs: number, mostMs: number }))),
+  registry: optional(boolean),
   storage: optional(expecting('"memory" or "folder"', (value) => value === 'memory' || value === 'folder')),
 })
 

@@ -1,5 +1,5 @@
 /** Child processes of this program, for running several nodes on one machine. */
-import type { Signal } from './terminal.ts'
+import type { Signal, Terminal } from './terminal.ts'
 
 export interface StartedProcess {
   signal(signal: Signal): void
@@ -18,4 +18,10 @@ export interface Processes {
    * process does, even after SIGKILL.
    */
   start(programArguments: readonly string[], listener: ProcessListener): StartedProcess
+}
+
+/** In a child: the supervisor never writes to standard input, so the first read completes when it exits. */
+export function onSupervisorExit(terminal: Terminal, callback: () => void): void {
+  if (terminal.environment.SLUICE_SUPERVISED !== 'true') return
+  terminal.readInput()[Symbol.asyncIterator]().next().then(callback, callback)
 }

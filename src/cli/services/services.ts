@@ -1,0 +1,74 @@
+/** `sluice SERVICE start`: the flags that all services share. The entry point supplies the function that starts one. */
+import { type Command, InvalidArgumentError } from 'commander'
+import type { ClusterOptions } from '../../client/cluster.ts'
+import { type CliContext, collectPair } from '../context.ts'
+import { type ConnectionFlags, connectionOptions } from '../profile.ts'
+
+/** In the order in which `--with` starts them. */
+const SERVICES = {
+  registry: { title: 'the Schema Registry', port: 8081, usesRegistry: false },
+} as const
+
+export type ServiceName = keyof typeof SERVICES
+
+const NAMES = Object.keys(SERVICES) as ServiceName[]
+
+export interface ServiceOptions {
+  readonly configFile: string | null
+  readonly overrides: readonly (readonly [string, string])[]
+  /** Set if the flag was given, which overrides the configs. */
+  readonly bootstrap: string | undefined
+  /** What the other commands would connect with. The configs override it. */
+  readonly connection: Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
+}
+
+export type StartService = (name: ServiceName, options: ServiceOptions) => Promise<void>
+
+interface Flags extends ConnectionFlags {
+  readonly listen?: string
+  readonly registry?: string
+  readonly config?: string
+  readonly set?: Readonly<Record<string, string>>
+}
+
+/** Parses the value of `sluice start --with`. */
+export function parseServiceNames(text: string): ServiceName[] {
+  const wanted = text.split(',').map((name) => name.trim())
+  if (wanted.some((name) => name !== 'all' && !Object.hasOwn(SERVICES, name)))
+    throw new InvalidArgumentError(`expected all, or some of ${NAMES.join(',')}.`)
+  return NAMES.filter((name) => wanted.includes(name) || wanted.includes('all'))
+}
+
+async function optionsOf({ terminal, world }: CliContext, flags: Flags): Promise<ServiceOptions> {
+  const overrides = Object.entries(flags.set ?? {})
+  if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
+  if (flags.registry !== undefined) overrides.push(['schema.registry.url', flags.registry])
+  const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
+  return { configFile: flags.config ?? null, overrides, bootstrap: flags.bootstrap, connection }
+}
+
+export function addServiceCommands(program: Command, context: CliContext, start: StartService): void {
+  for (const name of NAMES) {
+    const { title, port, usesRegistry } = SERVICES[name]
+    const command = program
+      .command(name)
+      .description(`run ${title}`)
+      .command('start')
+      .description(`run ${title} in the foreground`)
+      .option('--bootstrap <host:port>', 'bootstrap brokers, separated by commas')
+      .option('--command-config <file>', "Kafka's client properties, for TLS and SASL")
+      .option('--profile <name>', 'client properties from ~/.config/sluice/profiles/NAME.properties')
+      .option(
+        '--listen <host:port>',
+        `address to listen on; port 0 picks a free one (default: 127.0.0.1:${port})`,
+      )
+      .option('--config <file>', 'a properties file')
+      .option(
+        '--set <key=value>',
+        'set a config, repeatable; overrides the file and the environment',
+        collectPair,
+      )
+      .action(async (flags: Flags) => start(name, await optionsOf(context, flags)))
+    if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
+  }
+}

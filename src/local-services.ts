@@ -1,0 +1,76 @@
+/**
+ * Supervises the services of `sluice start --with`. Each runs in its own process, away from the broker's event loop.
+ *
+ * If one fails to start, the whole command fails. If one exits later, the rest keep running.
+ */
+import type { ServiceName } from './cli/services/services.ts'
+import { shellCommand } from './runtime/node/invocation.ts'
+import type { Processes, StartedProcess } from './runtime/processes.ts'
+import type { Terminal } from './runtime/terminal.ts'
+
+export class LocalServices {
+  readonly #terminal: Terminal
+  readonly #processes: Processes
+  readonly #names: readonly ServiceName[]
+  readonly #children: { readonly child: StartedProcess; readonly exited: Promise<void> }[] = []
+  #isStopping = false
+
+  constructor(terminal: Terminal, processes: Processes, names: readonly ServiceName[]) {
+    this.#terminal = terminal
+    this.#processes = processes
+    this.#names = names
+  }
+
+  /** Starts them in order, so that each can be connected to the earlier ones. Resolves to false if one fails. */
+  async start(bootstrap: readonly string[]): Promise<boolean> {
+    const connections: string[] = []
+    for (const name of this.#names) {
+      if (this.#isStopping) break
+      const address = await this.#startOne(name, [
+        name,
+        'start',
+        '--bootstrap',
+        bootstrap.join(),
+        ...connections,
+      ])
+      if (address === null) return this.#isStopping
+      await this.#terminal.write(`${name} listening on ${address}\n`)
+      if (name === 'registry')
+        connections.push('--registry', `http://${address.replace('0.0.0.0', '127.0.0.1')}`)
+    }
+    return true
+  }
+
+  /** Call before the brokers stop, because the services need them to leave their groups. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    for (const { child } of this.#children) child.signal('SIGTERM')
+    await Promise.all(this.#children.map(({ exited }) => exited))
+  }
+
+  /** Resolves to its address, or to null if it exits first. */
+  #startOne(name: ServiceName, programArguments: readonly string[]): Promise<string | null> {
+    const ready = Promise.withResolvers<string | null>()
+    const exit = Promise.withResolvers<void>()
+    let isReady = false
+    const child = this.#processes.start(programArguments, {
+      onLine(text) {
+        if (!text.startsWith('listening on ')) return
+        isReady = true
+        ready.resolve(text.slice('listening on '.length))
+      },
+      onExit: (_isClean, cause) => {
+        exit.resolve()
+        ready.resolve(null)
+        if (this.#isStopping) return
+        this.#terminal.writeError(
+          isReady
+            ? `sluice: ${name} exited (${cause}). Restart it with:\n  ${shellCommand(programArguments)}\n`
+            : `sluice: ${name} failed to start (${cause})\n`,
+        )
+      },
+    })
+    this.#children.push({ child, exited: exit.promise })
+    return ready.promise
+  }
+}

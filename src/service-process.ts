@@ -1,0 +1,49 @@
+/**
+ * Runs one service as a process.
+ *
+ * `listening on HOST:PORT` goes to standard output once it serves. SIGTERM and SIGINT stop it gracefully. An invalid
+ * configuration or a fatal error gives exit code 1.
+ */
+import type { ServiceName, ServiceOptions } from './cli/services/services.ts'
+import { LOG_LEVELS } from './runtime/log.ts'
+import { createNodeLog } from './runtime/node/log.ts'
+import { onSupervisorExit } from './runtime/processes.ts'
+import type { Terminal } from './runtime/terminal.ts'
+import { ServiceConfig } from './services/common/config.ts'
+import type { RunningService, ServiceDefinition } from './services/common/service.ts'
+
+const SERVICES: Readonly<Record<ServiceName, () => Promise<ServiceDefinition>>> = {
+  registry: async () => (await import('./services/registry/registry.ts')).registryService,
+}
+
+export async function startServiceProcess(
+  terminal: Terminal,
+  name: ServiceName,
+  options: ServiceOptions,
+): Promise<void> {
+  const definition = await SERVICES[name]()
+  const overrides = [...options.overrides]
+  if (options.bootstrap !== undefined) overrides.push([definition.bootstrapConfig, options.bootstrap])
+  const sources = { file: options.configFile, environment: terminal.environment, overrides }
+  const config = ServiceConfig.load(sources, definition.environmentPrefix)
+  const level = config.choice(['log.level'], LOG_LEVELS, 'info')
+  const log = await createNodeLog({ level }, terminal.errorIsTerminal, { service: name })
+  let service: RunningService | undefined
+  const fail = (error: Error): void => {
+    log.error(`Stopping: ${error.message}`)
+    terminal.exit(1)
+  }
+  // A service that is still starting has nothing to finish.
+  const stop = (): void => void Promise.resolve(service?.close()).then(() => terminal.exit(0), fail)
+  terminal.onSignal('SIGTERM', stop)
+  terminal.onSignal('SIGINT', stop)
+  onSupervisorExit(terminal, stop)
+  try {
+    service = await definition.start({ config, log, connection: options.connection })
+  } catch (error) {
+    terminal.writeError(`sluice: ${(error as Error).message}\n`)
+    terminal.exit(1)
+  }
+  service.failure.catch(fail)
+  for (const address of service.addresses) await terminal.write(`listening on ${address}\n`)
+}

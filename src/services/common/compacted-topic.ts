@@ -1,0 +1,64 @@
+/** Creates the topic that holds a service's state, or checks that an existing one cannot lose it. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Client } from '../../client/client.ts'
+import { ClientError } from '../../client/client-error.ts'
+import type { Log } from '../../runtime/log.ts'
+
+export interface CompactedTopic {
+  readonly name: string
+  /** Lowered to the number of brokers. */
+  readonly replicationFactor: number
+}
+
+function unless(code: string): (error: unknown) => null {
+  return (error) => {
+    if (error instanceof ClientError && error.code === code) return null
+    throw error
+  }
+}
+
+async function create({ admin }: Client, topic: CompactedTopic, log: Log): Promise<void> {
+  const { name } = topic
+  const { brokers } = await admin.describeCluster()
+  const replicationFactor = Math.min(topic.replicationFactor, brokers.length)
+  const configs = { 'cleanup.policy': 'compact' }
+  const created = await admin
+    .createTopics([{ name, partitions: 1, replicationFactor, configs }])
+    .catch(unless('TOPIC_ALREADY_EXISTS'))
+  if (created !== null) log.info(`Created topic ${name} with replication factor ${replicationFactor}`)
+}
+
+export async function ensureCompactedTopic(client: Client, topic: CompactedTopic, log: Log): Promise<void> {
+  const { admin } = client
+  const { name } = topic
+  // Looking first spares a user without the CREATE right an error.
+  const found = await admin.describeTopics([name]).catch(unless('UNKNOWN_TOPIC_OR_PARTITION'))
+  if (found === null) await create(client, topic, log)
+  const [details] = found ?? (await admin.describeTopics([name]))
+  if (details?.partitions.length !== 1)
+    throw new Error(
+      `Topic ${name} has ${details?.partitions.length} partitions, but its records need one order`,
+    )
+  const [described] = await admin.describeConfigs([{ type: 'topic', name }])
+  const policy = described?.configs['cleanup.policy']?.value
+  if (policy !== 'compact')
+    throw new Error(
+      `Topic ${name} has cleanup.policy=${policy}, so retention would delete its records. Run: sluice topic alter ${name} --config cleanup.policy=compact`,
+    )
+}
+
+const RETRY_MS = 500
+
+/** Repeats `work` while the cluster is unreachable, because a service often starts together with its brokers. */
+export async function whenReachable(work: () => Promise<void>, timeoutMs: number, log: Log): Promise<void> {
+  const deadline = AbortSignal.timeout(timeoutMs)
+  for (;;) {
+    try {
+      return await work()
+    } catch (error) {
+      if (!(error instanceof ClientError && error.retriable) || deadline.aborted) throw error
+      log.warn(`Waiting for the cluster: ${error.message}`)
+      await sleep(RETRY_MS)
+    }
+  }
+}

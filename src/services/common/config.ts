@@ -1,0 +1,110 @@
+/** The configs of a service, under the original's names: from a properties file, then the environment, then `--set`. */
+import { readHostFile } from '../../runtime/node/host-files.ts'
+import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
+
+export interface ConfigSources {
+  readonly file: string | null
+  readonly environment: Readonly<Record<string, string | undefined>>
+  readonly overrides: readonly (readonly [string, string])[]
+}
+
+/** Ignoring one of these, or a misspelling of one, would run the service with less protection than its operator wants. */
+const PROTECTIVE = /auth|ssl|sasl|tls|secur|\.acl|allowed\.hosts|read\.?only|(extension|initializor)\.class/i
+/** Variables of Confluent's images that configure the JVM. */
+const JVM_VARIABLES = /^((HEAP_|JMX_|LOG4J_|JVM_PERFORMANCE_)?OPTS|JMX_.*|LOG4J_.*|CUB_.*)$/
+
+export function readConfigFile(path: string): Buffer {
+  const bytes = readHostFile(path)
+  if (bytes === null) throw new Error('no such file')
+  return bytes
+}
+
+function fileEntries(path: string): [string, string][] {
+  try {
+    return parseProperties(decodeProperties(readConfigFile(path))).map(({ key, value }) => [key, value])
+  } catch (error) {
+    throw new Error(`${path}: ${(error as Error).message}`)
+  }
+}
+
+/** As in Confluent's images, `_` stands for a dot, `__` for an underscore and `___` for a dash. */
+function environmentEntries(environment: ConfigSources['environment'], prefix: string): [string, string][] {
+  const keyOf = (name: string): string =>
+    name.toLowerCase().replace(/_{1,3}/g, (underscores) => '._-'.charAt(underscores.length - 1))
+  return Object.entries(environment).flatMap(([variable, value]): [string, string][] => {
+    const name = variable.slice(prefix.length)
+    // Kubernetes sets PREFIX_PORT and PREFIX_SERVICE_* for a service of the same name.
+    const isForeign = JVM_VARIABLES.test(name) || /^(PORT(_\d+_TCP.*)?|SERVICE_(HOST|PORT.*))$/.test(name)
+    return variable.startsWith(prefix) && value !== undefined && !isForeign ? [[keyOf(name), value]] : []
+  })
+}
+
+/** Remembers which configs were read, so that the others can be reported. Errors never contain a value. */
+export class ServiceConfig {
+  readonly #values: ReadonlyMap<string, string>
+  readonly #read = new Set<string>()
+
+  constructor(entries: Iterable<readonly [string, string]>) {
+    this.#values = new Map(entries)
+  }
+
+  static load({ file, environment, overrides }: ConfigSources, environmentPrefix: string): ServiceConfig {
+    return new ServiceConfig([
+      ...(file === null ? [] : fileEntries(file)),
+      ...environmentEntries(environment, environmentPrefix),
+      ...overrides,
+    ])
+  }
+
+  /** The value of the first name that is set. An empty value is returned as it is. */
+  text(...names: readonly string[]): string | undefined {
+    for (const name of names) this.#read.add(name)
+    return names.map((name) => this.#values.get(name)?.trim()).find((value) => value !== undefined)
+  }
+
+  list(name: string): string[] {
+    return (this.text(name) ?? '').split(/\s*,\s*/).filter((item) => item !== '')
+  }
+
+  integer(name: string, preset: number, min = 1): number {
+    const text = this.text(name) || String(preset)
+    if (!/^-?\d{1,15}$/.test(text) || Number(text) < min)
+      throw new Error(`${name}: expected an integer of at least ${min}`)
+    return Number(text)
+  }
+
+  boolean(name: string, preset: boolean): boolean {
+    return this.choice([name], ['true', 'false'], String(preset)) === 'true'
+  }
+
+  choice<Choice extends string>(
+    names: readonly string[],
+    choices: readonly Choice[],
+    preset: Choice,
+  ): Choice {
+    const text = (this.text(...names) ?? preset).toLowerCase()
+    const found = choices.find((choice) => choice.toLowerCase() === text)
+    if (found === undefined) throw new Error(`${names[0]}: expected one of ${choices.join(', ')}`)
+    return found
+  }
+
+  /** The configs under `prefix` whose remaining name matches `pattern`, without the prefix. */
+  section(prefix: string, pattern: RegExp): Map<string, string> {
+    const names = [...this.#values.keys()].filter(
+      (name) => name.startsWith(prefix) && pattern.test(name.slice(prefix.length)),
+    )
+    return new Map(names.map((name) => [name.slice(prefix.length), this.text(name) ?? '']))
+  }
+
+  /** Call after the service has read its configs. Returns the unused names, and throws if one concerns security. */
+  checkUnused(): string[] {
+    const unused = [...this.#values].filter(([name, value]) => value !== '' && !this.#read.has(name))
+    const names = unused.map(([name]) => name)
+    const protective = names.find((name) => PROTECTIVE.test(name))
+    if (protective !== undefined)
+      throw new Error(
+        `${JSON.stringify(protective)} seems to concern security, but is unknown or has no effect with the other configs; correct or remove it`,
+      )
+    return names
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Keeps other websites from using a service through a visitor's browser.
+ *
+ * The Origin check stops cross-site requests. The Host check stops DNS rebinding, where a hostile name resolves to the
+ * service's address and so passes as its origin.
+ */
+import { isIP } from 'node:net'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { ServiceConfig } from '../config.ts'
+import { HttpError } from './errors.ts'
+import { type HttpListener, isLoopback } from './listener.ts'
+
+const METHODS = 'GET,POST,PUT,PATCH,DELETE,HEAD'
+
+export class BrowserGuard {
+  /** Null if any name is accepted. */
+  readonly #hosts: ReadonlySet<string> | null
+  readonly #origins: ReadonlySet<string>
+  readonly #methods: string
+  readonly #headers: string
+
+  constructor(config: ServiceConfig, listener: HttpListener) {
+    const hosts = config.list('allowed.hosts')
+    // Beyond loopback, only the operator knows the service's names.
+    const isChecked = hosts.length > 0 ? !hosts.includes('*') : isLoopback(listener.host)
+    const names = [...hosts, 'localhost', listener.host, config.text('host.name') ?? 'localhost']
+    this.#hosts = isChecked ? new Set(names.map((name) => name.toLowerCase())) : null
+    this.#origins = new Set(config.list('access.control.allow.origin'))
+    this.#methods = config.text('access.control.allow.methods') || METHODS
+    this.#headers = config.text('access.control.allow.headers') || 'authorization,content-type,accept'
+  }
+
+  /** Throws if the request is refused. Returns true if it was a CORS preflight, which needs no further handling. */
+  check(request: FastifyRequest, reply: FastifyReply): boolean {
+    const { origin, host = '' } = request.headers
+    if (this.#hosts !== null) {
+      const name = host.replace(/:\d*$|^\[|\](:\d*)?$/g, '').toLowerCase()
+      if (!this.#hosts.has(name) && isIP(name) === 0)
+        throw new HttpError(403, 'The Host header names another server. Add the name to allowed.hosts.')
+    }
+    if (origin === undefined || origin === `http://${host}` || origin === `https://${host}`) return false
+    if (!this.#origins.has(origin) && !this.#origins.has('*'))
+      throw new HttpError(
+        403,
+        'Requests from this origin are refused. Add it to access.control.allow.origin.',
+      )
+    reply.headers({ 'access-control-allow-origin': origin, vary: 'origin' })
+    if (request.method !== 'OPTIONS') return false
+    reply.headers({
+      'access-control-allow-methods': this.#methods,
+      'access-control-allow-headers': this.#headers,
+    })
+    return true
+  }
+}

@@ -1,0 +1,58 @@
+/** Where a service listens, from `listeners` and the `ssl.*` configs. */
+import { isIP } from 'node:net'
+import { readHostFile } from '../../../runtime/node/host-files.ts'
+import type { TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
+import { clientOptionsOf } from '../../../security/tls/client-options.ts'
+import { loadIdentity, loadTrust } from '../../../security/tls/key-stores.ts'
+import { parseTlsSettings } from '../../../security/tls/tls-settings.ts'
+import type { ServiceConfig } from '../config.ts'
+
+export interface HttpListener {
+  /** Without brackets. */
+  readonly host: string
+  readonly port: number
+  /** `client` connects to other instances of the service. */
+  readonly tls: { readonly server: TlsServerOptions; readonly client: TlsClientOptions } | null
+}
+
+const LISTENER = /^(?:(https?):\/\/)?(?:\[([0-9a-f:.]+)\]|([\w.-]*)):(\d{1,5})\/?$/i
+
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
+}
+
+export function addressOf(host: string, port: number): string {
+  return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
+}
+
+async function tlsOf(config: ServiceConfig): Promise<HttpListener['tls']> {
+  const settings = parseTlsSettings((name) => config.text(name))
+  const [identity, trust] = [
+    await loadIdentity(settings, readHostFile),
+    await loadTrust(settings, readHostFile),
+  ]
+  if (identity === null) throw new Error('ssl.keystore.location: an https listener needs a certificate')
+  const preset = config.boolean('ssl.client.auth', false) ? 'required' : 'none'
+  const clientAuth = config.choice(['ssl.client.authentication'], ['none', 'requested', 'required'], preset)
+  // Otherwise any certificate from a public authority would be accepted.
+  if (clientAuth !== 'none' && trust === null)
+    throw new Error('ssl.truststore.location: required to verify the certificates of clients')
+  const { cert, key } = identity
+  return {
+    server: { ...settings.protocols, cert, key, ...(trust !== null && { ca: trust.ca }), clientAuth },
+    client: clientOptionsOf(settings, identity, trust),
+  }
+}
+
+export async function listenerOf(config: ServiceConfig, defaultPort: number): Promise<HttpListener> {
+  const [text = `127.0.0.1:${defaultPort}`, ...others] = config.list('listeners')
+  if (others.length > 0)
+    throw new Error('listeners: a service has one listener; start another instance for a second')
+  const [, scheme, ipv6, name, port] = LISTENER.exec(text) ?? []
+  if (port === undefined || Number(port) > 65_535)
+    throw new Error('listeners: expected http://HOST:PORT or https://HOST:PORT')
+  // `--listen` has no scheme, so a certificate selects https.
+  const hasCertificate = (): boolean => Boolean(config.text('ssl.keystore.location', 'ssl.keystore.key'))
+  const isTls = scheme === undefined ? hasCertificate() : scheme.toLowerCase() === 'https'
+  return { host: ipv6 ?? (name || '0.0.0.0'), port: Number(port), tls: isTls ? await tlsOf(config) : null }
+}

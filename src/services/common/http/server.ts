@@ -1,0 +1,167 @@
+/** The HTTP server of every service: TLS, authentication, limits, the browser guard and the operators' routes. */
+import type { Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { hostname } from 'node:os'
+import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
+import type { Registry } from 'prom-client'
+import type { Log } from '../../../runtime/log.ts'
+import type { ServiceContext } from '../service.ts'
+import { type Authenticator, credentialsOf, openAuthenticator } from './authentication.ts'
+import { BrowserGuard } from './browser-guard.ts'
+import { HttpError, toHttpError } from './errors.ts'
+import { addressOf, type HttpListener, isLoopback, listenerOf } from './listener.ts'
+import { addOperationsRoutes, HEALTH_PATHS } from './operations.ts'
+
+export interface HttpServerOptions {
+  readonly title: string
+  readonly defaultPort: number
+  /** The default of `max.request.body.size`. */
+  readonly bodyBytesMax: number
+  /** Replaces `authentication.method`, for a service that passes credentials on to the broker. */
+  readonly authenticator?: Authenticator | undefined
+  /** The service authenticates in its own routes. */
+  readonly hasOwnLogin?: boolean
+  readonly rewriteUrl?: (url: string) => string
+  /** Translates the service's own errors. */
+  readonly mapError?: (error: unknown) => HttpError | null
+}
+
+export interface BoundServer {
+  /** How other instances reach this one: `host.name`, or else the listener's host. */
+  readonly url: string
+  readonly addresses: readonly string[]
+}
+
+export interface HttpServer {
+  /** Add the routes before `listen`. It has no body parsers. */
+  readonly app: FastifyInstance
+  readonly listener: HttpListener
+  readonly metrics: Registry
+  /** Call after the service has read all its configs, and before it changes anything. */
+  checkConfigs(): void
+  listen(): Promise<BoundServer>
+  close(): Promise<void>
+}
+
+const PATH_PARAMETER_LENGTH_MAX = 4_096
+/** For receiving a whole request, so that slow senders cannot hold connections. */
+const REQUEST_TIMEOUT_MS = 60_000
+const CONNECTIONS_MAX = 10_000
+/** After this time, a shutdown closes the connections that are still busy. */
+const DRAIN_TIMEOUT_MS = 5_000
+
+function sendError(reply: FastifyReply, { status, errorCode, message }: HttpError): void {
+  const type = String(reply.getHeader('content-type'))
+  void reply
+    .code(status)
+    .type(type.includes('json') ? type : 'application/json')
+    .send({ error_code: errorCode, message })
+}
+
+function createApp(
+  { config }: ServiceContext,
+  { tls }: HttpListener,
+  options: HttpServerOptions,
+): FastifyInstance {
+  const { rewriteUrl } = options
+  const { clientAuth, ...material } = tls?.server ?? { clientAuth: 'none' }
+  const https = {
+    ...material,
+    requestCert: clientAuth !== 'none',
+    rejectUnauthorized: clientAuth === 'required',
+  }
+  const app = fastify<Server>({
+    ...(tls !== null && { https }),
+    ...(rewriteUrl && { rewriteUrl: (request) => rewriteUrl(request.url ?? '/') }),
+    bodyLimit: config.integer('max.request.body.size', options.bodyBytesMax),
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    routerOptions: {
+      ignoreTrailingSlash: true,
+      ignoreDuplicateSlashes: true,
+      maxParamLength: PATH_PARAMETER_LENGTH_MAX,
+    },
+    frameworkErrors: (_error, _request, reply) =>
+      sendError(reply, new HttpError(400, 'The URL is malformed or too long.')),
+  })
+  app.server.maxConnections = CONNECTIONS_MAX
+  // Route schemas only describe the API. The routes validate by themselves, to return the original's error codes.
+  app.setValidatorCompiler(() => () => true)
+  app.removeAllContentTypeParsers()
+  return app
+}
+
+function handleErrors(app: FastifyInstance, log: Log, { mapError }: HttpServerOptions): void {
+  app.setNotFoundHandler((_request, reply) => sendError(reply, new HttpError(404, 'HTTP 404 Not Found')))
+  app.setErrorHandler((error, request, reply) => {
+    const known = mapError?.(error) ?? toHttpError(error)
+    if (known === null)
+      log.error('Failed to handle a request', {
+        route: request.routeOptions.url,
+        error: (error as Error).stack,
+      })
+    sendError(reply, known ?? new HttpError(500, "Internal Server Error. The service's log has the details."))
+  })
+}
+
+function guardRequests(app: FastifyInstance, guard: BrowserGuard, authenticator: Authenticator | null): void {
+  app.addHook('onRequest', (request: FastifyRequest, reply, done) => {
+    reply.header('x-content-type-options', 'nosniff')
+    if (guard.check(request, reply)) void reply.code(204).send()
+    else if (authenticator === null || HEALTH_PATHS.includes(request.url)) done()
+    else
+      authenticator.authenticate(credentialsOf(request.headers.authorization)).then(
+        () => done(),
+        (error: Error) => {
+          reply.header('www-authenticate', authenticator.challenge)
+          done(error)
+        },
+      )
+  })
+}
+
+export async function createHttpServer(
+  context: ServiceContext,
+  options: HttpServerOptions,
+): Promise<HttpServer> {
+  const { config, log } = context
+  const listener = await listenerOf(config, options.defaultPort)
+  const app = createApp(context, listener, options)
+  const guard = new BrowserGuard(config, listener)
+  const authenticator = options.authenticator ?? (await openAuthenticator(config, log))
+  handleErrors(app, log, options)
+  guardRequests(app, guard, authenticator)
+  const metrics = await addOperationsRoutes(app, options.title)
+  const { host, tls } = listener
+  const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
+  const isAuthenticated =
+    authenticator !== null || options.hasOwnLogin || tls?.server.clientAuth === 'required'
+  return {
+    app,
+    listener,
+    metrics,
+    checkConfigs() {
+      const unused = config.checkUnused()
+      if (unused.length > 0) log.warn(`Ignoring unknown configs: ${unused.join(', ')}`)
+      if (!isLoopback(host) && !isAuthenticated)
+        log.warn(`Listening on ${host} without authentication: anyone who reaches the port has full access`)
+      else if (!isLoopback(host) && tls === null)
+        log.warn('The listener has no TLS, so passwords travel in plain text')
+    },
+    async listen() {
+      await app.listen({ host, port: listener.port })
+      const { port } = app.server.address() as AddressInfo
+      const url = `${tls === null ? 'http' : 'https'}://${addressOf(advertisedHost, port)}`
+      return { url, addresses: [addressOf(host, port)] }
+    },
+    async close() {
+      // A connection that was busy when the server closed would otherwise stay until its keep-alive timeout.
+      const idle = setInterval(() => app.server.closeIdleConnections(), 50)
+      const late = setTimeout(() => app.server.closeAllConnections(), DRAIN_TIMEOUT_MS)
+      await app.close().finally(() => {
+        clearInterval(idle)
+        clearTimeout(late)
+        authenticator?.close()
+      })
+    },
+  }
+}

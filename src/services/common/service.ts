@@ -1,0 +1,98 @@
+/** What every service receives and returns, and how it connects to Kafka. */
+import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
+import { createNodeClientWorld } from '../../client/node-world.ts'
+import type { Log } from '../../runtime/log.ts'
+import { readHostFile } from '../../runtime/node/host-files.ts'
+import { nodeHttpClient } from '../../runtime/node/http/client.ts'
+import { clientSettings } from '../../security/client-properties.ts'
+import type { ServiceConfig } from './config.ts'
+
+export type KafkaConnection = Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
+
+export interface ServiceContext {
+  readonly config: ServiceConfig
+  readonly log: Log
+  /** For what the configs leave unset. It comes from the command line's `--bootstrap` and profile. */
+  readonly connection: KafkaConnection
+}
+
+export interface RunningService extends AsyncDisposable {
+  /** Of the first listener, with the port that was bound. */
+  readonly url: string
+  /** `HOST:PORT` of every listener. */
+  readonly addresses: readonly string[]
+  /** Rejects if the service can no longer work. It never resolves. */
+  readonly failure: Promise<never>
+  /** Finishes the requests in progress, and leaves its groups. */
+  close(): Promise<void>
+}
+
+export interface ServiceDefinition {
+  /** Such as `SCHEMA_REGISTRY_`. */
+  readonly environmentPrefix: string
+  /** The config that `--bootstrap` sets. */
+  readonly bootstrapConfig: string
+  start(context: ServiceContext): Promise<RunningService>
+}
+
+/** `prefix` precedes Kafka's client properties, as in `kafkastore.security.protocol`. */
+export async function kafkaConnection(
+  { config, connection }: ServiceContext,
+  prefix: string,
+  bootstrapConfig = `${prefix}bootstrap.servers`,
+): Promise<KafkaConnection> {
+  const properties = config.section(prefix, /^(security\.protocol$|ssl\.|sasl\.)/)
+  const world = { ...createNodeClientWorld(), http: nodeHttpClient, readFile: readHostFile }
+  const { ssl, sasl } =
+    properties.size === 0
+      ? connection
+      : await clientSettings(properties, world).catch((error: Error) => {
+          throw new Error(`${prefix}*: ${error.message}`)
+        })
+  const configured = config.list(bootstrapConfig).map((address) => address.replace(/^\w+:\/\//, ''))
+  return { bootstrap: configured.length > 0 ? configured : connection.bootstrap, ssl, sasl }
+}
+
+/** Pass it to `new Client()`, and close it after that client. */
+export function connectCluster(options: ClusterOptions): Cluster {
+  return new Cluster(createNodeClientWorld(), options)
+}
+
+/** Closes what a service has opened, in reverse order. A failed start uses it too. */
+export class Resources {
+  readonly #closers: (() => unknown)[] = []
+  #closing: Promise<void> | null = null
+
+  add<Resource extends { close(): unknown }>(resource: Resource): Resource {
+    this.#closers.push(() => resource.close())
+    return resource
+  }
+
+  /** Closes every resource, even if one fails, and then rejects with the first failure. */
+  close(): Promise<void> {
+    this.#closing ??= this.#closeAll()
+    return this.#closing
+  }
+
+  async #closeAll(): Promise<void> {
+    const failures: unknown[] = []
+    for (const close of this.#closers.toReversed())
+      await Promise.resolve()
+        .then(close)
+        .catch((error: unknown) => failures.push(error))
+    if (failures.length > 0) throw failures[0]
+  }
+}
+
+export async function runService(
+  open: (resources: Resources) => Promise<Pick<RunningService, 'url' | 'addresses' | 'failure'>>,
+): Promise<RunningService> {
+  const resources = new Resources()
+  const close = (): Promise<void> => resources.close()
+  try {
+    return { ...(await open(resources)), close, [Symbol.asyncDispose]: close }
+  } catch (error) {
+    await close().catch(() => {})
+    throw error
+  }
+}

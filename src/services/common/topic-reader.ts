@@ -1,0 +1,85 @@
+/** Follows a topic with one partition from its start, and passes each committed record to a state. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { abortable } from '../../client/abort.ts'
+import type { Client } from '../../client/client.ts'
+import type { Consumer } from '../../client/consumer/consumer.ts'
+import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+
+type Isolation = 'read_committed' | 'read_uncommitted'
+
+/** The position also passes transaction markers, which wake no reader, so it is polled. */
+const POSITION_POLL_MS = 1
+const RECORDS_PER_POLL_MAX = 5_000
+
+export class TopicReader {
+  /** Rejects if reading has failed for good. The state is stale from then on. */
+  readonly failure: Promise<never>
+  readonly #client: Client
+  readonly #partition: { readonly topic: string; readonly partition: number }
+  readonly #consumer: Consumer
+  readonly #stop = new AbortController()
+  #lookup: Promise<unknown> = Promise.resolve()
+  #nextLookup: Promise<number> | null = null
+
+  constructor(client: Client, topic: string, apply: (record: ConsumerRecord) => void) {
+    this.#client = client
+    this.#partition = { topic, partition: 0 }
+    // A truncated log must stop the service, because the state would have records that the log has lost.
+    this.#consumer = client.consumer({ offsetReset: 'none', maxPollRecords: RECORDS_PER_POLL_MAX })
+    this.#consumer.assign([{ ...this.#partition, offset: 'earliest' }])
+    this.failure = new Promise((_resolve, reject) => {
+      this.#read(apply).catch((error: unknown) => {
+        if (this.#stop.signal.aborted) return
+        this.#stop.abort(error)
+        reject(error)
+      })
+    })
+    this.failure.catch(() => {})
+  }
+
+  /**
+   * Resolves when the state includes every record that was visible at the call. With `read_uncommitted`, it also waits for the
+   * transactions that were open.
+   */
+  async catchUp(deadline: AbortSignal, isolation: Isolation = 'read_committed'): Promise<void> {
+    const end = isolation === 'read_committed' ? this.#sharedEndOffset() : this.#endOffset(isolation)
+    await this.reach(await abortable(end, deadline), deadline)
+  }
+
+  /** Resolves when every record below `offset` has been applied. */
+  async reach(offset: number, deadline: AbortSignal): Promise<void> {
+    while ((this.#consumer.position(this.#partition) ?? 0) < offset) {
+      this.#stop.signal.throwIfAborted()
+      deadline.throwIfAborted()
+      await sleep(POSITION_POLL_MS)
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort(new Error('the service is stopping'))
+    await this.#consumer.close()
+  }
+
+  async #read(apply: (record: ConsumerRecord) => void): Promise<void> {
+    for await (const { records } of this.#consumer.batches({ signal: this.#stop.signal }))
+      for (const record of records) apply(record)
+  }
+
+  /** Concurrent callers share a request, but only one that starts after their call. */
+  #sharedEndOffset(): Promise<number> {
+    if (this.#nextLookup === null) {
+      this.#nextLookup = this.#lookup.then(() => {
+        this.#nextLookup = null
+        return this.#endOffset('read_committed')
+      })
+      this.#lookup = this.#nextLookup.catch(() => {})
+    }
+    return this.#nextLookup
+  }
+
+  async #endOffset(isolation: Isolation): Promise<number> {
+    const [end] = await this.#client.admin.listOffsets([this.#partition], 'latest', { isolation })
+    if (end === undefined) throw new Error(`Topic ${this.#partition.topic} has no end offset`)
+    return end.offset
+  }
+}

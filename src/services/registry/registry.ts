@@ -1,0 +1,145 @@
+/** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
+import { Gauge } from 'prom-client'
+import { Client } from '../../client/client.ts'
+import type { Log } from '../../runtime/log.ts'
+import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
+import type { ServiceConfig } from '../common/config.ts'
+import { FencedWriter } from '../common/fenced-writer.ts'
+import { Forwarder } from '../common/http/forward.ts'
+import { acceptJson } from '../common/http/json-body.ts'
+import { createHttpServer, type HttpServer } from '../common/http/server.ts'
+import { LeaderElection } from '../common/leader-election.ts'
+import {
+  connectCluster,
+  kafkaConnection,
+  Resources,
+  type RunningService,
+  runService,
+  type ServiceContext,
+  type ServiceDefinition,
+} from '../common/service.ts'
+import { TopicReader } from '../common/topic-reader.ts'
+import { mapRegistryError } from './errors.ts'
+import { registryLimits } from './limits.ts'
+import { rewriteContextPath } from './routes/context-path.ts'
+import { type RouteContext, routeContext } from './routes/route-context.ts'
+import { addSchemaRoutes } from './routes/schemas.ts'
+import { addSettingsRoutes } from './routes/settings.ts'
+import { addSubjectRoutes } from './routes/subjects.ts'
+import { RegistryParser } from './schema-parser.ts'
+import { COMPATIBILITY_LEVELS, Settings } from './settings.ts'
+import { RegistryState } from './store/state.ts'
+import { RegistryStore } from './store/store.ts'
+
+const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
+const BODY_TYPES = /^application\/(json|octet-stream|vnd\.schemaregistry(\.v1)?\+json)\b/
+
+function optionsOf(config: ServiceConfig) {
+  const levelNames = ['schema.compatibility.level', 'avro.compatibility.level']
+  return {
+    topic: config.text('kafkastore.topic') || '_schemas',
+    replicationFactor: config.integer('kafkastore.topic.replication.factor', 3),
+    startTimeoutMs: config.integer('kafkastore.init.timeout.ms', 60_000),
+    // Longer than a failover, so that a write survives one.
+    writeTimeoutMs: config.integer('kafkastore.timeout.ms', 15_000),
+    groupId: config.text('schema.registry.group.id') || 'schema-registry',
+    sessionTimeoutMs: config.integer('kafkagroup.session.timeout.ms', 6_000),
+    isEligible: config.boolean('leader.eligibility', config.boolean('master.eligibility', true)),
+    defaultLevel: config.choice(levelNames, COMPATIBILITY_LEVELS, 'BACKWARD'),
+    isModeMutable: config.boolean('mode.mutability', true),
+  }
+}
+
+/** A record that no registry can have written is skipped, because nothing could remove it while the registry is down. */
+function readInto(state: RegistryState, client: Client, topic: string, log: Log): TopicReader {
+  return new TopicReader(client, topic, ({ key, value, offset }) => {
+    try {
+      state.apply(key?.toString() ?? '', value?.toString() ?? null)
+    } catch (error) {
+      const reason = error instanceof SyntaxError ? 'it is not JSON' : (error as Error).message
+      log.error(`Skipped the record at offset ${offset} of ${topic}: ${reason}`)
+    }
+  })
+}
+
+function addRoutes({ app }: HttpServer, context: RouteContext, isModeMutable: boolean): void {
+  acceptJson(app, BODY_TYPES)
+  app.addHook('preHandler', ({ headers }, reply, done) => {
+    reply.type(headers.accept === 'application/json' ? 'application/json' : MEDIA_TYPE)
+    done()
+  })
+  context.route('GET /', 'Check that the registry responds', () => ({}))
+  // Confluent's serializers ask for a topic's subject here, and fall back to the subject name strategy.
+  context.route(
+    'GET /associations/resources/:namespace/:name',
+    'List associations, of which there are none',
+    () => [],
+  )
+  addSubjectRoutes(context)
+  addSchemaRoutes(context)
+  addSettingsRoutes(context, isModeMutable)
+}
+
+export function startRegistry(context: ServiceContext): Promise<RunningService> {
+  return runService(async (resources) => {
+    const { config, log } = context
+    const { topic, groupId, ...options } = optionsOf(config)
+    const connection = await kafkaConnection(context, 'kafkastore.')
+    const cluster = resources.add(connectCluster({ ...connection, clientId: 'sluice-registry' }))
+    const client = resources.add(new Client(cluster))
+    // Closed after the server, so that requests in progress still have a leader and a reader.
+    const background = resources.add(new Resources())
+    let election: LeaderElection | null = null
+    const server = resources.add(
+      await createHttpServer(context, {
+        title: 'Sluice Schema Registry',
+        defaultPort: 8081,
+        bodyBytesMax: registryLimits.bodyBytesMax,
+        rewriteUrl: rewriteContextPath,
+        mapError: mapRegistryError,
+      }),
+    )
+    server.checkConfigs()
+    const ensureTopic = (): Promise<void> =>
+      ensureCompactedTopic(client, { name: topic, replicationFactor: options.replicationFactor }, log)
+    await whenReachable(ensureTopic, options.startTimeoutMs, log)
+    const state = new RegistryState()
+    const reader = background.add(readInto(state, client, topic, log))
+    await reader.catchUp(AbortSignal.timeout(options.startTimeoutMs))
+    const store = new RegistryStore({
+      reader,
+      // The id follows the topic and not the group, so that instances in different groups fence each other too.
+      writer: background.add(
+        new FencedWriter(client, reader, { topic, transactionalId: `schema-registry-${topic}` }),
+      ),
+      forwarder: background.add(new Forwarder(server.listener)),
+      election: () => election,
+      writeTimeoutMs: options.writeTimeoutMs,
+    })
+    const view = {
+      state,
+      settings: new Settings(state, options.defaultLevel),
+      parser: new RegistryParser(state),
+    }
+    addRoutes(server, routeContext(server.app, view, store), options.isModeMutable)
+    new Gauge({
+      name: 'sluice_registry_leader',
+      help: '1 if this instance is the leader.',
+      registers: [server.metrics],
+      collect() {
+        this.set(election?.leader?.isSelf ? 1 : 0)
+      },
+    })
+    const bound = await server.listen()
+    election = background.add(
+      new LeaderElection(cluster, { ...options, groupId, protocolType: 'sr', url: bound.url }, log),
+    )
+    return { ...bound, failure: reader.failure }
+  })
+}
+
+export const registryService: ServiceDefinition = {
+  environmentPrefix: 'SCHEMA_REGISTRY_',
+  bootstrapConfig: 'kafkastore.bootstrap.servers',
+  start: startRegistry,
+}

@@ -1,0 +1,28 @@
+/** Runs the `console` blocks of a page, and compares their output. `…` in the documented output stands for any text. */
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { expect } from 'vitest'
+
+/** `addresses` maps each documented `host:port` to the real one. Resolves to the number of commands. */
+export async function runConsoleBlocks(page: string, addresses: Record<string, string>): Promise<number> {
+  const markdown = Object.entries(addresses).reduce(
+    (text, [documented, real]) => text.replaceAll(documented, real),
+    readFileSync(resolve(import.meta.dirname, '../../docs', page), 'utf8'),
+  )
+  const blocks = [...markdown.matchAll(/```console\n(.*?)```/gs)].map(([, code]) => code)
+  const steps = blocks.join('').split(/^\$ /m).slice(1)
+  for (const step of steps) {
+    const [, command, documented] = /^(.*?[^\\])\n(.*)$/s.exec(step)
+    const { stdout } = await promisify(execFile)('sh', ['-c', command], {
+      env: { ...process.env, no_proxy: '*' },
+    })
+    const parts = documented
+      .trim()
+      .split('…')
+      .map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
+    expect(stdout.trim(), command).toMatch(new RegExp(`^${parts.join('.*')}$`, 's'))
+  }
+  return steps.length
+}
