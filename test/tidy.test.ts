@@ -157,7 +157,9 @@ function moduleOf(file: string): string {
 }
 
 function importsOf(text: string): string[] {
-  return [...text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1] as string)
+  return [
+    ...text.matchAll(/(?:^(?:import |export |\} )(?:.* )?from |^import |\bimport\(\s*)'([^']+)'/gm),
+  ].map((match) => match[1] as string)
 }
 
 /** The absolute paths of a file's relative imports: static, dynamic and type-only. */

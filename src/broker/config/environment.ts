@@ -14,6 +14,8 @@ const PREFIXED = /^(KAFKA_CFG_|KAFKA_|SLUICE_)(.+)$/
 const NOT_CONFIGS: readonly RegExp[] = [
   // The JVM and its launch scripts.
   /^KAFKA_(VERSION|HOME|DEBUG|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+|LOG_LEVEL)$/,
+  // For the REST Proxy of `--with`.
+  /^KAFKA_REST_/,
   // Bitnami's setup scripts.
   /^KAFKA_(ENABLE_KRAFT|KRAFT_VERSION|SKIP_KRAFT_STORAGE_INIT|CLIENT_LISTENER_NAME)$/,
   // Kubernetes injects these for every service whose name starts with "kafka" or "sluice".
