@@ -44,6 +44,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
     'monitoring',
+    'usage',
     'coordinators',
     'replication',
     'fetch',
@@ -58,6 +59,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   handlers: [
     'monitoring',
+    'usage',
     'explain',
     'coordinators',
     'replication',
@@ -72,6 +74,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'partitions', 'config'],
+  usage: ['coordinators', 'partitions', 'config'],
   coordinators: ['controller', 'partitions', 'config'],
   replication: ['fetch', 'requests', 'network', 'partitions', 'security', 'config'],
   fetch: ['requests', 'partitions', 'config'],

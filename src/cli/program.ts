@@ -31,6 +31,7 @@ import { addServiceCommands, type StartService } from './services/services.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addPartitionCommands } from './topics/partition.ts'
 import { addTopicCommands } from './topics/topic.ts'
+import { addUsageCommand } from './usage/usage.ts'
 
 export type StartBroker = (options: StartOptions) => Promise<void>
 
@@ -93,6 +94,7 @@ export async function runProgram(
   addPartitionCommands(program, context)
   addExplainCommands(program, context)
   addNodeCommands(program, context)
+  addUsageCommand(program, context)
   addRecoverCommand(program, context, recover)
   addSecurityCommands(program, context, securityHost)
   addLogCommands(program, context)

@@ -28,6 +28,7 @@ export type {
   TransactionFilter,
   TransactionListing,
 } from './admin/transactions.ts'
+export type { UsagePeriod, UsageReport, UsageRow } from './admin/usage.ts'
 export type { NewScramCredential, ScramCredential } from './admin/users.ts'
 export { Client } from './client.ts'
 export {

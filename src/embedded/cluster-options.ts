@@ -89,6 +89,8 @@ export function brokerConfigs(options: TestClusterOptions): Record<string, strin
     'group.initial.rebalance.delay.ms': '0',
     // Each cleaner run is one step when a test advances time by days.
     'log.cleaner.backoff.ms': '300000',
+    // Its topic would appear in the middle of a test.
+    'usage.metering.enable': 'false',
     ...stringifyConfigs(options.configs ?? {}),
   }
 }

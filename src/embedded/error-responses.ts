@@ -5,11 +5,13 @@ import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { controllerCommands } from '../broker/handlers/controller-commands.ts'
 import { describeHealthError } from '../broker/handlers/describe-health.ts'
 import { explainError } from '../broker/handlers/explain.ts'
+import { usageError } from '../broker/handlers/usage.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../coordination/scram/describe-credentials.ts'
 import { balance } from '../protocol/extensions/balance.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import { explain } from '../protocol/extensions/explain.ts'
+import { usage } from '../protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
@@ -161,6 +163,7 @@ export const errorResponders = {
   DescribeAcls: responder(describeAcls, describeAclsError),
   Balance: commandResponder(balance),
   DescribeHealth: responder(describeHealth, describeHealthError),
+  Usage: responder(usage, usageError),
   Explain: responder(explain, explainError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),

@@ -303,6 +303,15 @@ export const limits = {
   changeLogWindowMs: 10_000,
   /** How long a scrape waits for another broker's end offsets. */
   lagRequestTimeoutMs: 1_000,
+  /** Time between samples of the stored bytes. */
+  usageSampleMs: 10_000,
+  usageFlushGapMs: 250,
+  usageWriteTimeoutMs: 5_000,
+  usagePagesPerWriteMax: 50,
+  /** Pages of up to 100 rows that a broker keeps while the usage topic is unavailable. */
+  usagePendingPagesMax: 2_000,
+  usageReadBytes: 256 * 1024,
+  usageReportRowsMax: 100_000,
   /** The history behind `sluice explain`, for groups and for partitions each. */
   historyEventsMax: 10_000,
   historyEventsPerSubjectMax: 100,

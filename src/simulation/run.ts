@@ -88,6 +88,7 @@ const CONFIGS = {
   'group.consumer.min.heartbeat.interval.ms': '100',
   'group.consumer.heartbeat.interval.ms': '400',
   'balancer.interval.ms': '1000',
+  'usage.flush.interval.ms': '3000',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
   // A broker with a skewed clock must not reject the clients' timestamps.

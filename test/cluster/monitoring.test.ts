@@ -1,4 +1,5 @@
 /** What an operator sees of three broker processes under a kafkajs workload: named series, errors and the log. */
+
 import { readFileSync } from 'node:fs'
 import type { Admin } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -6,6 +7,7 @@ import type { Cluster } from '../../src/client/cluster.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../../src/protocol/messages/incremental-alter-configs.ts'
+import { offsetCommit } from '../../src/protocol/messages/offset-commit.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { freePort } from './support/free-port.ts'
@@ -68,6 +70,18 @@ async function described(
   return (await client.request(1, describeConfigs, { resources, includeDocumentation })).results[0].configs[0]
 }
 
+async function commit(groupId: string, offsets: readonly bigint[]) {
+  const partitions = offsets.map((committedOffset, partitionIndex) => ({
+    partitionIndex,
+    committedOffset,
+    committedMetadata: '',
+  }))
+  const request = { groupId, memberId: '', topics: [{ name: 'orders', partitions }] }
+  await client.atCoordinator(groupId, (node) =>
+    client.request(node, offsetCommit, request, { versionMax: 8 }),
+  )
+}
+
 beforeAll(async () => {
   for (const node of NODES) ports.set(node, await freePort())
   cluster = await BrokerCluster.start({
@@ -95,8 +109,7 @@ beforeAll(async () => {
   await expect(producer.send({ topic: 'orders', messages: [{ value: 'x'.repeat(6_000) }] })).rejects.toThrow()
   await producer.disconnect()
   await readTopic(kafka, 'orders', 30)
-  const partitions = [0, 1, 2].map((partition) => ({ partition, offset: String(partition + 1) }))
-  await admin.setOffsets({ groupId: 'plain', topic: 'orders', partitions })
+  await commit('plain', [1n, 2n, 3n])
 })
 
 afterAll(async () => {
@@ -129,7 +142,7 @@ describe('metrics', () => {
   })
 
   test("a group's name is escaped, and its series go with it", async () => {
-    await admin.setOffsets({ groupId: GROUP, topic: 'orders', partitions: [{ partition: 0, offset: '1' }] })
+    await commit(GROUP, [1n])
     expect(await valuesOf(`kafka_consumergroup_lag{${GROUP_LABEL},topic="orders",partition="0"}`)).toEqual([
       9,
     ])

@@ -245,6 +245,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
     for (const { partition, wanted, sizeBytes, errorCode: code } of parts) {
       const topic = partition?.topic ?? wanted.topic
       broker.traffic.onFetched(topic, wanted.topicId, sizeBytes, code !== 0)
+      broker.usage.onFetched(topic, connection.principal, sizeBytes)
     }
   }
 

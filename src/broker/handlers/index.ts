@@ -54,6 +54,7 @@ import { syncGroupHandler } from './sync-group.ts'
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
 import { updateFeaturesHandler } from './update-features.ts'
+import { usageHandler } from './usage.ts'
 import { writeTxnMarkersHandler } from './write-txn-markers.ts'
 
 export const handlers: readonly Handler[] = [
@@ -108,6 +109,7 @@ export const handlers: readonly Handler[] = [
   balanceHandler,
   describeHealthHandler,
   explainHandler,
+  usageHandler,
   ...saslHandlers,
   ...scramHandlers,
   ...aclHandlers,

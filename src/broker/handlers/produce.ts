@@ -247,8 +247,9 @@ class ProduceInFlight {
     part.logAppendTimeMs = outcome.logAppendTimeMs
     part.logStartOffset = outcome.logStartOffset
     if (!outcome.duplicate) {
-      const { broker } = this.#call
+      const { broker, connection } = this.#call
       broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)
+      broker.usage.onProduced(partition.topic, connection.principal, outcome.sizeBytes)
     }
     if (this.#acks === ACKS_NONE) return
     this.#unsettled++

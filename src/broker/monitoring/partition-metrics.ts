@@ -1,10 +1,12 @@
 /**
- * The series of topics and partitions, under the names of Kafka and of kafka_exporter.
+ * The series of brokers, directories, topics and partitions, under the names of Kafka and of kafka_exporter.
  *
  * kafka_exporter is one process for a cluster, so its dashboards sum over all targets. Exactly one node therefore
  * reports each of its series: a partition's leader, or the active controller if the series has no such leader.
  */
+
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
+import { type Disk, DiskError } from '../../runtime/disk.ts'
 import type { Labels, MetricDefinition, Scrape } from '../../runtime/metrics.ts'
 import { formatAddress } from '../config/endpoints.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -36,6 +38,14 @@ const UNDER_MIN_ISR = gauge(
   '1 if the ISR is below min.insync.replicas.',
 )
 const LOG_SIZE = gauge('kafka_log_log_size', "Bytes in this broker's replica of the partition.")
+const DIRECTORY_TOTAL = gauge(
+  'sluice_log_directory_total_bytes',
+  'Size of the volume, by position in log.dirs.',
+)
+const DIRECTORY_USABLE = gauge(
+  'sluice_log_directory_usable_bytes',
+  'Free bytes of the volume, by position in log.dirs.',
+)
 
 function addAssignment(
   scrape: Scrape,
@@ -48,6 +58,25 @@ function addAssignment(
   scrape.add(REPLICAS, labels, replicas.length)
   scrape.add(IN_SYNC, labels, isr.length)
   scrape.add(UNDER_REPLICATED, labels, Number(isr.length < replicas.length))
+}
+
+/** A failed directory must not fail the scrape that reports its offline replicas. */
+function spaceOf(disk: Disk, path: string): ReturnType<Disk['space']> {
+  try {
+    return disk.space(path)
+  } catch (error) {
+    if (error instanceof DiskError) return null
+    throw error
+  }
+}
+
+export function collectDirectories(scrape: Scrape, disk: Disk, paths: readonly string[]): void {
+  for (const [index, path] of paths.entries()) {
+    const space = spaceOf(disk, path)
+    if (space === null) continue
+    scrape.add(DIRECTORY_TOTAL, { index: String(index) }, space.totalBytes)
+    scrape.add(DIRECTORY_USABLE, { index: String(index) }, space.usableBytes)
+  }
 }
 
 /** For the active controller. */

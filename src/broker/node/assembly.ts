@@ -38,6 +38,7 @@ import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
+import { createMetering } from './metering.ts'
 import { startMonitoring } from './monitoring.ts'
 import type { NodeSecurity } from './node-security.ts'
 
@@ -113,6 +114,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     transactions: new TransactionCoordinators(() => services, metrics),
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
+    usage: createMetering(context, partitions, () => services),
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }

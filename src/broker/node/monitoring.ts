@@ -7,7 +7,12 @@ import { brokerRequests } from '../coordinators/broker-request.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
-import { collectBrokers, collectReplicas, collectTopics } from '../monitoring/partition-metrics.ts'
+import {
+  collectBrokers,
+  collectDirectories,
+  collectReplicas,
+  collectTopics,
+} from '../monitoring/partition-metrics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 async function collect(scrape: Scrape, services: BrokerServices, quorum: ClusterQuorum): Promise<void> {
@@ -15,6 +20,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   const { clock } = world
   const { nodeId } = config
   const { image, isActive } = quorum
+  collectDirectories(scrape, world.disk, config.logDirectories)
   if (isActive) collectBrokers(scrape, image)
   // Until the node has applied its metadata, a dynamic config that hides the names would not be in effect.
   if (partitions.image === null || !settings.boolean('observability.names.enable')) return

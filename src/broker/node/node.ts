@@ -8,6 +8,7 @@
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { USAGE_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
@@ -48,6 +49,8 @@ const STOP_GRACE_MS = 5_000
 const CONTROLLED_SHUTDOWN_MS = 5_000
 /** How long startup waits for coordinators to load. The rest load while the broker serves. */
 const COORDINATOR_LOAD_MS_MAX = 1_000
+/** How long a shutdown waits for the usage topic. */
+const USAGE_FLUSH_MS_MAX = 500
 const QUORUM_WARNING_INTERVAL_MS = 5_000
 
 /** Hooks for tests and the simulator. */
@@ -253,7 +256,10 @@ export class Node {
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
     this.#security?.tls.follow(this.#settings.layers, !this.#ready)
-    if (delta.configsChanged.length > 0) this.#lifecycle?.heartbeatNow()
+    if (delta.configsChanged.length > 0) {
+      this.#lifecycle?.heartbeatNow()
+      parts.services.usage.onConfigsChanged()
+    }
     const { partitions } = parts.services
     // At startup the logs are already open, and no other node depends on this one yet.
     const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
@@ -333,6 +339,7 @@ export class Node {
       [services.groups, services.transactions].map((all) => all.whenLoaded(COORDINATOR_LOAD_MS_MAX)),
     )
     this.#throwIfStopped()
+    services.usage.start()
     listeners.admit()
   }
 
@@ -351,6 +358,7 @@ export class Node {
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
     await this.#within(STOP_GRACE_MS, this.#openingQuorum)
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
+      await this.#flushUsage()
       // Records appended now could reach other followers before the successor, and those would have to
       // truncate first.
       this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
@@ -361,12 +369,21 @@ export class Node {
     }
     this.#lifecycle?.end()
     await this.#listeners?.close(STOP_GRACE_MS)
+    await this.#within(STOP_GRACE_MS, this.#parts?.services.usage.close() ?? null)
     this.#parts?.close()
     await this.#quorum?.stop()
     await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
     this.#security?.close()
     await this.#observability?.close()
     this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
+  }
+
+  /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */
+  async #flushUsage(): Promise<void> {
+    const usage = this.#parts?.services.usage
+    usage?.sampleStorage()
+    if (usage?.isEnabled && this.#quorum?.image.topicIds.has(USAGE_TOPIC))
+      await this.#within(USAGE_FLUSH_MS_MAX, usage.flush())
   }
 
   /** Whether another broker could take over this broker's partitions. */

@@ -1,4 +1,5 @@
 /** `client.admin`: validates each call, and passes it to the operations in this directory. */
+
 import { abortable, type CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
 import { checkOptions, rule } from '../options.ts'
@@ -30,6 +31,7 @@ import * as offsets from './offsets.ts'
 import * as quotas from './quotas.ts'
 import * as topics from './topics.ts'
 import * as transactions from './transactions.ts'
+import * as usage from './usage.ts'
 import * as users from './users.ts'
 
 /** A partition, or the name of a topic for all of its partitions. */
@@ -370,6 +372,10 @@ export class Admin {
     })
   }
 
+  describeUsage(period: usage.UsagePeriod, options: BatchOptions = {}): Promise<usage.UsageReport> {
+    return this.#retried('describeUsage', options, (cluster) => usage.describeUsage(cluster, period))
+  }
+
   /** Starts or cancels reassignments. `listReassignments` reports their progress. */
   alterReassignments(
     reassignments: readonly controller.Reassignment[],
@@ -476,12 +482,8 @@ export class Admin {
       selectors.filter((one) => typeof one !== 'string'),
       shapes.partition,
     )
-    const described = new Map(
-      (await topics.topicDetails(this.#cluster, [...new Set(names)], options)).map((one) => [
-        one.name,
-        one.partitions,
-      ]),
-    )
+    const found = await topics.topicDetails(this.#cluster, [...new Set(names)], options)
+    const described = new Map(found.map((one) => [one.name, one.partitions]))
     return selectors.flatMap((one) =>
       typeof one === 'string'
         ? (described.get(one) ?? []).map(({ partition }) => ({ topic: one, partition }))

@@ -138,7 +138,7 @@ const ownDefaults: Readonly<Record<string, string>> = {
   'broker.session.timeout.ms': '2500',
 }
 
-/** Broker configs that Kafka does not have. `brokerLayers` supplies another default for `balancer.enable`. */
+/** Broker configs that Kafka does not have. `brokerLayers` supplies other defaults for the balancer and metering. */
 const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.broker.lost.ms': { type: 'LONG', default: '1800000', valid: '[-1,...]' },
   'balancer.disk.max.percent': { type: 'INT', default: '90', valid: '[20,...,100]' },
@@ -147,6 +147,8 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
+  'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
+  'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },
 }
 
 /** Includes the dynamic-only configs. */

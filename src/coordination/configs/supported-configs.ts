@@ -83,7 +83,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',
   'offsets.retention.minutes': 'Time an empty group keeps its committed offsets.',
   'offsets.topic.num.partitions': 'Partition count with which `__consumer_offsets` is created.',
-  'offsets.topic.replication.factor': 'Replica count with which `__consumer_offsets` is created.',
+  'offsets.topic.replication.factor':
+    'Replica count with which `__consumer_offsets` and `__sluice_usage` are created.',
   'offsets.topic.segment.bytes': 'Segment size of `__consumer_offsets`.',
   'process.roles': '`broker`, `controller`, or `broker,controller`.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
@@ -111,6 +112,9 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'transaction.state.log.replication.factor': 'Replica count with which `__transaction_state` is created.',
   'transaction.state.log.segment.bytes': 'Segment size of `__transaction_state`.',
   'transactional.id.expiration.ms': 'Time the coordinator remembers an idle transactional id.',
+  'usage.flush.interval.ms': 'Time between writes of the metered usage, and thus what a crash can lose.',
+  'usage.metering.enable':
+    'Meters traffic and storage. A cluster created after release 0.1.0 defaults to `true`.',
   ...tlsConfigs,
   ...saslConfigs,
   ...authorizerConfigs,

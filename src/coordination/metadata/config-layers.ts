@@ -26,7 +26,9 @@ export const DEFAULT_REPLICAS = 3
 function clusterDefaults(image: MetadataImage): ConfigLookup {
   return {
     get(name) {
-      if (name === 'balancer.enable') return hasFlag(image, 'default') ? 'true' : undefined
+      // A cluster that began with release 0.1.0 may still have nodes that know neither.
+      if (name === 'balancer.enable' || name === 'usage.metering.enable')
+        return hasFlag(image, 'default') ? 'true' : undefined
       const isReplicated = name === 'default.replication.factor' && image.brokers.size >= DEFAULT_REPLICAS
       return isReplicated ? String(DEFAULT_REPLICAS) : undefined
     },

@@ -6,10 +6,13 @@
 const NAME_LENGTH_MAX = 249
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/
 
+export const USAGE_TOPIC = '__sluice_usage'
+
 const internalTopics: ReadonlySet<string> = new Set([
   '__consumer_offsets',
   '__transaction_state',
   '__share_group_state',
+  USAGE_TOPIC,
 ])
 
 /** Clients may read an internal topic, but not produce to it. */

@@ -2,14 +2,22 @@
  * Sluice's own APIs, with keys from 1000. ApiVersions lists them only to Sluice's client, because some clients guess
  * the broker's version from the list.
  */
+
 import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
 import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
 import { explain } from './explain.ts'
 import { reportLoad } from './report-load.ts'
+import { usage } from './usage.ts'
 
-export const extensionApis = [reportLoad, balance, describeHealth, explain] as unknown as readonly Api[]
+export const extensionApis = [
+  reportLoad,
+  balance,
+  describeHealth,
+  explain,
+  usage,
+] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'
 

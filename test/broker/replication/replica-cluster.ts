@@ -40,6 +40,7 @@ import type { World } from '../../../src/runtime/world.ts'
 import { applied, cluster, withTopic } from '../../coordination/metadata/support.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import type { TestClock } from '../../storage/support/world.ts'
+import { metricLines } from '../support/metric-values.ts'
 import { MemoryNetwork } from './memory-network.ts'
 
 export const TOPIC = 't'
@@ -178,8 +179,7 @@ export class ReplicaNode {
 
   /** A line of the metrics page. */
   metric(name: string): number {
-    const line = this.metrics
-      .text()
+    const line = metricLines(this.metrics)
       .split('\n')
       .find((candidate) => candidate.startsWith(name) && !candidate.startsWith('#'))
     return Number(line?.split(' ').at(-1))

@@ -9,6 +9,7 @@ import { consumerProtocolSubscription } from '../../../src/protocol/consumer-pro
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
+import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
@@ -236,6 +237,7 @@ const groupRequests: readonly TypicalRequest[] = [
 
 const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
+  typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),

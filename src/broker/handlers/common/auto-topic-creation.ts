@@ -7,6 +7,7 @@
 
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
+import { USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import type { Requester } from '../../controller/envelope.ts'
@@ -17,6 +18,8 @@ import type { BrokerServices } from './services.ts'
 
 /** The minimum of a topic's `segment.bytes`. The internal topics' configs may be set lower. */
 const SEGMENT_BYTES_MIN = 1_048_576
+/** 400 days, so that a month can be compared with the same month a year earlier. */
+const USAGE_RETENTION_MS = 400 * 86_400_000
 
 export interface TopicSpec {
   readonly name: string
@@ -67,6 +70,29 @@ export async function ensureOffsetsTopic(broker: BrokerServices): Promise<void> 
 export async function ensureTransactionsTopic(broker: BrokerServices): Promise<void> {
   if (topicByName(broker.quorum.image, TRANSACTIONS_TOPIC) === undefined)
     await createMissingTopics(broker, [transactionsTopic(broker)])
+}
+
+export async function ensureUsageTopic(broker: BrokerServices): Promise<void> {
+  if (topicByName(broker.quorum.image, USAGE_TOPIC) === undefined)
+    await createMissingTopics(broker, [usageTopic(broker)])
+}
+
+/** Overrides every broker default that could delete or refuse its records. */
+function usageTopic(broker: BrokerServices): TopicSpec {
+  return {
+    name: USAGE_TOPIC,
+    partitions: 1,
+    replicationFactor: cappedReplicationFactor(broker, 'offsets.topic.replication.factor'),
+    configs: {
+      'cleanup.policy': 'compact,delete',
+      'retention.ms': String(USAGE_RETENTION_MS),
+      'retention.bytes': '-1',
+      'segment.bytes': String(16 * SEGMENT_BYTES_MIN),
+      'max.message.bytes': String(SEGMENT_BYTES_MIN),
+      'compression.type': 'producer',
+      'message.timestamp.type': 'CreateTime',
+    },
+  }
 }
 
 function cappedReplicationFactor({ settings, quorum }: BrokerServices, config: string): number {

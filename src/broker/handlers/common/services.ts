@@ -24,6 +24,7 @@ import type { SupportedApi } from '../../requests/call.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
 import type { BrokerTls } from '../../security/tls/broker-tls.ts'
+import type { UsageMetering } from '../../usage/usage-metering.ts'
 
 export interface BrokerServices {
   readonly logs: LogManager
@@ -46,6 +47,7 @@ export interface BrokerServices {
   readonly connectToBroker: ChannelServices['connectToBroker']
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
+  readonly usage: UsageMetering
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning
   readonly fetchSessions: FetchSessions

@@ -17,12 +17,14 @@ import { changePartition } from '../partitions/partition-change.ts'
 import { isCordoned } from '../partitions/placement.ts'
 import { isReassigning, planReassignment } from '../partitions/reassignment.ts'
 import type { MetadataRecord } from '../record.ts'
+import { USAGE_TOPIC } from '../topic-name.ts'
 
 /** Each internal topic and the config for its replication factor. */
 const INTERNAL_TOPICS: readonly (readonly [string, string])[] = [
   ['__consumer_offsets', 'offsets.topic.replication.factor'],
   ['__transaction_state', 'transaction.state.log.replication.factor'],
   ['__share_group_state', 'share.coordinator.state.topic.replication.factor'],
+  [USAGE_TOPIC, 'offsets.topic.replication.factor'],
 ]
 
 /** The response counts the partitions that get more replicas. */

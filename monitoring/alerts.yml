@@ -1,0 +1,80 @@
+# Prometheus alert rules for Sluice. They take one scrape job to be one cluster.
+groups:
+  - name: sluice
+    rules:
+      - alert: SluiceNodeDown
+        expr: up == 0 and on (job, instance) max_over_time(sluice_build_info[1d])
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not respond. Run `sluice cluster health`."
+      - alert: SluiceNoActiveController
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} active controllers. A majority of the voters must run."
+      - alert: SluiceOfflinePartitions
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader. `sluice cluster health` names them."
+      - alert: SluiceBelowMinIsr
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions refuse writes with acks=all. `sluice cluster health` names them."
+      - alert: SluiceUnderReplicated
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have a replica outside the ISR."
+      - alert: SluiceUncleanElection
+        expr: max by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "An unclean election may have lost records. The controller's log names the partition."
+      - alert: SluiceOfflineReplicas
+        expr: kafka_server_replicamanager_offlinereplicacount > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} has failed or is full."
+      - alert: SluiceDiskFilling
+        expr: sluice_log_directory_usable_bytes / sluice_log_directory_total_bytes < 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is over 85 % full. Add a broker or lower the retention."
+      - alert: SluiceConsumerStalled
+        # Aggregated first, because a group's series move to another node with its coordinator.
+        expr: |
+          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum) > 0
+          and on (job, consumergroup, topic)
+            sum by (job, consumergroup, topic) (changes(kafka_consumergroup_current_offset_sum[5m])) == 0
+          and on (job, consumergroup) kafka_consumergroup_members > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumergroup }} has members and lag on {{ $labels.topic }}, but commits nothing."
+      - alert: SluiceEventLoopSaturated
+        expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} is over 90 % busy. Add a broker."
+      - alert: SluiceUsageNotWritten
+        expr: sluice_usage_unwritten_pages > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to __sluice_usage, so usage reports are incomplete."
+      - alert: SluiceSeriesDropped
+        expr: sluice_metrics_dropped_series > 0
+        for: 30m
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.instance }} omits {{ $value }} series. Raise observability.series.max."

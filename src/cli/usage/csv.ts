@@ -1,0 +1,19 @@
+/** Writes CSV (RFC 4180) in which a spreadsheet takes every name as text. */
+import { escapeControls, type Row } from '../output.ts'
+
+/** Quotes do not keep a spreadsheet from running a formula, or from converting a number, date or boolean. */
+const NOT_TEXT =
+  /^\s*[=+\-@']|^[\d.][\d.e-]*$|^(true|false)$|^(\d+-)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*-?\d+$/i
+
+function field(cell: Row[string] | undefined): string {
+  if (typeof cell === 'number')
+    return cell.toLocaleString('en-US', { useGrouping: false, maximumFractionDigits: 6 })
+  if (cell === null || cell === undefined) return ''
+  const text = escapeControls(String(cell))
+  return `"${NOT_TEXT.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`
+}
+
+export function csv(rows: readonly Row[], columns: readonly string[]): string {
+  const lines = rows.map((row) => columns.map((column) => field(row[column])))
+  return [columns, ...lines].map((cells) => `${cells.join()}\n`).join('')
+}

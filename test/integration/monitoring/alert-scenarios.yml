@@ -1,0 +1,69 @@
+# For `promtool test rules`.
+rule_files: [../../../monitoring/alerts.yml]
+tests:
+  - name: everything is wrong
+    interval: 1m
+    input_series:
+      - { series: 'up{job="s",instance="a"}', values: 1 0x60 }
+      - { series: 'sluice_build_info{job="s",instance="a"}', values: 1 stale }
+      - { series: 'up{job="other",instance="b"}', values: 0x60 }
+      - { series: 'kafka_controller_kafkacontroller_activecontrollercount{job="s",instance="a"}', values: 0x60 }
+      - { series: 'kafka_controller_kafkacontroller_offlinepartitionscount{job="s",instance="a"}', values: 2x60 }
+      - { series: 'kafka_server_replicamanager_underminisrpartitioncount{job="s",instance="a"}', values: 2x60 }
+      - { series: 'kafka_server_replicamanager_underreplicatedpartitions{job="s",instance="a"}', values: 2x60 }
+      - { series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="s",instance="a"}', values: 0x35 1x25 }
+      - { series: 'kafka_server_replicamanager_offlinereplicacount{job="s",instance="a"}', values: 2x60 }
+      - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 10x60 }
+      - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
+      - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
+      - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 2x60 }
+      - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 2x60 }
+      - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="stuck",topic="t"}', values: 5x60 }
+      - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="stuck",topic="t"}', values: 7x60 }
+      - { series: 'kafka_consumergroup_members{job="s",instance="a",consumergroup="stuck"}', values: 1x60 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="SluiceNodeDown"}', value: 1 }
+          - { labels: '{alertname="SluiceNoActiveController"}', value: 1 }
+          - { labels: '{alertname="SluiceOfflinePartitions"}', value: 1 }
+          - { labels: '{alertname="SluiceBelowMinIsr"}', value: 1 }
+          - { labels: '{alertname="SluiceUnderReplicated"}', value: 1 }
+          - { labels: '{alertname="SluiceUncleanElection"}', value: 1 }
+          - { labels: '{alertname="SluiceOfflineReplicas"}', value: 1 }
+          - { labels: '{alertname="SluiceDiskFilling"}', value: 1 }
+          - { labels: '{alertname="SluiceConsumerStalled"}', value: 1 }
+          - { labels: '{alertname="SluiceEventLoopSaturated"}', value: 1 }
+          - { labels: '{alertname="SluiceUsageNotWritten"}', value: 1 }
+          - { labels: '{alertname="SluiceSeriesDropped"}', value: 1 }
+  - name: a rolling restart, and groups that are busy, idle or abandoned
+    interval: 1m
+    input_series:
+      - { series: 'up{job="s",instance="a"}', values: 1x60 }
+      - { series: 'sluice_build_info{job="s",instance="a"}', values: 1x60 }
+      - { series: 'up{job="other",instance="b"}', values: 0x60 }
+      - { series: 'kafka_controller_kafkacontroller_activecontrollercount{job="s",instance="a"}', values: 1x60 }
+      - { series: 'kafka_controller_kafkacontroller_offlinepartitionscount{job="s",instance="a"}', values: 0x60 }
+      - { series: 'kafka_server_replicamanager_underminisrpartitioncount{job="s",instance="a"}', values: 0x60 }
+      - { series: 'kafka_server_replicamanager_underreplicatedpartitions{job="s",instance="a"}', values: 0x35 2x25 }
+      - { series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="s",instance="a"}', values: 1x60 }
+      - { series: 'kafka_server_replicamanager_offlinereplicacount{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 50x60 }
+      - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
+      - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.5x60 }
+      - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 0x60 }
+      - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="busy",topic="t"}', values: 5x60 }
+      - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="busy",topic="t"}', values: 0+9x60 }
+      - { series: 'kafka_consumergroup_members{job="s",instance="a",consumergroup="busy"}', values: 1x60 }
+      - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="idle",topic="t"}', values: 0x60 }
+      - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="idle",topic="t"}', values: 7x60 }
+      - { series: 'kafka_consumergroup_members{job="s",instance="a",consumergroup="idle"}', values: 1x60 }
+      - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="abandoned",topic="t"}', values: 5x60 }
+      - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="abandoned",topic="t"}', values: 7x60 }
+      - { series: 'kafka_consumergroup_members{job="s",instance="a",consumergroup="abandoned"}', values: 0x60 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []
