@@ -3,7 +3,11 @@ import { defineConfig } from 'rolldown'
 
 const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', import.meta.url))
 /** They share chunks, so that a simulated cluster's errors are instances of the classes that the client exports. */
-const EXPORTS = { client: 'src/client/index.ts', testing: 'src/embedded/testing.ts' }
+const EXPORTS = {
+  client: 'src/client/index.ts',
+  serde: 'src/serde/index.ts',
+  testing: 'src/embedded/testing.ts',
+}
 
 const shared = {
   platform: 'node',

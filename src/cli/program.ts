@@ -26,6 +26,7 @@ import { escapeControls } from './output.ts'
 import { addPerfCommands } from './perf/perf.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
+import { addSchemaCommands } from './schema/schema.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
 import { addServiceCommands, type StartService } from './services/services.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
@@ -84,6 +85,7 @@ export async function runProgram(
   addTopicCommands(program, context)
   addProduceCommand(program, context)
   addConsumeCommand(program, context)
+  addSchemaCommands(program, context)
   addGroupCommands(program, context)
   addTransactionCommands(program, context)
   addConfigCommands(program, context)

@@ -1,10 +1,13 @@
-/** The interface to outgoing HTTP requests, for the key and token endpoints of an identity provider. */
+/** The interface to outgoing HTTP requests, for identity providers and schema registries. */
+import type { TlsClientOptions } from './tls.ts'
 
 export interface HttpRequest {
   readonly url: string
-  readonly method: 'GET' | 'POST'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
+  /** For an https URL. Requests with the same object share connections. */
+  readonly tls?: TlsClientOptions
   /** For the whole exchange. */
   readonly timeoutMs: number
   readonly responseBytesMax: number

@@ -1,6 +1,7 @@
 /** Collects the TypeScript declarations of a schema's named types. */
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/
+const MODULE = "'sluice/serde'"
 const IMPORTED = ['Decimal', 'Timestamp', 'Value'] as const
 
 export interface Member {
@@ -48,7 +49,7 @@ export class Declarations {
     // A body may append to the list.
     for (const declaration of this.#pending) blocks.push(declaration())
     const imports = IMPORTED.filter((name) => this.#imports.has(name))
-    if (imports.length > 0) blocks.unshift(`import type { ${imports.join(', ')} } from 'sluice/serde'\n`)
+    if (imports.length > 0) blocks.unshift(`import type { ${imports.join(', ')} } from ${MODULE}\n`)
     return blocks.join('\n')
   }
 

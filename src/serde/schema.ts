@@ -42,6 +42,8 @@ export interface CompatibilityOptions {
 
 /** Converts values of the data model to and from the bytes that follow the schema id. */
 export interface Codec {
+  /** The full name of the Protobuf message that it encodes. */
+  readonly message?: string
   encode(value: unknown): Buffer
   decode(payload: Buffer): unknown
   /** Parses the format's own JSON encoding, without rounding numbers. */
@@ -67,8 +69,8 @@ export interface ParsedSchema {
   codec(message?: string): Codec
   /** The full name of the Protobuf message that a payload holds. `codec(name).toJson` can print its value. */
   messageOf?(payload: Buffer): string
-  /** Decodes Avro payloads of `writer` into values of this schema. */
-  resolver?(writer: ParsedSchema): (payload: Buffer) => unknown
+  /** Decodes Avro or Protobuf payloads of `writer` into values of this schema. `message` applies if a payload names none. */
+  resolver?(writer: ParsedSchema, message?: string): (payload: Buffer) => unknown
   /** See `typescriptTypes`. */
   declare(declarations: Declarations): void
 }

@@ -74,10 +74,11 @@ class RecordPrinter {
   readonly #codecs: RecordCodecs
   readonly #format: ReturnType<typeof compileFormat>
 
-  constructor(terminal: Terminal, flags: ConsumeFlags) {
+  constructor(context: CliContext, flags: ConsumeFlags) {
+    const { terminal } = context
     this.#terminal = terminal
     this.#output = flags.output
-    this.#codecs = codecsOf(flags)
+    this.#codecs = codecsOf(flags, context)
     this.#format = compileFormat(flags.format, terminal.outputIsTerminal, (placeholder) =>
       warn(terminal, `--format has no placeholder ${placeholder}; sluice consume --help lists them`),
     )
@@ -119,7 +120,7 @@ async function consume(
   // Seeking would move the committed offsets of the whole group.
   if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
-  const printer = new RecordPrinter(terminal, flags)
+  const printer = new RecordPrinter(context, flags)
   const stop = stopOnSignal(context)
   let isOutputOpen = true
   // Leave the group, or the next member would wait for this one's session to expire.

@@ -1,5 +1,9 @@
 /** Converts keys and values between the text that users read and write, and the bytes of a record. */
 import { type Command, Option } from 'commander'
+import type { RegistryClient } from '../../serde/registry/client.ts'
+import type { CliContext } from '../context.ts'
+import { type RegistryFlags, registryOf, withRegistryFlags } from '../schema/registry-flags.ts'
+import { schemaCodec } from '../schema/schema-codec.ts'
 
 /** Text is held in a Buffer, so that the `raw` codec passes any bytes through. Nulls never reach a codec. */
 export interface FieldCodec {
@@ -16,9 +20,13 @@ export interface RecordCodecs {
 
 export type BinaryEncoding = 'hex' | 'base64'
 
-export interface CodecFlags {
-  readonly keyEncoding: 'raw' | BinaryEncoding
-  readonly valueEncoding: 'raw' | BinaryEncoding
+export interface CodecFlags extends RegistryFlags {
+  readonly keyEncoding: 'raw' | 'schema' | BinaryEncoding
+  readonly valueEncoding: 'raw' | 'schema' | BinaryEncoding
+  readonly keySchema?: string
+  readonly valueSchema?: string
+  readonly keyMessage?: string
+  readonly valueMessage?: string
 }
 
 /** Buffer.from skips or stops at what it cannot decode, so compare with the text that the result encodes to. */
@@ -41,16 +49,46 @@ function builtInCodec(encoding: 'raw' | BinaryEncoding): FieldCodec {
   }
 }
 
-export function codecsOf(flags: CodecFlags): RecordCodecs {
-  return { key: builtInCodec(flags.keyEncoding), value: builtInCodec(flags.valueEncoding) }
+export function codecsOf(flags: CodecFlags, context: CliContext): RecordCodecs {
+  let registry: RegistryClient | undefined
+  const codecOf = (field: 'key' | 'value'): FieldCodec => {
+    const encoding = flags[`${field}Encoding`]
+    if (encoding !== 'schema' && (flags[`${field}Schema`] ?? flags[`${field}Message`]))
+      throw new Error(`--${field}-encoding ${encoding} cannot be combined with a schema or message`)
+    if (encoding !== 'schema') return builtInCodec(encoding)
+    registry ??= registryOf(context, flags)
+    return schemaCodec(registry, {
+      field,
+      schema: flags[`${field}Schema`],
+      message: flags[`${field}Message`],
+    })
+  }
+  return { key: codecOf('key'), value: codecOf('value') }
 }
 
 export function withCodecFlags(command: Command): Command {
   for (const field of ['key', 'value'])
     command.addOption(
-      new Option(`--${field}-encoding <name>`, `how ${field}s are written as text`)
-        .choices(['raw', 'hex', 'base64'])
+      new Option(
+        `--${field}-encoding <name>`,
+        `how ${field}s are written as text; schema is JSON, through the registry`,
+      )
+        .choices(['raw', 'hex', 'base64', 'schema'])
         .default('raw'),
     )
+  return withRegistryFlags(command)
+}
+
+/** The flags that select the schema to encode with. */
+export function withWriterSchemaFlags(command: Command): Command {
+  for (const field of ['key', 'value'])
+    for (const [flag, description] of [
+      [
+        `--${field}-schema <id|subject[:version]>`,
+        `encode ${field}s with this schema (default: the latest of TOPIC-${field})`,
+      ],
+      [`--${field}-message <name>`, `encode ${field}s as this Protobuf message (default: the first)`],
+    ] as const)
+      command.addOption(new Option(flag, description).implies({ [`${field}Encoding`]: 'schema' }))
   return command
 }

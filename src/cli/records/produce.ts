@@ -25,7 +25,7 @@ import { countOf, printResult, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import { BatchSender } from './batch-sender.ts'
 import { unescaped } from './bytes.ts'
-import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
+import { type CodecFlags, codecsOf, withCodecFlags, withWriterSchemaFlags } from './field-codec.ts'
 import { type InputFlags, RecordInput } from './record-input.ts'
 import { parseInputEncoding } from './text-input.ts'
 
@@ -81,7 +81,7 @@ async function sendInput(
   flags: ProduceFlags,
 ): Promise<void> {
   const { terminal, world } = context
-  const input = new RecordInput(flags, codecsOf(flags), topic, (message) => warn(terminal, message))
+  const input = new RecordInput(flags, codecsOf(flags, context), topic, (message) => warn(terminal, message))
   const stop = stopOnSignal(context)
   const sender = new BatchSender(world.clock, send, () => stop.abort())
   const isTyped = flags.file === '-' && terminal.inputIsTerminal
@@ -213,15 +213,15 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
       'omit the first n lines or records, to resume or to drop a header',
       parseWholeNumber,
     )
-  withAliases(withCodecFlags(withDeliveryFlags(command)), { '--tombstone': '--null-on-empty' }).action(
-    (named: string | undefined, flags: ProduceFlags) => {
-      const topic = named ?? flags.topic
-      if (topic === undefined) return command.error("error: missing required argument 'topic'")
-      if (named !== undefined && flags.topic !== undefined)
-        return command.error(
-          `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
-        )
-      return withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags))
-    },
-  )
+  withAliases(withWriterSchemaFlags(withCodecFlags(withDeliveryFlags(command))), {
+    '--tombstone': '--null-on-empty',
+  }).action((named: string | undefined, flags: ProduceFlags) => {
+    const topic = named ?? flags.topic
+    if (topic === undefined) return command.error("error: missing required argument 'topic'")
+    if (named !== undefined && flags.topic !== undefined)
+      return command.error(
+        `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
+      )
+    return withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags))
+  })
 }

@@ -10,6 +10,8 @@ export interface BinaryEncoding {
 }
 
 export function binaryEncoding(type: AvroType): BinaryEncoding {
+  // Confluent's serializers write a schema of plain bytes without the length.
+  if (type.kind === 'bytes') return { write: (datum) => datum as Buffer, read: (payload) => payload }
   const avscType = avsc.Type.forSchema(bareSchema(type, new Set()) as avsc.Schema, {
     wrapUnions: true,
     registry: { long: bigIntLong() },

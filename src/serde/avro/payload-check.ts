@@ -8,7 +8,8 @@ import { checkValueDepth } from '../value-checks.ts'
 import type { AvroType, UnionType } from './types.ts'
 
 const FIXED_SIZES = { null: 0, boolean: 1, float: 4, double: 8 } as const
-const PROTO = Buffer.from('__proto__')
+const PROTO_KEY = '__proto__'
+const PROTO = Buffer.from(PROTO_KEY)
 /** A record of nullable fields has a few values per byte. No real schema has this many. */
 const VALUES_PER_BYTE_MAX = 16
 
@@ -92,7 +93,7 @@ class Walker {
     const length = this.#varint()
     this.#advance(length)
     if (length === PROTO.length && PROTO.compare(this.#payload, this.position - length, this.position) === 0)
-      throw new SerdeError('the map key __proto__ is not supported')
+      throw new SerdeError(`the map key ${PROTO_KEY} is not supported`)
   }
 
   /** Exact up to 2^53, which is beyond any valid length. */

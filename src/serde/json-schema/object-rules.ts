@@ -22,7 +22,13 @@ export function compareObjects(comparison: Comparison): void {
     if (declared.has(name)) comparison.include(comparison.check(schema, writerSchemas(comparison, name)))
     else compareAddedProperty(comparison, name, schema)
   }
-  for (const name of declared) if (!reader.properties?.has(name)) compareRemovedProperty(comparison, name)
+  for (const name of declared) {
+    if (!reader.properties?.has(name)) compareRemovedProperty(comparison, name)
+    else
+      for (const [pattern, schema] of reader.patternProperties ?? [])
+        if (comparison.matches(pattern, name))
+          comparison.include(comparison.check(schema, writerSchemas(comparison, name)))
+  }
   comparePatternProperties(comparison)
   compareAdditionalProperties(comparison)
   compareRequired(comparison, declared)

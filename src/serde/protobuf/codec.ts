@@ -1,5 +1,6 @@
 /** The Protobuf codec, on @bufbuild/protobuf. */
 import {
+  type DescFile,
   type DescMessage,
   fromBinary,
   fromJson,
@@ -13,6 +14,7 @@ import { parseJson } from '../json.ts'
 import { VALUE_DEPTH_MAX } from '../limits.ts'
 import type { Codec } from '../schema.ts'
 import { attempt } from '../value-checks.ts'
+import type { Value } from '../values.ts'
 import { fromMessage } from './from-message.ts'
 import { readMessageIndexes, writeMessageIndexes } from './message-indexes.ts'
 import { toMessage } from './to-message.ts'
@@ -21,19 +23,12 @@ import { toMessage } from './to-message.ts'
 export function protobufCodec(type: DescMessage, registry: Registry): Codec {
   const indexes = writeMessageIndexes(type)
   return {
+    message: type.typeName,
     encode: (value) =>
       attempt(`encode the value as ${type.typeName}`, () =>
         Buffer.concat([indexes, toBinary(type, toMessage(type, value).message)]),
       ),
-    decode: (payload) =>
-      attempt('decode the Protobuf payload', () => {
-        const { message = type, body } = readMessageIndexes(type.file, payload)
-        const decoded = fromBinary(message, body, {
-          readUnknownFields: false,
-          recursionLimit: VALUE_DEPTH_MAX,
-        })
-        return fromMessage(reflect(message, decoded))
-      }),
+    decode: (payload) => decodeMessage(payload, type.file, (message = type) => message),
     fromJson: (text) =>
       attempt("read Protobuf's JSON encoding", () => {
         const json = parseJson<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)
@@ -48,6 +43,21 @@ export function protobufCodec(type: DescMessage, registry: Registry): Codec {
         }),
       ),
   }
+}
+
+/** `select` receives the message of `writer` that the payload names, and returns the message to decode it as. */
+export function decodeMessage(
+  payload: Buffer,
+  writer: DescFile,
+  select: (written: DescMessage | undefined) => DescMessage,
+): Value {
+  return attempt('decode the Protobuf payload', () => {
+    const { message, body } = readMessageIndexes(writer, payload)
+    const type = select(message)
+    return fromMessage(
+      reflect(type, fromBinary(type, body, { readUnknownFields: false, recursionLimit: VALUE_DEPTH_MAX })),
+    )
+  })
 }
 
 /** Protobuf's JSON encoding accepts a string wherever it accepts a number. */

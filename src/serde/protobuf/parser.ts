@@ -53,7 +53,7 @@ class Parser {
     while (lexer.kind !== 'end') {
       if (lexer.accept(';')) continue
       if (lexer.accept('package')) this.#package()
-      else if (lexer.accept('import')) this.#import()
+      else if (/^import$/.test(lexer.text)) this.#import()
       else if (lexer.accept('option')) this.#option(file, pb.FileOptionsSchema)
       else if (lexer.accept('message')) file.messageType.push(this.#message(lexer.identifier()))
       else if (lexer.accept('enum')) file.enumType.push(this.#enum())
@@ -86,6 +86,7 @@ class Parser {
 
   #import(): void {
     const [lexer, file] = [this.#lexer, this.#file]
+    lexer.next()
     if (lexer.accept('public')) file.publicDependency.push(file.dependency.length)
     else if (lexer.accept('weak')) file.weakDependency.push(file.dependency.length)
     file.dependency.push(lexer.bytes().toString())

@@ -15,7 +15,7 @@ import {
 } from '../schema.ts'
 import { cleanText, forEachDependency, quote } from '../schema-text.ts'
 import { attempt } from '../value-checks.ts'
-import { protobufCodec } from './codec.ts'
+import { decodeMessage, protobufCodec } from './codec.ts'
 import { type LinkedFile, ProtobufChecker } from './compatibility.ts'
 import { join } from './descriptors.ts'
 import { FileSet, isSerialized } from './file-set.ts'
@@ -41,6 +41,7 @@ class ProtobufSchema implements ParsedSchema {
   readonly recordName: string | undefined
   readonly #files = new FileSet()
   readonly #file: FileDescriptorProto
+  readonly #codecs = new Map<string | undefined, Codec>()
   #registry: FileRegistry | undefined
 
   constructor(text: string, dependencies: readonly Dependency[]) {
@@ -69,7 +70,16 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   codec(message?: string): Codec {
-    return protobufCodec(this.#message(message), this.#types())
+    const codec = this.#codecs.get(message) ?? protobufCodec(this.#message(message), this.#types())
+    this.#codecs.set(message, codec)
+    return codec
+  }
+
+  resolver(writer: ParsedSchema, message?: string): (payload: Buffer) => unknown {
+    if (!(writer instanceof ProtobufSchema))
+      throw new SerdeError(`A Protobuf schema cannot read data of type ${writer.schemaType}`)
+    return (payload) =>
+      decodeMessage(payload, writer.#described(), (written) => this.#message(written?.typeName ?? message))
   }
 
   messageOf(payload: Buffer): string {

@@ -1,0 +1,46 @@
+/** The flags that say how to reach a schema registry. */
+import type { Command } from 'commander'
+import { RegistryClient } from '../../serde/registry/client.ts'
+import type { CliContext } from '../context.ts'
+
+export interface RegistryFlags {
+  readonly registry?: string
+  readonly registryCa?: string
+  readonly registryCert?: string
+  readonly registryKey?: string
+}
+
+const REGISTRY_DEFAULT = 'http://127.0.0.1:8081'
+/** Enough for an election, and short enough to report a wrong address promptly. */
+const RETRIES = 4
+
+export function withRegistryFlags(command: Command): Command {
+  return command
+    .option(
+      '--registry <url>',
+      `schema registry, with USER:PASSWORD@ if needed (default: $SLUICE_REGISTRY or ${REGISTRY_DEFAULT})`,
+    )
+    .option('--registry-ca <file>', "PEM file with the authority of the registry's certificate")
+    .option('--registry-cert <file>', 'PEM file with a client certificate for the registry')
+    .option('--registry-key <file>', 'PEM file with the key of that certificate')
+}
+
+export function registryOf({ terminal, world }: CliContext, flags: RegistryFlags): RegistryClient {
+  const { SLUICE_REGISTRY, SLUICE_REGISTRY_TOKEN: token } = terminal.environment
+  const { clock, http, readFile } = world
+  if (!http) throw new Error('HTTP is not available in a simulation')
+  const [ca, cert, key] = [flags.registryCa, flags.registryCert, flags.registryKey].map((path) => {
+    const pem = path === undefined ? undefined : readFile?.(path)
+    if (pem === null) throw new Error(`cannot read ${path}: no such file`)
+    return pem
+  })
+  return new RegistryClient(
+    {
+      url: flags.registry ?? (SLUICE_REGISTRY || REGISTRY_DEFAULT),
+      auth: token ? { token } : undefined,
+      ssl: ca || cert || key ? { ca, cert, key } : undefined,
+      retries: RETRIES,
+    },
+    { clock, http },
+  )
+}

@@ -1,0 +1,241 @@
+/** `sluice schema`: the commands for a schema registry, whether Sluice's or Confluent's. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { RegistryClient } from '../../serde/registry/client.ts'
+import { REGISTRY_ERROR_CODES as CODES, RegistryError } from '../../serde/registry/errors.ts'
+import type { NewSchema, StoredSchema, VersionSelector } from '../../serde/registry/types.ts'
+import { typescriptTypes } from '../../serde/typescript-types.ts'
+import { type CliContext, outputOption, parseWholeNumber, stopOnSignal } from '../context.ts'
+import {
+  countOf,
+  escapeControls,
+  jsonText,
+  type OutputFormat,
+  printResult,
+  printRows,
+  type Row,
+  warn,
+} from '../output.ts'
+import { ALL_CONTEXTS, exportArchive, importArchive, parseArchive } from './archive.ts'
+import { type RegistryFlags, registryOf, withRegistryFlags } from './registry-flags.ts'
+import {
+  inputEncodingOption,
+  readSchema,
+  readText,
+  type SchemaFileFlags,
+  withSchemaFileFlags,
+} from './schema-file.ts'
+
+interface Flags extends RegistryFlags, SchemaFileFlags {
+  readonly output: OutputFormat
+  readonly version?: VersionSelector
+  readonly id?: number
+  readonly deleted?: boolean
+  readonly format?: string
+  readonly normalize?: boolean
+  readonly permanent?: boolean
+  readonly name?: string
+  readonly file?: string
+}
+
+interface Call extends CliContext {
+  readonly registry: RegistryClient
+  readonly flags: Flags
+}
+
+const ARCHIVE_BYTES_MAX = 500_000_000
+
+async function list({ terminal, registry, flags }: Call, subject?: string): Promise<void> {
+  const rows: Row[] = []
+  const options = {
+    prefix: subject ?? ALL_CONTEXTS,
+    deleted: flags.deleted,
+    latestOnly: subject === undefined,
+  }
+  // Reports a subject that does not exist.
+  if (subject !== undefined) await registry.listVersions(subject, options)
+  for await (const { subject: name, version, id, schemaType: type, deleted = false } of registry.listSchemas(
+    options,
+  ))
+    if (name === (subject ?? name)) rows.push({ subject: name, version, id, type, deleted })
+  await printRows(terminal, flags.output, rows, [
+    'subject',
+    'version',
+    'id',
+    'type',
+    ...(flags.deleted ? ['deleted'] : []),
+  ])
+}
+
+function selected({ registry, flags }: Call, subject: string | undefined): Promise<StoredSchema> {
+  const { id, version, deleted, format } = flags
+  if (id !== undefined) return registry.getById(id, { subject, format })
+  if (subject === undefined) throw new Error('name a subject, or an id with --id')
+  return registry.getVersion(subject, version, { deleted, format })
+}
+
+async function get(call: Call, subject?: string): Promise<void> {
+  const stored = await selected(call, subject)
+  await printResult(call.terminal, call.flags.output, stored.schema.trimEnd().split('\n'), {
+    id: call.flags.id ?? null,
+    ...stored,
+  } as Row)
+}
+
+/** Changes that the registry accepts although they alter the meaning of data. */
+async function warnOfChanges(
+  { terminal, registry }: Call,
+  subject: string,
+  schema: NewSchema,
+): Promise<void> {
+  if (schema.schemaType !== 'AVRO') return
+  const latest = await registry.resolveVersion(subject).catch(ignoring(CODES.subjectNotFound))
+  // The registry is the judge of validity, and gives its own reason.
+  const parsed = latest && (await registry.parse(schema, subject).catch(() => undefined))
+  for (const warning of (latest &&
+    parsed?.warnings?.(latest.schema, { policy: 'STRICT', proposed: 'reader' })) ??
+    [])
+    warn(terminal, warning)
+}
+
+async function register(call: Call, subject: string, path: string): Promise<void> {
+  const { terminal, registry, flags } = call
+  const schema = await readSchema(terminal, path, flags)
+  await warnOfChanges(call, subject, schema)
+  const { id, version: reported } = await registry.register(subject, schema, { normalize: flags.normalize })
+  const version = reported ?? (await registry.lookUp(subject, schema, { normalize: flags.normalize })).version
+  await printResult(terminal, flags.output, `Registered version ${version} of ${subject} with id ${id}`, {
+    subject,
+    version,
+    id,
+  })
+}
+
+async function check(call: Call, subject: string, path: string): Promise<void> {
+  const { terminal, registry, flags } = call
+  const schema = await readSchema(terminal, path, flags)
+  await warnOfChanges(call, subject, schema)
+  const { isCompatible, messages } = await registry.checkCompatibility(subject, schema, {
+    version: flags.version,
+    normalize: flags.normalize,
+  })
+  const verdict = `The schema is ${isCompatible ? '' : 'not '}compatible with ${subject}`
+  await printResult(terminal, flags.output, [verdict, ...messages.map((message) => `  ${message}`)], {
+    subject,
+    compatible: isCompatible,
+    messages,
+  })
+  if (!isCompatible) terminal.setExitCode(1)
+}
+
+async function remove({ terminal, registry, flags }: Call, subject: string): Promise<void> {
+  const { permanent = false } = flags
+  const version = flags.version === 'latest' ? (await registry.getVersion(subject)).version : flags.version
+  const send = async (options = {}): Promise<number[]> =>
+    version === undefined
+      ? registry.deleteSubject(subject, options)
+      : [await registry.deleteVersion(subject, version, options)]
+  if (permanent) await send().catch(ignoring(CODES.subjectSoftDeleted, CODES.versionSoftDeleted))
+  const versions = await send({ permanent })
+  const text = `${permanent ? 'Permanently deleted' : 'Soft-deleted'} version${versions.length === 1 ? '' : 's'} ${versions.join(', ')} of ${subject}`
+  await printResult(terminal, flags.output, text, { subject, versions, permanent })
+}
+
+async function exportAll({ terminal, registry }: Call): Promise<void> {
+  const archive = await exportArchive(registry)
+  await terminal.write(`${jsonText(archive, 'json')}\n`)
+  terminal.writeError(
+    `Exported ${countOf(archive.schemas.length, 'version')} and ${countOf(archive.configs.length, 'config')}\n`,
+  )
+}
+
+async function importAll(call: Call, path: string): Promise<void> {
+  const { terminal, registry, flags } = call
+  const archive = parseArchive(await readText(terminal, path, flags.inputEncoding, ARCHIVE_BYTES_MAX), path)
+  const imported = await importArchive(registry, archive, stopOnSignal(call).signal)
+  const [present, configs] = [archive.schemas.length - imported, archive.configs.length]
+  const text = `Imported ${countOf(imported, 'version')} and ${countOf(configs, 'config')}${present > 0 ? `; ${countOf(present, 'version')} existed already` : ''}`
+  await printResult(terminal, flags.output, text, { imported, present, configs })
+}
+
+async function types(call: Call, subject?: string): Promise<void> {
+  const { terminal, registry, flags } = call
+  const source =
+    flags.file === undefined ? await selected(call, subject) : await readSchema(terminal, flags.file, flags)
+  const parsed = await registry.parse(source, subject, { registered: flags.file === undefined })
+  const name = flags.name ?? parsed.recordName?.split('.').at(-1) ?? subject ?? 'Schema'
+  await terminal.write(
+    `// Generated by sluice schema types.\n${typescriptTypes(parsed, name).replace(/[^\n]+/g, escapeControls)}`,
+  )
+}
+
+function ignoring(...codes: readonly (number | null)[]): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof RegistryError && codes.includes(error.errorCode)) return undefined
+    throw error
+  }
+}
+
+function versionOption(description: string): Option {
+  return new Option('--version <n>', description).argParser((text) => {
+    if (text !== 'latest' && !/^[1-9]\d{0,9}$/.test(text))
+      throw new InvalidArgumentError('expected a positive integer or latest.')
+    return text === 'latest' ? text : Number(text)
+  })
+}
+
+function withSelection(command: Command): Command {
+  return command
+    .addOption(versionOption('this version instead of the latest'))
+    .addOption(
+      new Option('--id <n>', 'the schema with this id').argParser(parseWholeNumber).conflicts('version'),
+    )
+    .option('--deleted', 'also find a soft-deleted version')
+}
+
+export function addSchemaCommands(program: Command, context: CliContext): void {
+  const parent = program.command('schema').description('manage the schemas of a schema registry')
+  const add = (
+    usage: string,
+    description: string,
+    run: (call: Call, ...words: string[]) => Promise<void>,
+  ): Command => {
+    const command = withRegistryFlags(parent.command(usage).description(description))
+    return command.action(() => {
+      const flags = command.opts<Flags>()
+      return run({ ...context, registry: registryOf(context, flags), flags }, ...command.args)
+    })
+  }
+  const addWithFile: typeof add = (...parameters) =>
+    withSchemaFileFlags(add(...parameters))
+      .option('--normalize', 'ignore differences of order and spelling')
+      .addOption(outputOption())
+
+  add('list [subject]', "list each subject's latest version, or all versions of one", list)
+    .option('--deleted', 'include soft-deleted versions')
+    .addOption(outputOption())
+  withSelection(add('get [subject]', 'print a schema', get))
+    .addOption(
+      new Option('--format <name>', 'Avro with its references inlined, or a Protobuf descriptor').choices([
+        'resolved',
+        'serialized',
+      ]),
+    )
+    .addOption(outputOption())
+  addWithFile('register <subject> <file>', 'register a schema; - is standard input', register)
+  addWithFile(
+    'check <subject> <file>',
+    'test whether a schema is compatible; exit with 1 if not',
+    check,
+  ).addOption(versionOption('compare with this version only'))
+  add('delete <subject>', 'soft-delete a subject or a version; its ids still resolve', remove)
+    .addOption(versionOption('delete only this version'))
+    .option('--permanent', 'delete for good; records with these schemas become unreadable')
+    .addOption(outputOption())
+  add('export', 'print all schemas and configs as one JSON document', exportAll)
+  add('import <file>', 'restore an export, with its ids and versions', importAll)
+    .addOption(inputEncodingOption())
+    .addOption(outputOption())
+  withSchemaFileFlags(withSelection(add('types [subject]', 'print TypeScript types for a schema', types)))
+    .addOption(new Option('-f, --file <path>', 'read the schema from a file').conflicts(['id', 'version']))
+    .option('--name <name>', "name of the main type (default: the schema's own)")
+}

@@ -1,0 +1,182 @@
+/** Serializers for `defineTopic` of `sluice/client` that keep their schemas in a registry. */
+import { schemaOfFrame } from './decode-record.ts'
+import { readFrame, writeFrame } from './framing.ts'
+import { checkOptions, type OptionRule, rule } from './options.ts'
+import type { RegistryClient, ResolvedSchema } from './registry/client.ts'
+import type { NewSchema } from './registry/types.ts'
+import { type ParsedSchema, type SchemaReference, type SchemaType, SerdeError } from './schema.ts'
+import type { Value } from './values.ts'
+
+export interface SerdeContext {
+  readonly topic: string
+  readonly field: 'key' | 'value'
+}
+
+export interface SchemaSerializer<T> {
+  serialize(value: T, context: SerdeContext): Promise<Buffer>
+  deserialize(bytes: Buffer, context: SerdeContext): Promise<T>
+}
+
+const STRATEGIES = ['topic', 'record', 'topic-record'] as const
+
+/** Confluent's TopicNameStrategy, RecordNameStrategy and TopicRecordNameStrategy, or a function. */
+export type SubjectNameStrategy =
+  | (typeof STRATEGIES)[number]
+  | ((context: SerdeContext, recordName: string | undefined) => string)
+
+export interface SerializerOptions {
+  /** The text, or for Avro and JSON Schema the parsed JSON. Without it, the subject's latest version encodes. */
+  readonly schema?: string | object | undefined
+  readonly references?: readonly SchemaReference[] | undefined
+  /** If false, `schema` must be registered already. Default: true. */
+  readonly autoRegister?: boolean | undefined
+  /** Encodes with the subject's latest version although `schema` is given. */
+  readonly useLatest?: boolean | undefined
+  /** Encodes with the schema that has this id. */
+  readonly id?: number | undefined
+  readonly normalize?: boolean | undefined
+  /** Default: `topic`, which gives `TOPIC-key` and `TOPIC-value`. */
+  readonly subjectNameStrategy?: SubjectNameStrategy | undefined
+  /** The Protobuf message to encode. Default: the first. */
+  readonly message?: string | undefined
+  /** Avro and Protobuf decode into this schema. With `writer`, each record keeps the shape it was written in. Default: `schema`. */
+  readonly readerSchema?: string | object | undefined
+}
+
+const schemaRule: OptionRule = [
+  'the text of a schema, or its parsed JSON',
+  (value) => rule.text[1](value) || (rule.object[1](value) && !(value instanceof Uint8Array)),
+]
+
+export function avroSerializer<T = Value>(
+  registry: RegistryClient,
+  options: SerializerOptions = {},
+): SchemaSerializer<T> {
+  return new RegistrySerializer(registry, 'AVRO', options)
+}
+
+export function jsonSchemaSerializer<T = Value>(
+  registry: RegistryClient,
+  options: Omit<SerializerOptions, 'readerSchema'> = {},
+): SchemaSerializer<T> {
+  return new RegistrySerializer(registry, 'JSON', options)
+}
+
+export function protobufSerializer<T = Value>(
+  registry: RegistryClient,
+  options: SerializerOptions = {},
+): SchemaSerializer<T> {
+  return new RegistrySerializer(registry, 'PROTOBUF', options)
+}
+
+/** Decodes every format. It encodes with the subject's latest version, or with `id`. */
+export function registrySerializer<T = Value>(
+  registry: RegistryClient,
+  options: Pick<SerializerOptions, 'id' | 'subjectNameStrategy' | 'message'> = {},
+): SchemaSerializer<T> {
+  return new RegistrySerializer(registry, undefined, options)
+}
+
+class RegistrySerializer<T> implements SchemaSerializer<T> {
+  readonly #registry: RegistryClient
+  readonly #schemaType: SchemaType | undefined
+  readonly #options: SerializerOptions
+  readonly #own: NewSchema | undefined
+  readonly #reader: NewSchema | undefined
+  readonly #parsed = new Map<NewSchema, Promise<ParsedSchema>>()
+
+  constructor(registry: RegistryClient, schemaType: SchemaType | undefined, options: SerializerOptions) {
+    if (typeof registry?.resolveId !== 'function')
+      throw new TypeError('The first argument of a serializer must be a RegistryClient')
+    checkOptions('the serializer', options, {
+      schema: schemaRule,
+      references: rule.array,
+      autoRegister: rule.boolean,
+      useLatest: rule.boolean,
+      id: rule.positive,
+      normalize: rule.boolean,
+      subjectNameStrategy: [
+        `${STRATEGIES.join(', ')} or a function`,
+        (value) => typeof value === 'function' || STRATEGIES.some((name) => name === value),
+      ],
+      message: rule.text,
+      readerSchema: schemaRule,
+    })
+    const { schema, readerSchema, references, id, useLatest } = options
+    if (id !== undefined && useLatest) throw new TypeError('The serializer cannot have both id and useLatest')
+    if (!schemaType && (schema ?? readerSchema))
+      throw new TypeError("To pass a schema, use its format's serializer, such as avroSerializer")
+    const source = (given: string | object | undefined): NewSchema | undefined =>
+      given === undefined
+        ? undefined
+        : { schemaType, references, schema: typeof given === 'string' ? given : JSON.stringify(given) }
+    this.#registry = registry
+    this.#schemaType = schemaType
+    this.#options = options
+    this.#own = source(schema)
+    this.#reader =
+      readerSchema === 'writer' || schemaType === 'JSON' ? undefined : (source(readerSchema) ?? this.#own)
+  }
+
+  async serialize(value: T, context: SerdeContext): Promise<Buffer> {
+    const { id, schema } = await this.#writer(context)
+    this.#checkType(id, schema)
+    return writeFrame(id, schema.codec(this.#options.message).encode(value))
+  }
+
+  async deserialize(bytes: Buffer, context: SerdeContext): Promise<T> {
+    const { id, payload } = readFrame(bytes)
+    const writer = await schemaOfFrame(this.#registry, id, this.#subjectHint(context))
+    this.#checkType(id, writer)
+    const reader = this.#reader && (await this.#parse(this.#reader))
+    const decode =
+      reader?.resolver?.(writer, this.#options.message) ?? writer.codec(writer.messageOf?.(payload)).decode
+    return decode(payload) as T
+  }
+
+  async #writer(context: SerdeContext): Promise<ResolvedSchema> {
+    const { id, useLatest, autoRegister: register, normalize } = this.#options
+    if (id !== undefined)
+      return { id, schema: await this.#registry.resolveId(id, this.#subjectHint(context)) }
+    const subject = await this.#subject(context)
+    return this.#own && !useLatest
+      ? this.#registry.resolveSchema(subject, this.#own, { register, normalize })
+      : this.#registry.resolveVersion(subject)
+  }
+
+  async #subject(context: SerdeContext): Promise<string> {
+    const { subjectNameStrategy: strategy = 'topic', message } = this.#options
+    if (strategy === 'topic') return `${context.topic}-${context.field}`
+    const own = this.#own && (await this.#parse(this.#own))
+    const recordName = own ? (own.codec(message).message ?? own.recordName) : message
+    if (typeof strategy === 'function') return strategy(context, recordName)
+    if (recordName === undefined)
+      throw new SerdeError(
+        `The subject name strategy ${strategy} needs the option schema, with a named Avro type, a Protobuf message or a JSON Schema title`,
+      )
+    return strategy === 'record' ? recordName : `${context.topic}-${recordName}`
+  }
+
+  /** The other strategies need the schema that is being looked up. */
+  #subjectHint({ topic, field }: SerdeContext): string | undefined {
+    return (this.#options.subjectNameStrategy ?? 'topic') === 'topic' ? `${topic}-${field}` : undefined
+  }
+
+  #parse(source: NewSchema): Promise<ParsedSchema> {
+    let parsed = this.#parsed.get(source)
+    if (!parsed) {
+      parsed = this.#registry.parse(source)
+      this.#parsed.set(source, parsed)
+      // The registry may only have been unavailable.
+      parsed.catch(() => this.#parsed.delete(source))
+    }
+    return parsed
+  }
+
+  #checkType(id: number | string, { schemaType }: ParsedSchema): void {
+    if (this.#schemaType && schemaType !== this.#schemaType)
+      throw new SerdeError(
+        `Schema ${id} is of type ${schemaType}, not ${this.#schemaType}. registrySerializer handles every type`,
+      )
+  }
+}

@@ -1,0 +1,56 @@
+/** Installs buf and Confluent's clients outside the checkout. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+function install(name: string, marker: string, command: string, ...words: string[]): string {
+  const directory = join(tmpdir(), 'sluice-interop', name)
+  mkdirSync(directory, { recursive: true })
+  if (!existsSync(join(directory, marker))) execFileSync(command, words, { cwd: directory, stdio: 'inherit' })
+  return directory
+}
+
+function nodePeers(): string {
+  const packages = ['@bufbuild/buf@1.76.0', '@confluentinc/schemaregistry@1.10.1']
+  return install(
+    'serde-node',
+    'node_modules/@confluentinc',
+    'npm',
+    'install',
+    '--prefix',
+    '.',
+    '--ignore-scripts',
+    '--no-audit',
+    ...packages,
+  )
+}
+
+export function requirePeer(name: string) {
+  return createRequire(join(nodePeers(), 'index.js'))(name)
+}
+
+/** Compiles the files under `directory`, and returns a FileDescriptorSet that includes their imports. */
+export function buf(directory: string): Buffer {
+  const words = ['build', '--as-file-descriptor-set', '--exclude-source-info', '-o', '-']
+  return execFileSync(process.execPath, [join(nodePeers(), 'node_modules/@bufbuild/buf/bin/buf'), ...words], {
+    cwd: directory,
+    maxBuffer: 2 ** 28,
+  })
+}
+
+export function pythonPath(): string {
+  return install(
+    'serde-python',
+    'confluent_kafka',
+    'python3',
+    '-m',
+    'pip',
+    'install',
+    '-q',
+    '--target',
+    '.',
+    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
+  )
+}
