@@ -107,6 +107,12 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return this.#requireGroup('groupMetadata').groupMetadata
   }
 
+  /** False once the coordinator may have expired this member, and given its partitions to others. */
+  get isSessionLive(): boolean {
+    const endMs = this.#subscription.membership?.sessionEndMs ?? Number.POSITIVE_INFINITY
+    return this.#context.cluster.world.clock.monotonicMs() < endMs
+  }
+
   /**
    * Finishes the previous batches and waits for more: at most one per partition, and `maxPollRecords` in total.
    * Returns none after `timeoutMs`, or if the consumer closes meanwhile.

@@ -1,0 +1,168 @@
+/**
+ * A backend on RocksDB. The changelog is its write-ahead log, so RocksDB's own is off.
+ *
+ * The checkpoint is written after its entries, and RocksDB flushes writes in order. So after a crash the files hold a checkpoint and
+ * at most some entries beyond it, which the restore writes again.
+ */
+import { createHash } from 'node:crypto'
+import { mkdirSync, rmSync } from 'node:fs'
+import type { RocksDatabase } from '@harperfast/rocksdb-js'
+import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, toBuffer } from '../encoding/bytes.ts'
+import { StateError } from '../errors.ts'
+import type { Backend, Checkpoint, Entry, Write } from '../state/backend.ts'
+import type { KeyRange } from '../state/sorted-map.ts'
+import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
+
+export type RocksBinding = typeof RocksDatabase
+
+/** No keyspace of a store starts with this byte. */
+const CHECKPOINT_KEY = toBuffer('\0checkpoint')
+/**
+ * The binding refuses keys above 4,096 bytes. A key of this size or more is stored as its head and its hash, and the value starts with
+ * the key's tail.
+ */
+const HEAD_SIZE = 2_048
+const MiB = 1024 * 1024
+
+/** All stores of the process share the memory for memtables and blocks. */
+export async function loadRocksDb(): Promise<RocksBinding> {
+  try {
+    const { RocksDatabase } = await import('@harperfast/rocksdb-js')
+    RocksDatabase.config({ blockCacheSize: 32 * MiB, writeBufferManagerSize: 64 * MiB })
+    return RocksDatabase
+  } catch (cause) {
+    throw new StateError(
+      `Cannot load RocksDB (@harperfast/rocksdb-js) on Node.js ${process.version}. It needs Node.js 22.18 or 24 and later, and glibc 2.34 or musl. Install again on such a system, or set storage: 'memory'.`,
+      { cause },
+    )
+  }
+}
+
+function storedKeyOf(key: Bytes): Buffer {
+  if (key.length < HEAD_SIZE) return toBuffer(key)
+  return Buffer.concat([toBuffer(key.slice(0, HEAD_SIZE)), createHash('sha256').update(key, 'latin1').digest()])
+}
+
+function storedValueOf(key: Bytes, value: Bytes): Buffer {
+  return toBuffer(key.length < HEAD_SIZE ? value : encodeNumber(key.length - HEAD_SIZE) + key.slice(HEAD_SIZE) + value)
+}
+
+function entryOf(storedKey: Bytes, stored: Bytes): Entry {
+  if (storedKey.length < HEAD_SIZE) return [storedKey, stored]
+  const end = NUMBER_SIZE + decodeNumber(stored)
+  return [storedKey.slice(0, HEAD_SIZE) + stored.slice(NUMBER_SIZE, end), stored.slice(end)]
+}
+
+export class RocksBackend implements Backend {
+  readonly isOnDisk = true
+  checkpoint: Checkpoint | null = null
+  hasFailed = false
+  readonly #binding: RocksBinding
+  readonly #path: string
+  #database: RocksDatabase | null = null
+
+  /** `onDiscard` receives the reason if the existing files are unusable. */
+  constructor(binding: RocksBinding, path: string, onDiscard: (reason: string) => void) {
+    this.#binding = binding
+    this.#path = path
+    try {
+      this.#open()
+    } catch (error) {
+      onDiscard((error as Error).message)
+      this.clear()
+    }
+  }
+
+  get(key: Bytes): Bytes | undefined {
+    try {
+      const stored = this.#opened.getBinarySync(storedKeyOf(key)) as Buffer | undefined
+      return stored && entryOf(key, stored.toString('latin1'))[1]
+    } catch (error) {
+      throw this.#failure('read', error)
+    }
+  }
+
+  scan(range: KeyRange, limit: number): readonly Entry[] {
+    try {
+      return this.#scan(range, limit)
+    } catch (error) {
+      throw this.#failure('read', error)
+    }
+  }
+
+  write(writes: Iterable<Write>, checkpoint: Checkpoint): void {
+    try {
+      const database = this.#opened
+      for (const [key, value] of writes) {
+        if (value === null) database.removeSync(storedKeyOf(key))
+        else database.putSync(storedKeyOf(key), storedValueOf(key, value))
+      }
+      database.putSync(CHECKPOINT_KEY, Buffer.from(JSON.stringify({ version: STATE_FORMAT_VERSION, ...checkpoint })))
+      this.checkpoint = checkpoint
+    } catch (error) {
+      throw this.#failure('write', error)
+    }
+  }
+
+  clear(): void {
+    try {
+      this.close()
+      rmSync(this.#path, { recursive: true, force: true })
+      this.#open()
+      this.hasFailed = false
+    } catch (error) {
+      throw this.#failure('create', error)
+    }
+  }
+
+  close(): void {
+    const database = this.#database
+    this.#database = null
+    try {
+      database?.close()
+    } catch {
+      // What could not be flushed is in the changelog.
+    }
+  }
+
+  get #opened(): RocksDatabase {
+    if (this.#database === null) throw new Error('the store is closed')
+    return this.#database
+  }
+
+  #open(): void {
+    mkdirSync(this.#path, { recursive: true })
+    const encodings = { encoding: 'binary', keyEncoding: 'binary' } as const
+    this.#database = this.#binding.open(this.#path, { ...encodings, disableWAL: true, maxWriteBufferNumber: 3, maxLogFileSize: MiB })
+    const stored = this.#database.getBinarySync(CHECKPOINT_KEY) as Buffer | undefined
+    const { version = STATE_FORMAT_VERSION, ...checkpoint } = stored === undefined ? {} : JSON.parse(stored.toString())
+    if (version !== STATE_FORMAT_VERSION) throw new Error(`it has format version ${version}`)
+    // Without a checkpoint, the entries may come from any changelog.
+    if (stored === undefined && this.#scan({ from: '\x01', to: '\xff' }, 1).length > 0) throw new Error('it has no checkpoint')
+    this.checkpoint = stored === undefined ? null : checkpoint
+  }
+
+  /** Long keys with one head are stored in the order of their hashes, so such a group is read whole and sorted. */
+  #scan({ from, to, reverse = false }: KeyRange, limit: number): Entry[] {
+    const low = toBuffer(from.slice(0, HEAD_SIZE))
+    const high = toBuffer(to.length < HEAD_SIZE ? to : to.slice(0, HEAD_SIZE) + '\xff'.repeat(33))
+    const bounds = reverse ? { start: high, end: low, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: low, end: high }
+    const entries: Entry[] = []
+    let groupHead: Bytes | null = null
+    let hasLongKeys = false
+    for (const { key, value } of this.#opened.getRange(bounds)) {
+      const entry = entryOf((key as Buffer).toString('latin1'), (value as Buffer).toString('latin1'))
+      const head = entry[0].length < HEAD_SIZE ? null : entry[0].slice(0, HEAD_SIZE)
+      if (entries.length >= limit && (head === null || head !== groupHead)) break
+      groupHead = head
+      hasLongKeys ||= head !== null
+      if (entry[0] >= from && entry[0] < to) entries.push(entry)
+    }
+    return hasLongKeys ? entries.sort(([a], [b]) => (a < b !== reverse ? -1 : 1)).slice(0, limit) : entries
+  }
+
+  #failure(action: string, cause: unknown): StateError {
+    this.hasFailed = true
+    return new StateError(`Cannot ${action} the store in ${this.#path}: ${(cause as Error).message}`, { cause })
+  }
+}

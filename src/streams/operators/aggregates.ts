@@ -1,0 +1,177 @@
+/** Aggregates without windows: of streams, and of regrouped tables. An aggregate's timestamp is the greatest of its inputs'. */
+import type { Serializer } from '../../client/topic.ts'
+import { defaultKeyCodec, defaultValueSerializer } from '../encoding/codec.ts'
+import { whenReady } from '../encoding/windowed.ts'
+import { type Change, change, derive } from '../record.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+import type { NodeContext, Operator } from '../topology/graph.ts'
+import { Materialization, type TableOptions } from './materialized.ts'
+import { dropsNull, type StreamPlan, type TablePlan, withNode } from './plan.ts'
+import { transform } from './stateless.ts'
+import { storedTable } from './tables.ts'
+import {
+  commonKeyFormat,
+  copartition,
+  merge,
+  partitioned,
+  type RepartitionOptions,
+  repartition,
+} from './topics.ts'
+
+export type Aggregator = (key: unknown, value: unknown, aggregate: unknown) => unknown
+
+/** One stream of an aggregate. A cogroup has several. */
+export interface AggregateInput {
+  readonly stream: StreamPlan
+  readonly grouping: RepartitionOptions
+  readonly add: Aggregator
+}
+
+export interface Aggregation {
+  /** `count`, `reduce` or `aggregate`, for names. */
+  readonly operator: string
+  readonly inputs: readonly [AggregateInput, ...AggregateInput[]]
+  readonly initial: () => unknown
+  /** Combines two sessions. */
+  readonly merge?: Aggregator | undefined
+  readonly options: TableOptions
+}
+
+type PartitionedPlan = StreamPlan & { readonly partitionedBy: Serializer<unknown> }
+
+/** Brings the records of each key into one task. */
+export function groupedInputs({ inputs }: Aggregation): [PartitionedPlan, ...PartitionedPlan[]] {
+  const key = inputs.find(({ grouping }) => grouping.key)?.grouping.key
+  const keyFormat = key === undefined ? commonKeyFormat(inputs.map(({ stream }) => stream)) : { key }
+  const grouped = inputs.map(({ stream, grouping }) => {
+    const keyed =
+      stream.partitionedBy !== null
+        ? stream
+        : withNode(stream, 'drop-null-keys', (context) => ({
+            process: (record) => (record.key === null ? context.drop('null-key') : context.forward(record)),
+          }))
+    const options = { ...grouping, ...keyFormat }
+    return grouping.partitions === undefined ? partitioned(keyed, options) : repartition([keyed], options)
+  }) as [PartitionedPlan, ...PartitionedPlan[]]
+  copartition(grouped)
+  return grouped
+}
+
+/** Adds one node per input, all on one store. `index` tells them apart. */
+export function addAggregators(
+  aggregation: Aggregation,
+  grouped: readonly [PartitionedPlan, ...PartitionedPlan[]],
+  store: StoreDefinition,
+  create: (context: NodeContext, add: Aggregator, index: number) => Operator,
+): PartitionedPlan {
+  const [first, ...others] = aggregation.inputs.map(({ add }, index) =>
+    withNode(
+      grouped[index] as PartitionedPlan,
+      aggregation.operator,
+      (context) => create(context, add, index),
+      [store],
+    ),
+  ) as [PartitionedPlan, ...PartitionedPlan[]]
+  return others.length === 0
+    ? first
+    : { ...merge([first, ...others], 'cogroup'), partitionedBy: first.partitionedBy }
+}
+
+export function aggregateStream(aggregation: Aggregation): TablePlan {
+  const grouped = groupedInputs(aggregation)
+  const store = new Materialization(grouped[0], aggregation.operator, aggregation.options)
+  let sendsOldValues = false
+  const plan = addAggregators(aggregation, grouped, store.definition, (context, add) => {
+    const table = store.table(context)
+    return {
+      process(record) {
+        if (dropsNull(record, context)) return
+        const { key, value, timestampMs } = record
+        const row = table.get(key)
+        // Read again, because the aggregator may modify its argument.
+        const previous = sendsOldValues ? table.get(key)?.value : null
+        const next = add(key, value, row === null ? aggregation.initial() : row.value)
+        table.update(record, next, previous, Math.max(timestampMs, row?.timestampMs ?? 0))
+      },
+    }
+  })
+  return storedTable(plan, store, () => {
+    sendsOldValues = true
+  })
+}
+
+/** Writes each side as a length, or -1 for null, and its bytes. */
+function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
+  const both = <T>(a: T | Promise<T>, b: T | Promise<T>): T[] | Promise<T[]> =>
+    a instanceof Promise || b instanceof Promise ? Promise.all([a, b]) : [a, b]
+  return {
+    serialize(value, context) {
+      const encode = (side: unknown) => (side === null ? null : inner.serialize(side, context))
+      return whenReady(both(encode((value as Change).next), encode((value as Change).previous)), (sides) => {
+        const lengths = Buffer.allocUnsafe(8)
+        for (const [index, side] of sides.entries()) lengths.writeInt32BE(side?.length ?? -1, 4 * index)
+        return Buffer.concat([lengths, ...sides.filter((side) => side !== null)])
+      })
+    },
+    deserialize(bytes, context) {
+      const decode = (start: number, length: number) =>
+        length < 0 ? null : inner.deserialize(bytes.subarray(start, start + length), context)
+      const [nextLength, previousLength] = [bytes.readInt32BE(0), bytes.readInt32BE(4)]
+      const sides = both(decode(8, nextLength), decode(8 + Math.max(0, nextLength), previousLength))
+      return whenReady(sides, ([next, previous]) => change(next, previous))
+    },
+  }
+}
+
+/** Turns each update into a subtraction from the old group and an addition to the new one, in one record if the group stays. */
+export function regroup(
+  table: TablePlan,
+  selector: (key: unknown, value: unknown) => readonly [unknown, unknown],
+  options: RepartitionOptions,
+): PartitionedPlan {
+  table.requestOldValues(true)
+  const changes = transform(table, 'group-by', (record, emit) => {
+    const { next, previous, isStale } = record.value as Change
+    if (isStale) return
+    const [added, removed] = [next, previous].map((value) => {
+      const pair = value === null ? null : selector(record.key, value)
+      return pair === null || (pair[0] ?? null) === null || (pair[1] ?? null) === null ? null : pair
+    })
+    if (added && removed && defaultKeyCodec.encode(added[0]) === defaultKeyCodec.encode(removed[0]))
+      return emit(derive(record, added[0], change(added[1], removed[1])))
+    if (removed) emit(derive(record, removed[0], change(null, removed[1])))
+    if (added) emit(derive(record, added[0], change(added[1], null)))
+  })
+  return repartition([changes], {
+    ...options,
+    value: changeSerializer(options.value ?? defaultValueSerializer),
+  })
+}
+
+export function aggregateTable(
+  changes: PartitionedPlan,
+  operator: string,
+  functions: { readonly initial: () => unknown; readonly add: Aggregator; readonly subtract: Aggregator },
+  options: TableOptions,
+): TablePlan {
+  const store = new Materialization(changes, operator, options)
+  let sendsOldValues = false
+  const create = (context: NodeContext): Operator => {
+    const table = store.table(context)
+    return {
+      process(record) {
+        const { key, timestampMs } = record
+        const { next: added, previous: removed } = record.value as Change
+        const row = table.get(key)
+        const previous = sendsOldValues ? table.get(key)?.value : null
+        let aggregate: unknown = row?.value ?? null
+        if (removed !== null && aggregate !== null) aggregate = functions.subtract(key, removed, aggregate)
+        if (added !== null) aggregate = functions.add(key, added, aggregate ?? functions.initial())
+        table.update(record, aggregate, previous, Math.max(timestampMs, row?.timestampMs ?? 0))
+      },
+    }
+  }
+  return storedTable(withNode(changes, operator, create, store.stores), store, () => {
+    sendsOldValues = true
+  })
+}

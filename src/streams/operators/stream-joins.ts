@@ -1,0 +1,204 @@
+/** Joins two streams within a window. Each side stores its records, and looks up the other side's. */
+import {
+  type Bytes,
+  decodeNumber,
+  delimit,
+  encodeNumber,
+  NUMBER_SIZE,
+  readDelimited,
+} from '../encoding/bytes.ts'
+import { checkedInteger } from '../errors.ts'
+import { derive, NO_HEADERS, type StreamRecord } from '../record.ts'
+import type { BufferedStore, Mark } from '../state/buffered-store.ts'
+import type { Codecs } from '../state/codecs.ts'
+import { defineStore, type Storage, type StoreDefinition, stores } from '../state/store-definition.ts'
+import { TimeQueue } from '../state/time-queue.ts'
+import type { WindowStore } from '../state/window-store.ts'
+import type { NodeContext, Operator } from '../topology/graph.ts'
+import { dropsNull, type StreamPlan, withNode } from './plan.ts'
+import type { Joiner, JoinKind } from './table-joins.ts'
+import { commonKeyFormat, copartition, merge, partitioned } from './topics.ts'
+
+/** A left record at time t joins the right records from `t - beforeMs` to `t + afterMs`, inclusive. */
+export type JoinWindow = (
+  | { readonly withinMs: number }
+  | { readonly beforeMs: number; readonly afterMs: number }
+) & {
+  /** How long records are kept for late ones of the other side. Default: 0. */
+  readonly graceMs?: number | undefined
+}
+
+export interface StreamJoinOptions {
+  /** Starts the names of its stores. */
+  readonly name?: string | undefined
+  readonly storage?: Storage | undefined
+  /** When a left or outer join emits a record without a match. `at-once` also emits it if a match arrives later. Default: `on-close`. */
+  readonly emitUnmatched?: 'on-close' | 'at-once' | undefined
+}
+
+interface Side {
+  /** In the ids of unmatched records. Those of the right side leave first, as in Kafka Streams. */
+  readonly tag: Bytes
+  readonly store: StoreDefinition<WindowStore<unknown, unknown>>
+  /** How far a record of this side looks back and ahead. */
+  readonly beforeMs: number
+  readonly afterMs: number
+  readonly isOuter: boolean
+  readonly join: Joiner
+}
+
+/** The records that have no match yet, until their window closes. Those with one key and timestamp share an entry. */
+class Unmatched {
+  readonly #queue: TimeQueue
+  readonly #codecs: Codecs
+  readonly #streamTime: Mark
+
+  constructor(store: BufferedStore, codecs: Codecs) {
+    this.#queue = new TimeQueue(store)
+    this.#codecs = codecs
+    this.#streamTime = store.mark('stream-time')
+  }
+
+  /** Returns the stream time of both sides. */
+  observe(timeMs: number): number {
+    if (timeMs > this.#streamTime.value) this.#streamTime.value = timeMs
+    return this.#streamTime.value
+  }
+
+  add(side: Side, { key, value, timestampMs }: StreamRecord): void {
+    const [id, encoded] = [this.#idOf(side, key), this.#codecs.value.encode(value)]
+    this.#queue.put(
+      timestampMs,
+      id,
+      (this.#queue.get(timestampMs, id) ?? '') + encodeNumber(encoded.length) + encoded,
+    )
+  }
+
+  remove(side: Side, key: unknown, timestampMs: number): void {
+    const id = this.#idOf(side, key)
+    if (this.#queue.get(timestampMs, id) !== null) this.#queue.put(timestampMs, id, null)
+  }
+
+  /** Emits the records whose window has closed, each with its own timestamp. */
+  emitClosed(
+    sides: readonly Side[],
+    graceMs: number,
+    context: NodeContext,
+    headers: StreamRecord['headers'],
+  ): void {
+    const closedUpToMs = (side: Side): number => this.#streamTime.value - side.afterMs - graceMs - 1
+    const dueMs = Math.max(...sides.filter(({ isOuter }) => isOuter).map(closedUpToMs))
+    if (!this.#queue.hasDue(dueMs)) return
+    for (const { timeMs, id, value } of this.#queue.due((entryMs) => entryMs <= dueMs)) {
+      const side = sides.find(({ tag }) => id.startsWith(tag)) as Side
+      if (timeMs > closedUpToMs(side)) continue
+      this.#queue.put(timeMs, id, null)
+      const key = this.#codecs.key.decode(readDelimited(id, 1).key)
+      for (let position = 0; position < value.length; ) {
+        const start = position + NUMBER_SIZE
+        position = start + decodeNumber(value, position)
+        const own = this.#codecs.value.decode(value.slice(start, position))
+        context.forward(derive({ timestampMs: timeMs, headers }, key, side.join(own, null, key)))
+      }
+    }
+  }
+
+  #idOf({ tag }: Side, key: unknown): Bytes {
+    return tag + delimit(this.#codecs.key.encode(key))
+  }
+}
+
+function joinSide(
+  context: NodeContext,
+  [own, other]: readonly [Side, Side],
+  graceMs: number,
+  unmatched: Unmatched | null,
+): Operator {
+  const [ownRecords, otherRecords] = [context.store(own.store), context.store(other.store)]
+  return {
+    advanceTime(timeMs) {
+      unmatched?.observe(timeMs)
+      unmatched?.emitClosed([own, other], graceMs, context, NO_HEADERS)
+    },
+    process(record) {
+      const { key, value, timestampMs } = record
+      const emitAlone = (): void => context.forward(derive(record, key, own.join(value, null, key)))
+      const streamTimeMs = unmatched?.observe(timestampMs) ?? timestampMs
+      if (own.isOuter && key === null && value !== null) return emitAlone()
+      if (dropsNull(record, context)) return
+      if (timestampMs === streamTimeMs) unmatched?.emitClosed([own, other], graceMs, context, record.headers)
+      let isMatched = false
+      for (const match of otherRecords.fetch(key, {
+        fromMs: timestampMs - own.beforeMs,
+        toMs: timestampMs + own.afterMs,
+      })) {
+        isMatched = true
+        if (other.isOuter) unmatched?.remove(other, key, match.timestampMs)
+        context.forward(
+          derive(record, key, own.join(value, match.value, key), Math.max(timestampMs, match.timestampMs)),
+        )
+      }
+      if (own.isOuter && !isMatched) {
+        if (unmatched === null || timestampMs + own.afterMs < streamTimeMs) emitAlone()
+        else unmatched.add(own, record)
+      }
+      if (!ownRecords.put(key, timestampMs, value)) context.drop('late')
+    },
+  }
+}
+
+export function joinStreams(
+  streams: readonly [StreamPlan, StreamPlan],
+  kind: JoinKind,
+  joiner: Joiner,
+  options: JoinWindow & StreamJoinOptions,
+): StreamPlan {
+  const [{ graph, label }] = streams
+  const beforeMs = checkedInteger(
+    'withinMs or beforeMs',
+    'withinMs' in options ? options.withinMs : options.beforeMs,
+  )
+  const afterMs = checkedInteger('afterMs', 'withinMs' in options ? options.withinMs : options.afterMs)
+  const graceMs = checkedInteger('graceMs', options.graceMs ?? 0)
+  const name = options.name ?? graph.uniqueName(`${label}-with-${streams[1].label}`)
+  const { storage } = options
+  const keyFormat = commonKeyFormat(streams)
+  const left = partitioned(streams[0], { ...keyFormat, name: `${name}-left` })
+  const right = partitioned(streams[1], { ...keyFormat, name: `${name}-right` })
+  copartition([left, right])
+  const layout = { sizeMs: 0, retentionMs: beforeMs + afterMs + graceMs, keepsDuplicates: true, storage }
+  const leftSide: Side = {
+    tag: '1',
+    store: stores.window(`${name}-left`, layout),
+    beforeMs,
+    afterMs,
+    isOuter: kind !== 'inner',
+    join: joiner,
+  }
+  const rightSide: Side = {
+    tag: '0',
+    store: stores.window(`${name}-right`, layout),
+    beforeMs: afterMs,
+    afterMs: beforeMs,
+    isOuter: kind === 'outer',
+    join: (own, other, joinKey) => joiner(other, own, joinKey),
+  }
+  const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
+  const unmatched = waits
+    ? defineStore(
+        `${name}-unmatched`,
+        'unmatched records',
+        { storage },
+        (bytes, codecs) => new Unmatched(bytes, codecs),
+      )
+    : null
+  const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]
+  const node = (stream: StreamPlan, sides: readonly [Side, Side]): StreamPlan =>
+    withNode(
+      stream,
+      'join',
+      (context) => joinSide(context, sides, graceMs, unmatched && context.store(unmatched)),
+      used,
+    )
+  return merge([node(left, [leftSide, rightSide]), node(right, [rightSide, leftSide])])
+}

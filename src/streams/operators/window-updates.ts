@@ -1,0 +1,27 @@
+/** What the three kinds of windowed aggregates share. */
+import { change, derive, type StreamRecord, type Timestamped, type Windowed } from '../record.ts'
+import type { Mark } from '../state/buffered-store.ts'
+import type { NodeContext } from '../topology/graph.ts'
+import type { Aggregator } from './aggregates.ts'
+
+/** One input of a windowed aggregate in one task. */
+export interface WindowedInput<Store> {
+  readonly context: NodeContext
+  readonly store: Store
+  /** The latest timestamp that this input has seen. It commits with the store, so a restart reopens no window. */
+  readonly streamTime: Mark
+  readonly initial: () => unknown
+  readonly add: Aggregator
+  /** Whether a later operator needs each change's previous value. */
+  readonly sendsOldValues: boolean
+}
+
+export function forwardWindow(
+  context: NodeContext,
+  record: StreamRecord,
+  window: Windowed<unknown>,
+  row: Timestamped<unknown>,
+  previous: unknown,
+): void {
+  context.forward(derive(record, window, change(row.value, previous), row.timestampMs))
+}

@@ -1,0 +1,89 @@
+/** Builds a windowed aggregate: its store, and one node per input. */
+import { TopologyError } from '../errors.ts'
+import type { StreamRecord, Windowed } from '../record.ts'
+import type { SessionStore } from '../state/session-store.ts'
+import { type StoreDefinition, stores } from '../state/store-definition.ts'
+import type { WindowStore } from '../state/window-store.ts'
+import type { NodeContext } from '../topology/graph.ts'
+import type { Windows } from '../windows.ts'
+import { type Aggregation, addAggregators, groupedInputs } from './aggregates.ts'
+import { routeQueries, storeName } from './materialized.ts'
+import { dropsNull, type RowReader, type TablePlan } from './plan.ts'
+import { addToSession } from './session-windows.ts'
+import { storedTable } from './tables.ts'
+import { addToSlidingWindows, addToTimeWindows } from './time-windows.ts'
+import type { WindowedInput } from './window-updates.ts'
+
+interface WindowedStorage<Store> {
+  readonly definition: StoreDefinition<Store>
+  add(input: WindowedInput<Store>, record: StreamRecord): void
+  reader(store: Store): RowReader
+}
+
+function storageOf(
+  name: string,
+  { options, merge }: Aggregation,
+  windows: Windows,
+): WindowedStorage<unknown> {
+  const { retentionMs } = windows
+  if (windows.kind === 'session') {
+    if (merge === undefined) throw new TopologyError('An aggregate over sessions needs a merge function')
+    const sessions: WindowedStorage<SessionStore<unknown, unknown>> = {
+      definition: stores.session(name, { ...options, retentionMs }),
+      add: (input, record) => addToSession(input, record, windows, merge),
+      reader: (store) => (session) => store.get(session as Windowed<unknown>),
+    }
+    return sessions
+  }
+  // A sliding window includes its end, and so lives a millisecond longer.
+  const layout = { sizeMs: windows.sizeMs, retentionMs: retentionMs + (windows.kind === 'sliding' ? 1 : 0) }
+  const definition = stores.window(name, { ...options, ...layout })
+  const kind = windows.kind === 'sliding' ? 'sliding' : `every ${windows.advanceMs} ms`
+  const timed: WindowedStorage<WindowStore<unknown, unknown>> = {
+    definition: { ...definition, layout: `${definition.layout}, ${kind}` },
+    add: (input, record) =>
+      windows.kind === 'sliding'
+        ? addToSlidingWindows(input, record, windows)
+        : addToTimeWindows(input, record, windows),
+    reader: (store) => (window) =>
+      store.get((window as Windowed<unknown>).key, (window as Windowed<unknown>).startMs),
+  }
+  return timed
+}
+
+export function aggregateWindows(aggregation: Aggregation, windows: Windows): TablePlan {
+  const { operator, initial, options } = aggregation
+  if (options.ttlMs !== undefined || options.historyMs !== undefined)
+    throw new TopologyError(
+      "A windowed aggregate takes neither ttlMs nor historyMs; set the windows' retentionMs",
+    )
+  const grouped = groupedInputs(aggregation)
+  const storage = storageOf(storeName(grouped[0], operator, options), aggregation, windows)
+  const { definition } = storage
+  routeQueries(grouped[0], definition.name)
+  let sendsOldValues = false
+  const plan = addAggregators(aggregation, grouped, definition, (context, add, index) => {
+    const streamTime = context.mark(definition, `input-${index}`)
+    const input = { context, store: context.store(definition), streamTime, initial, add, sendsOldValues }
+    const advanceTime = (timeMs: number): void => {
+      if (timeMs > streamTime.value) streamTime.value = timeMs
+    }
+    return {
+      advanceTime,
+      process(record) {
+        // As in Kafka Streams, only sliding windows ignore null values.
+        if ((record.key === null || windows.kind === 'sliding') && dropsNull(record, context)) return
+        advanceTime(record.timestampMs)
+        storage.add(input, record)
+      },
+    }
+  })
+  const reader = {
+    stores: [definition],
+    open: (context: NodeContext) => storage.reader(context.store(definition)),
+  }
+  const table = storedTable(plan, reader, () => {
+    sendsOldValues = true
+  })
+  return { ...table, windows }
+}

@@ -1,0 +1,107 @@
+/** Queries a store wherever its partitions are. */
+import { backoffMs } from '../../client/group/condition.ts'
+import { partitionOfKey } from '../../client/producer/partitioner.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import { checkedInteger, StoreUnavailableError, TopologyError } from '../errors.ts'
+import type { Windowed } from '../record.ts'
+import type { Row } from '../state/codecs.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+import type { TimeRange } from '../state/window-store.ts'
+import type { KeyRouting } from '../topology/graph.ts'
+import { QUERY_ROWS_MAX, type RawQuery, type RawRow } from './raw-query.ts'
+
+export interface QueryOptions {
+  /** Asks only this partition. Needed for a key that was not partitioned as Java's producer does it. */
+  readonly partition?: number | undefined
+  /** How long to wait for a rebalance or a restore. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface ScanOptions extends QueryOptions {
+  /** Default: 1,000. At most 100,000. */
+  readonly limit?: number | undefined
+}
+
+/** Its methods throw `StoreUnavailableError`. */
+export interface QueryRouter {
+  readonly clock: Clock
+  /** The routing's topic is the real one. */
+  layoutOf(store: StoreDefinition): { readonly partitionCount: number; readonly routing: KeyRouting | undefined }
+  execute(query: RawQuery): Promise<RawRow[]>
+}
+
+const TIMEOUT_MS_DEFAULT = 10_000
+const LIMIT_DEFAULT = 1_000
+
+function compareRows({ key: a }: RawRow, { key: b }: RawRow): number {
+  if (typeof a === 'string' || typeof b === 'string') return a < b ? -1 : 1
+  return a.startMs - b.startMs || (a.key < b.key ? -1 : 1)
+}
+
+export class StoreQuery<Key, Value> {
+  readonly #store: StoreDefinition
+  readonly #router: QueryRouter
+
+  /** @internal Use `Streams.query`. */
+  constructor(store: StoreDefinition, router: QueryRouter) {
+    this.#store = store
+    this.#router = router
+  }
+
+  /** For a key-value store, or with `asOfMs` for a versioned one. */
+  async get(key: Key, options: QueryOptions & { readonly asOfMs?: number | undefined } = {}): Promise<Value | null> {
+    const [row] = await this.#run<Key>(false, key, { toMs: options.asOfMs }, options)
+    return row?.value ?? null
+  }
+
+  /** The rows of a key-value store in the order of their encoded keys. Both bounds are inclusive. */
+  async range(options: ScanOptions & { readonly from?: Key | undefined; readonly to?: Key | undefined } = {}): Promise<Row<Key, Value>[]> {
+    const [from, to] = [options.from, options.to].map((key) => (key === undefined ? key : this.#store.codecs.key.encode(key)))
+    return await this.#run(false, undefined, { from, to }, options)
+  }
+
+  /** The windows that start in the range, or the sessions that overlap it, oldest first. Without `key`, those of any keys. */
+  windows(options: ScanOptions & TimeRange & { readonly key?: Key | undefined } = {}): Promise<Row<Windowed<Key>, Value>[]> {
+    return this.#run(true, options.key, { fromMs: options.fromMs, toMs: options.toMs }, options)
+  }
+
+  async #run<RowKey>(isWindowed: boolean, key: Key | undefined, bounds: Partial<RawQuery>, options: ScanOptions): Promise<Row<RowKey, Value>[]> {
+    const { name: store, codecs, layout } = this.#store
+    if (isWindowed !== /^(window|session)/.test(layout))
+      throw new TopologyError(`Store ${store} (${layout}) is queried with ${isWindowed ? 'get or range' : 'windows'}`)
+    const limit = checkedInteger('limit', options.limit ?? LIMIT_DEFAULT, 1)
+    if (limit > QUERY_ROWS_MAX) throw new TopologyError(`limit must be at most ${QUERY_ROWS_MAX}`)
+    const query = { ...bounds, store, limit, key: key === undefined ? undefined : codecs.key.encode(key) }
+    const rows = await this.#retrying(options.timeoutMs ?? TIMEOUT_MS_DEFAULT, async () =>
+      this.#router.execute({ ...query, partitions: await this.#partitionsOf(key, options.partition) }),
+    )
+    return rows.sort(compareRows).slice(0, limit).map((row) => ({
+      key: (typeof row.key === 'string' ? codecs.key.decode(row.key) : { ...row.key, key: codecs.key.decode(row.key.key) }) as RowKey,
+      value: codecs.value.decode(row.value) as Value,
+      timestampMs: row.timestampMs,
+    }))
+  }
+
+  async #partitionsOf(key: Key | undefined, chosen: number | undefined): Promise<number[]> {
+    const { partitionCount, routing } = this.#router.layoutOf(this.#store)
+    if (chosen !== undefined && checkedInteger('partition', chosen) >= partitionCount)
+      throw new TopologyError(`Store ${this.#store.name} has ${partitionCount} partitions`)
+    if (chosen !== undefined) return [chosen]
+    if (key === undefined || routing === undefined) return Array.from({ length: partitionCount }, (_, partition) => partition)
+    return [partitionOfKey(await routing.key.serialize(key, { topic: routing.topic, field: 'key' }), partitionCount)]
+  }
+
+  async #retrying<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
+    const { clock } = this.#router
+    const deadlineMs = clock.monotonicMs() + timeoutMs
+    for (let failures = 1; ; failures++) {
+      try {
+        return await attempt()
+      } catch (error) {
+        const leftMs = deadlineMs - clock.monotonicMs()
+        if (!(error instanceof StoreUnavailableError) || leftMs <= 0) throw error
+        await new Promise<void>((resolve) => clock.schedule(Math.ceil(Math.min(leftMs, backoffMs(failures))), resolve))
+      }
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/** Keeps the global stores up to date. Their source topics are their changelogs, and marks hold the offsets. */
+import { listOffsets } from '../../client/admin/offsets.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
+import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
+import { Condition, isRetriableError } from '../../client/group/condition.ts'
+import type { TopicPartition } from '../../client/types.ts'
+import type { Backend } from '../state/backend.ts'
+import { BufferedStore } from '../state/buffered-store.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+import { handleFailure } from '../tasks/failures.ts'
+import { inputDecoder } from '../tasks/input.ts'
+import { TOMBSTONE_RETENTION_MS, type TopicCatalog } from '../topics/internal-topics.ts'
+import type { GlobalSource } from '../topology/graph.ts'
+import type { StreamsConfig } from './options.ts'
+
+const POLL_MS = { loading: 5, following: 1_000 } as const
+
+export class GlobalTable {
+  readonly definition: StoreDefinition
+  readonly backend: Backend
+  /** Tasks read through it. It never holds uncommitted writes while they run. */
+  readonly bytes: BufferedStore
+  isLoaded = false
+  readonly #source: GlobalSource
+  readonly #cluster: Cluster
+  readonly #config: StreamsConfig
+  readonly #topicId: string
+  readonly #partitions: readonly TopicPartition[]
+  readonly #consumer: Consumer
+  readonly #lifetime: Condition
+
+  constructor(cluster: Cluster, config: StreamsConfig, source: GlobalSource, catalog: TopicCatalog, backend: Backend) {
+    const { id = '', partitionCount = 0 } = catalog.get(source.name) ?? {}
+    const { checkpoint } = backend
+    const isOld = checkpoint !== null && cluster.world.clock.wallMs() - checkpoint.wallMs > TOMBSTONE_RETENTION_MS
+    if (checkpoint !== null && (checkpoint.topicId !== id || isOld)) backend.clear()
+    this.definition = source.store
+    this.backend = backend
+    this.bytes = new BufferedStore(backend, config.cacheBytes / 4)
+    this.#source = source
+    this.#cluster = cluster
+    this.#config = config
+    this.#topicId = id
+    this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({ topic: source.name, partition }))
+    this.#lifetime = new Condition(cluster.world.clock)
+    this.#consumer = new Consumer(cluster, { maxPollRecords: 2_000, retryTimeoutMs: Number.POSITIVE_INFINITY })
+    this.#consumer.assign(
+      this.#partitions.map((partition) => {
+        const offset = this.bytes.mark(`offset-${partition.partition}`).value
+        return { ...partition, offset: offset < 0 ? 'earliest' : offset }
+      }),
+    )
+  }
+
+  /** Resolves when it has what the topic had at the call. */
+  async load(): Promise<void> {
+    const lookUp = () => listOffsets(this.#cluster, this.#partitions, 'latest', { isolation: 'read_committed' })
+    const ends = await this.#lifetime.race(this.#cluster.retrying(lookUp))
+    const isBehind = (): boolean => ends.some((end) => (this.#consumer.position(end) ?? 0) < end.offset)
+    while (!this.#lifetime.isClosed && isBehind()) await this.#step(POLL_MS.loading)
+    this.isLoaded = true
+  }
+
+  /** Resolves after `close`. */
+  async run(): Promise<void> {
+    while (!this.#lifetime.isClosed) await this.#step(POLL_MS.following)
+  }
+
+  async close(): Promise<void> {
+    this.#lifetime.close()
+    await this.#consumer.close()
+    this.backend.close()
+  }
+
+  async #step(timeoutMs: number): Promise<void> {
+    const batches = await this.#consumer.poll({ timeoutMs }).catch((error: unknown) => {
+      if (!isRetriableError(error)) throw error
+      return []
+    })
+    for (const batch of batches) await this.#apply(batch)
+  }
+
+  /** Every instance reads these records, so one that fails is only skipped, and not sent to a dead letter topic. */
+  async #apply({ records, partition, nextOffset }: ConsumerBatch): Promise<void> {
+    const inputs = await Promise.all(records.map(inputDecoder(this.#source, this.#source.name)))
+    if (this.#lifetime.isClosed) return
+    const { store: definition } = this.#source
+    const store = definition.open(this.bytes, definition.codecs, () => 0)
+    for (const input of inputs) {
+      if (input.record === null) handleFailure(this.#config, 'decode', input.raw, input.error)
+      else if (input.record.key !== null) store.put(input.record.key, input.record.value, input.record.timestampMs)
+    }
+    this.bytes.mark(`offset-${partition}`).value = nextOffset
+    this.bytes.pendingWrites()
+    this.bytes.commit({ topicId: this.#topicId, offset: 0, wallMs: this.#cluster.world.clock.wallMs() })
+  }
+}

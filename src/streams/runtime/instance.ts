@@ -1,0 +1,190 @@
+/** Assembles a started instance: its consumer, tasks, restorer and global tables. It also answers for their state. */
+import { abortable } from '../../client/abort.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
+import type { GroupMetadata } from '../../client/types.ts'
+import { StoreUnavailableError } from '../errors.ts'
+import { executeQuery, type QueryTransport, type RawQuery, type RawRow } from '../queries/raw-query.ts'
+import type { QueryRouter } from '../queries/store-query.ts'
+import type { BufferedStore } from '../state/buffered-store.ts'
+import type { StateDirectory } from '../state/state-directory.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+import type { RecordCounts } from '../tasks/task-processor.ts'
+import { changelogOf, type TopicCatalog } from '../topics/internal-topics.ts'
+import { topicOf } from '../topology/graph.ts'
+import type { Topology } from '../topology/topology.ts'
+import type { TaskServices } from './active-task.ts'
+import { type Assignment, streamsAssignor } from './assignor.ts'
+import { GlobalTable } from './global-tables.ts'
+import { LocalState } from './local-state.ts'
+import type { StreamsConfig, StreamsState } from './options.ts'
+import { ProcessingLoop } from './processing-loop.ts'
+import { Restorer } from './restorer.ts'
+import { taskIdOf } from './task-id.ts'
+import { TaskManager } from './task-manager.ts'
+
+export interface InstanceParts {
+  readonly cluster: Cluster
+  readonly topology: Topology
+  readonly config: StreamsConfig
+  readonly catalog: TopicCatalog
+  readonly directory: StateDirectory | null
+  readonly transport: QueryTransport | null
+  readonly counts: RecordCounts
+  onState(state: StreamsState): void
+}
+
+export interface TaskMetrics {
+  readonly id: string
+  readonly role: 'running' | 'restoring' | 'standby'
+  /** The input records that wait, or for the other roles the changelog's. Null if that is unknown. */
+  readonly lag: number | null
+  /** A window is open until this passes its end and its grace. */
+  readonly streamTimeMs: number | null
+}
+
+const HEARTBEAT_INTERVAL_MS_MAX = 1_000
+const FETCH_WAIT_MS = 100
+
+function randomId({ world }: Cluster): string {
+  return Buffer.from(Array.from({ length: 12 }, () => world.random.below(256))).toString('hex')
+}
+
+export class Instance {
+  readonly loop: ProcessingLoop
+  readonly #parts: InstanceParts
+  readonly #consumer: Consumer
+  readonly #restorer: Restorer
+  readonly #state: LocalState
+  readonly #tasks: TaskManager
+  readonly #globals: readonly GlobalTable[]
+  #failure: { readonly error: unknown } | null = null
+
+  constructor(parts: InstanceParts) {
+    const { cluster, topology, config, catalog, directory, counts, onState } = parts
+    this.#parts = parts
+    this.#consumer = this.#createConsumer()
+    this.#restorer = new Restorer(cluster, config.onEvent)
+    this.#state = new LocalState(topology, config, catalog, directory)
+    this.#globals = topology.graph.globals.map((source) => new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0)))
+    const services: TaskServices = {
+      config,
+      catalog,
+      counts,
+      clock: cluster.world.clock,
+      consumer: this.#consumer,
+      restorer: this.#restorer,
+      globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,
+      onAsyncSettled: () => this.loop.wake(),
+    }
+    this.#tasks = new TaskManager(topology, services, this.#state)
+    const instanceId = directory?.instanceId ?? randomId(cluster)
+    const onFatal = (error: unknown): void => this.#fail(error)
+    this.loop = new ProcessingLoop({ cluster, services, tasks: this.#tasks, state: this.#state, instanceId, onState, onFatal })
+  }
+
+  get taskMetrics(): TaskMetrics[] {
+    const tasks = this.#tasks
+    const restoring = (id: string, role: TaskMetrics['role']): TaskMetrics => ({ id, role, lag: tasks.restoreLagOf(id), streamTimeMs: null })
+    const active = tasks.active.map(({ id, processor, queues }): TaskMetrics => {
+      if (processor === null) return restoring(id, 'restoring')
+      const lag = queues.some((queue) => queue.lag === null) ? null : queues.reduce((sum, queue) => sum + queue.length + (queue.lag ?? 0), 0)
+      return { id, role: 'running', lag, streamTimeMs: processor.streamTimeMs < 0 ? null : processor.streamTimeMs }
+    })
+    return [...active, ...tasks.assignment.standby.map((id) => restoring(id, 'standby'))]
+  }
+
+  /** Resolves after `signal` aborts, or rejects with the error that stopped it. Either way everything is closed. */
+  async run(signal: AbortSignal): Promise<void> {
+    const fail = (error: unknown): void => this.#fail(error)
+    const stop = (): void => this.loop.stop()
+    const loaded = Promise.all(this.#globals.map((table) => table.load()))
+    try {
+      await abortable(loaded, signal)
+      signal.addEventListener('abort', stop)
+      if (signal.aborted) stop()
+      for (const part of [this.#restorer, ...this.#globals]) part.run().catch(fail)
+      await this.loop.run()
+    } catch (error) {
+      if (error !== signal.reason) fail(error)
+    }
+    await this.loop.close().catch(fail)
+    await Promise.all([this.#consumer, this.#restorer, ...this.#globals].map((part) => part.close().catch(fail)))
+    this.#state.close()
+    if (this.#failure !== null) throw this.#failure.error
+  }
+
+  layoutOf(store: StoreDefinition): ReturnType<QueryRouter['layoutOf']> {
+    const { catalog, config, topology } = this.#parts
+    const routing = topology.graph.routings.get(store.name)
+    return {
+      partitionCount: catalog.get(changelogOf(config.applicationId, store.name))?.partitionCount ?? 1,
+      routing: routing && { ...routing, topic: topicOf(config.applicationId, routing.topic) },
+    }
+  }
+
+  /** Sends each partition's part of the query to its owner. */
+  async route(query: RawQuery): Promise<RawRow[]> {
+    const { transport, topology } = this.#parts
+    const definition = topology.requireStore(query.store)
+    const subTopology = topology.subTopologies.find(({ stores }) => stores.includes(definition))
+    const { active, endpoints } = this.#tasks.assignment
+    const ownerOf = (partition: number): string | null => {
+      const id = subTopology && taskIdOf(subTopology, partition)
+      if (id === undefined || active.includes(id)) return null
+      const endpoint = transport === null ? undefined : endpoints[id]
+      if (endpoint !== undefined) return endpoint
+      throw new StoreUnavailableError(`Partition ${partition} of store ${query.store} is not on this instance. To query other instances, set the option queries on all.`)
+    }
+    const parts = [...Map.groupBy(query.partitions, ownerOf)].map(async ([endpoint, partitions]) =>
+      endpoint === null || transport === null ? this.executeLocally({ ...query, partitions }) : await transport.send(endpoint, { ...query, partitions }),
+    )
+    return (await Promise.all(parts)).flat()
+  }
+
+  executeLocally(query: RawQuery): RawRow[] {
+    const definition = this.#parts.topology.requireStore(query.store)
+    const global = this.#globalOf(definition)
+    // After its session has ended, another instance may have changed the state.
+    const stores = this.#consumer.isSessionLive ? this.#tasks.running.flatMap((task) => task.stores) : []
+    const backends = query.partitions.map((partition) => {
+      const found = global?.isLoaded ? global : stores.find((store) => store.definition === definition && store.partition === partition)
+      if (found !== undefined) return found.backend
+      throw new StoreUnavailableError(`Partition ${partition} of store ${query.store} is restoring, or has moved`)
+    })
+    return executeQuery(definition, backends, query)
+  }
+
+  #globalOf(definition: StoreDefinition): GlobalTable | undefined {
+    return this.#globals.find((table) => table.definition === definition)
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error }
+    this.loop.stop()
+  }
+
+  #createConsumer(): Consumer {
+    const { cluster, topology, config, transport } = this.#parts
+    const { applicationId, sessionTimeoutMs } = config
+    let received: [Assignment, GroupMetadata] | null = null
+    const subscription = () => ({ ...this.#tasks.subscription, endpoint: transport?.endpoint ?? null })
+    const assignor = streamsAssignor(topology, config, subscription, (...both) => {
+      received = both
+    })
+    return new Consumer(cluster, {
+      groupId: applicationId,
+      topics: [...topology.graph.sources.keys()].map((name) => topicOf(applicationId, name)),
+      assignors: [assignor],
+      autoCommit: false,
+      sessionTimeoutMs,
+      heartbeatIntervalMs: Math.min(HEARTBEAT_INTERVAL_MS_MAX, Math.ceil(sessionTimeoutMs / 4)),
+      maxPollRecords: 2_000,
+      fetchMaxWaitMs: FETCH_WAIT_MS,
+      retryTimeoutMs: Number.POSITIVE_INFINITY,
+      onAssigned: () => (received === null ? undefined : this.loop.onAssigned(...received)),
+      onRevoked: () => this.loop.onRevoked(true),
+      onLost: () => this.loop.onRevoked(false),
+    })
+  }
+}

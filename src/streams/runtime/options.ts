@@ -1,0 +1,127 @@
+/** The options of an application, its events, and their defaults. */
+import type { ClientOptions } from '../../client/client-options.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from '../../client/options.ts'
+import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import type { StateDirectory } from '../state/state-directory.ts'
+import { checkedName, type Storage } from '../state/store-definition.ts'
+import type { FailurePolicy } from '../tasks/failures.ts'
+
+export type StreamsState = 'created' | 'rebalancing' | 'restoring' | 'running' | 'stopped'
+
+export type StreamsEvent =
+  | { readonly type: 'state'; readonly state: StreamsState }
+  | { readonly type: 'assigned'; readonly active: readonly string[]; readonly standby: readonly string[] }
+  /** About once a second while a store restores, and when it has finished. */
+  | { readonly type: 'restore'; readonly store: string; readonly partition: number; readonly offset: number; readonly endOffset: number }
+  /** Local state was unusable, and is rebuilt from the changelog. */
+  | { readonly type: 'state-discarded'; readonly store: string; readonly partition: number; readonly reason: string }
+  /** Uncommitted work was dropped, and is repeated. */
+  | { readonly type: 'retry'; readonly error: Error }
+
+export interface QueryEndpoint {
+  /** Shared by all instances. At least 16 characters. */
+  readonly secret: string
+  /** Default: 127.0.0.1, on a free port. */
+  readonly host?: string | undefined
+  readonly port?: number | undefined
+  /** Where other instances reach this one. Default: `host`. */
+  readonly advertisedHost?: string | undefined
+}
+
+export interface StreamsOptions {
+  /** The consumer group, and the prefix of internal topics. */
+  readonly applicationId: string
+  /** The options of `new Client()`, or the client of a simulated cluster. */
+  readonly client: ClientOptions | Cluster
+  readonly processingGuarantee?: 'exactly-once' | 'at-least-once' | undefined
+  readonly commitIntervalMs?: number | undefined
+  readonly onError?: FailurePolicy | undefined
+  readonly storage?: Storage | undefined
+  readonly stateDir?: string | undefined
+  readonly cacheBytes?: number | undefined
+  readonly standbyReplicas?: number | undefined
+  readonly idleTimeoutMs?: number | undefined
+  readonly sessionTimeoutMs?: number | undefined
+  readonly replicationFactor?: number | undefined
+  /** For the internal topics that it creates. */
+  readonly topicConfigs?: Readonly<Record<string, string | number | boolean>> | undefined
+  /** Stores and repartition topics whose data may be dropped, because the topology no longer has them in the same form. */
+  readonly discardState?: readonly string[] | undefined
+  readonly producer?: Pick<ProducerOptions, 'compression' | 'compressionLevel' | 'batchBytes' | 'transactionTimeoutMs'> | undefined
+  /** Lets instances answer each other's queries. */
+  readonly queries?: QueryEndpoint | undefined
+  readonly onEvent?: ((event: StreamsEvent) => void) | undefined
+  /** @internal Replaces the disk, in a simulation. */
+  readonly stateDirectory?: StateDirectory | undefined
+}
+
+const SECRET_LENGTH_MIN = 16
+
+const RULES: OptionRules<StreamsOptions> = {
+  applicationId: rule.text,
+  client: rule.object,
+  processingGuarantee: rule.oneOf('exactly-once', 'at-least-once'),
+  commitIntervalMs: rule.integer(0),
+  onError: rule.anyOf(rule.oneOf('fail', 'skip'), rule.function, {
+    expected: '{ deadLetter: topic }',
+    accepts: (value) => rule.text.accepts((value as { deadLetter?: unknown } | null)?.deadLetter),
+  }),
+  storage: rule.oneOf('rocksdb', 'memory'),
+  stateDir: rule.text,
+  cacheBytes: rule.integer(0, Number.MAX_SAFE_INTEGER),
+  standbyReplicas: rule.integer(0),
+  idleTimeoutMs: rule.integer(1),
+  sessionTimeoutMs: rule.integer(1),
+  replicationFactor: rule.integer(1),
+  topicConfigs: rule.object,
+  discardState: rule.arrayOf(rule.text),
+  producer: rule.object,
+  queries: rule.object,
+  onEvent: rule.function,
+  stateDirectory: rule.object,
+}
+
+const QUERY_RULES: OptionRules<QueryEndpoint> = {
+  secret: {
+    expected: `a string of at least ${SECRET_LENGTH_MIN} characters`,
+    accepts: (value) => typeof value === 'string' && value.length >= SECRET_LENGTH_MIN,
+  },
+  host: rule.text,
+  port: rule.integer(0, 65_535),
+  advertisedHost: rule.text,
+}
+
+function checkQueries(queries: QueryEndpoint): void {
+  checkOptions('queries', queries, QUERY_RULES)
+  requireOptions('queries', queries, 'secret')
+  if (['0.0.0.0', '::'].includes(queries.advertisedHost ?? queries.host ?? ''))
+    throw invalidOption('queries needs advertisedHost if host is a wildcard address')
+}
+
+export function streamsConfig(options: StreamsOptions) {
+  checkOptions('Streams', options, RULES, { bootstrap: 'client: { bootstrap }', brokers: 'client: { bootstrap }' })
+  requireOptions('Streams', options, 'applicationId', 'client')
+  if (options.queries !== undefined) checkQueries(options.queries)
+  const isExactlyOnce = options.processingGuarantee !== 'at-least-once'
+  const commitIntervalMs = options.commitIntervalMs ?? (isExactlyOnce ? 100 : 1_000)
+  const transactionTimeoutMs = options.producer?.transactionTimeoutMs ?? 10_000 + commitIntervalMs
+  if (isExactlyOnce && transactionTimeoutMs <= commitIntervalMs)
+    throw invalidOption('transactionTimeoutMs must exceed commitIntervalMs, or no transaction could commit')
+  return {
+    ...options,
+    applicationId: checkedName('applicationId', options.applicationId),
+    isExactlyOnce,
+    commitIntervalMs,
+    transactionTimeoutMs,
+    storage: options.storage ?? 'rocksdb',
+    stateDir: options.stateDir ?? '.sluice-streams',
+    cacheBytes: options.cacheBytes ?? 32 * 1024 * 1024,
+    standbyReplicas: options.standbyReplicas ?? 0,
+    sessionTimeoutMs: options.sessionTimeoutMs ?? 10_000,
+    discardState: options.discardState ?? [],
+    onEvent: options.onEvent ?? ((): void => {}),
+  }
+}
+
+export type StreamsConfig = Readonly<ReturnType<typeof streamsConfig>>

@@ -1,0 +1,246 @@
+/**
+ * An instance's main loop: poll, process for a short slice, send, and commit when it is due.
+ *
+ * It has one way to recover, whatever failed: drop everything that is not committed, and start the active tasks again. That
+ * also settles a commit whose outcome is unknown, because a task starts from the group's offsets and its changelogs.
+ */
+import { deleteRecords } from '../../client/admin/offsets.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
+import { backoffMs, Condition } from '../../client/group/condition.ts'
+import type { GroupMetadata } from '../../client/types.ts'
+import { StateError } from '../errors.ts'
+import { isInternal } from '../topology/graph.ts'
+import type { TaskServices } from './active-task.ts'
+import type { Assignment } from './assignor.ts'
+import { commitTasks, sendOutputs } from './commit.ts'
+import type { LocalState } from './local-state.ts'
+import type { StreamsState } from './options.ts'
+import { isRecoverable, RecordWriter } from './record-writer.ts'
+import type { TaskManager } from './task-manager.ts'
+
+export interface LoopParts {
+  readonly cluster: Cluster
+  readonly services: TaskServices
+  readonly tasks: TaskManager
+  readonly state: LocalState
+  readonly instanceId: string
+  onState(state: StreamsState): void
+  onFatal(error: unknown): void
+}
+
+/** Between slices the event loop runs, and with it the heartbeats. */
+const SLICE_MS = 20
+const RECORDS_PER_TURN = 64
+/** Also ends a slice if the clock stands still, as in a simulation. */
+const RECORDS_PER_SLICE_MAX = 10_000
+const POLL_MS = { starting: 5, idle: 50 } as const
+const HOUSEKEEPING_INTERVAL_MS = 30_000
+const STOP_TIMEOUT_MS = 10_000
+/** State that fails again this soon after it was rebuilt is not merely corrupt. */
+const REBUILD_INTERVAL_MS_MIN = 60_000
+
+export class ProcessingLoop {
+  readonly totals = { commits: 0, retries: 0, rebalances: 0 }
+  readonly #parts: LoopParts
+  readonly #changed: Condition
+  #writer: RecordWriter
+  #member: GroupMetadata | null = null
+  /** Serializes the loop's steps with the consumer's callbacks. */
+  #lock: Promise<unknown> = Promise.resolve()
+  #isStopping = false
+  #hasRequestedRebalance = false
+  #failures = 0
+  #commitDueMs = 0
+  #housekeepingDueMs = 0
+  #rebuiltMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: LoopParts) {
+    this.#parts = parts
+    this.#changed = new Condition(parts.services.clock)
+    this.#writer = new RecordWriter(parts.cluster, parts.services.config, parts.instanceId)
+  }
+
+  /** Resolves after `stop`, once it has committed. */
+  async run(): Promise<void> {
+    const { consumer } = this.#parts.services
+    while (!this.#isStopping) {
+      const batches = await consumer.poll({ timeoutMs: this.#pollTimeoutMs() }).catch((error: unknown) => {
+        if (!isRecoverable(error)) throw error
+        return this.#changed.sleep(POLL_MS.idle).then(() => [])
+      })
+      await this.#exclusive(() => this.#step(batches))
+    }
+    await this.#exclusive(() => this.#commit())
+  }
+
+  stop(): void {
+    if (this.#isStopping) return
+    this.#isStopping = true
+    // A cluster that is down, or an asynchronous call that never ends, must not block the stop for good.
+    void this.#changed.sleep(STOP_TIMEOUT_MS).then(() => this.#abandon())
+  }
+
+  /** Drops what `run` has not committed. */
+  async close(): Promise<void> {
+    this.#isStopping = true
+    await this.#changed.race(this.#writer.abort(), STOP_TIMEOUT_MS).catch(() => {})
+    await this.#abandon()
+    this.#parts.tasks.closeActive()
+  }
+
+  /** An asynchronous operator has a result. */
+  wake(): void {
+    this.#changed.notify()
+  }
+
+  onAssigned(assignment: Assignment, member: GroupMetadata): Promise<void> {
+    return this.#exclusive(() => {
+      const { tasks, services } = this.#parts
+      if (this.#isStopping) return
+      // The consumer calls neither `onRevoked` nor `onLost` if it owned no partitions.
+      tasks.closeActive()
+      this.totals.rebalances++
+      this.#member = member
+      this.#hasRequestedRebalance = false
+      tasks.reassign(assignment)
+      services.config.onEvent({ type: 'assigned', active: assignment.active, standby: assignment.standby })
+      this.#startTasks()
+    })
+  }
+
+  /** `canCommit` is false if the member was fenced. */
+  onRevoked(canCommit: boolean): Promise<void> {
+    return this.#exclusive(async () => {
+      if (this.#changed.isClosed) return
+      this.#parts.onState('rebalancing')
+      const member = this.#member
+      // Without a member, a failed commit does not start the tasks again.
+      this.#member = null
+      if (canCommit) await this.#commit(member)
+      else this.#dropUncommitted()
+      this.#parts.tasks.closeActive()
+    })
+  }
+
+  #abandon(): Promise<void> {
+    this.#changed.close()
+    return this.#writer.close()
+  }
+
+  #exclusive(work: () => Promise<void> | void): Promise<void> {
+    const done = this.#lock.then(work).catch((error: unknown) => this.#recover(error))
+    this.#lock = done.catch(() => {})
+    return done
+  }
+
+  #pollTimeoutMs(): number {
+    const { active } = this.#parts.tasks
+    if (active.some((task) => task.canProcess || task.processor?.hasAsyncWork)) return 0
+    const isStarting = active.some(({ processor, queues }) => processor === null || queues.some(({ lag }) => lag === null))
+    return Math.min(isStarting ? POLL_MS.starting : POLL_MS.idle, Math.max(1, this.#parts.services.config.commitIntervalMs))
+  }
+
+  async #step(batches: readonly ConsumerBatch[]): Promise<void> {
+    const { tasks, services } = this.#parts
+    const { clock, config, consumer } = services
+    await tasks.onPolled(batches)
+    const { running } = tasks
+    if (this.#member !== null) this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
+    await this.#processSlice()
+    const nowMs = clock.monotonicMs()
+    for (const task of running) task.tick(nowMs)
+    await sendOutputs(this.#writer, running)
+    if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()
+    if (nowMs >= this.#housekeepingDueMs) this.#doHousekeeping(nowMs)
+    if (this.#hasRequestedRebalance || !tasks.isWarmedUp) return
+    this.#hasRequestedRebalance = true
+    consumer.rejoin()
+  }
+
+  async #processSlice(): Promise<void> {
+    const { running } = this.#parts.tasks
+    const { clock } = this.#parts.services
+    const endMs = clock.monotonicMs() + SLICE_MS
+    for (let total = 0; total < RECORDS_PER_SLICE_MAX && !this.#isBufferFull(); ) {
+      let count = 0
+      // Each task gets a turn, however slow its records are. A turn ends early once the slice is over.
+      for (const task of running) count += Number(task.processor?.runContinuations()) + task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
+      total += count
+      const leftMs = endMs - clock.monotonicMs()
+      const isBlocked = running.some(({ processor }) => processor?.acceptsInput === false)
+      if (leftMs <= 0 || this.#changed.isClosed || (count === 0 && !isBlocked)) return
+      if (count === 0) await this.#changed.wait(leftMs)
+    }
+  }
+
+  #isBufferFull(): boolean {
+    const { tasks, services } = this.#parts
+    return tasks.active.reduce((sum, task) => sum + task.bufferedBytes, 0) > services.config.cacheBytes / 2
+  }
+
+  async #commit(member = this.#member): Promise<void> {
+    const { consumer, config, clock } = this.#parts.services
+    const tasks = this.#parts.tasks.running.filter(({ hasPosition }) => hasPosition)
+    for (;;) {
+      for (const { processor } of tasks) processor?.runContinuations()
+      if (this.#changed.isClosed || member === null) return
+      if (!tasks.some(({ processor }) => processor?.hasAsyncWork)) break
+      await this.#changed.wait()
+    }
+    const context = { writer: this.#writer, consumer, member, isExactlyOnce: config.isExactlyOnce }
+    if (await this.#changed.race(commitTasks(context, tasks))) {
+      this.totals.commits++
+      this.#failures = 0
+    }
+    this.#commitDueMs = clock.monotonicMs() + config.commitIntervalMs
+  }
+
+  /** Deletes the consumed records of repartition topics. A failure only delays that. */
+  #doHousekeeping(nowMs: number): void {
+    const { cluster, tasks, state } = this.#parts
+    this.#housekeepingDueMs = nowMs + HOUSEKEEPING_INTERVAL_MS
+    state.cleanUp(nowMs)
+    const consumed = tasks.running
+      .flatMap(({ queues }) => queues)
+      .flatMap(({ source, topic, partition, committedOffset: offset }) => (isInternal(source.name) && offset ? [{ topic, partition, offset }] : []))
+    if (consumed.length > 0) deleteRecords(cluster, consumed, { retryMs: 0 }).catch(() => {})
+  }
+
+  #startTasks(): void {
+    this.#parts.tasks.startActive(this.#changed).catch((error: unknown) => this.#parts.onFatal(error))
+  }
+
+  #dropUncommitted(): void {
+    const { cluster, services, instanceId, tasks } = this.#parts
+    tasks.closeActive()
+    void this.#writer.close()
+    this.#writer = new RecordWriter(cluster, services.config, instanceId)
+  }
+
+  async #recover(error: unknown): Promise<void> {
+    const { tasks, services } = this.#parts
+    if (this.#changed.isClosed) return
+    const nowMs = services.clock.monotonicMs()
+    const isCorrupt = error instanceof StateError && nowMs - this.#rebuiltMs >= REBUILD_INTERVAL_MS_MIN
+    if (!isCorrupt && !isRecoverable(error)) {
+      // Nothing may commit the half-processed record.
+      tasks.closeActive()
+      this.#member = null
+      this.#parts.onFatal(error)
+      return
+    }
+    this.totals.retries++
+    services.config.onEvent({ type: 'retry', error: error as Error })
+    const stores = tasks.running.flatMap((task) => task.stores)
+    this.#dropUncommitted()
+    if (isCorrupt) {
+      this.#rebuiltMs = nowMs
+      for (const store of stores) if (store.backend.hasFailed) services.restorer.discard(store, (error as Error).message)
+    }
+    if (this.#member === null || this.#isStopping) return
+    services.consumer.pause()
+    await this.#changed.sleep(backoffMs(++this.#failures))
+    this.#startTasks()
+  }
+}

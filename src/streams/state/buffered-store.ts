@@ -1,0 +1,142 @@
+/**
+ * A task's view of one store: its uncommitted writes on top of the backend. Every kind of store is a key layout over this.
+ *
+ * A commit sends the buffered writes to the changelog as they are, and applies them to the backend only once they have
+ * committed. So the backend never needs a rollback, and a key that changes often is written once per commit.
+ */
+import { type Bytes, decodeNumber, encodeNumber, successor } from '../encoding/bytes.ts'
+import type { Backend, Checkpoint, Entry, Write } from './backend.ts'
+import { type KeyRange, SortedMap } from './sorted-map.ts'
+
+/** The first byte of each key. These are part of the stored format. */
+export const keyspace = { marks: 'm', data: 'd', index: 'i' } as const
+
+/** An estimate of what the engine adds to an entry: two string headers and a slot of a Map. */
+const ENTRY_OVERHEAD_BYTES = 100
+const PAGE_SIZE_MIN = 16
+const PAGE_SIZE_MAX = 1_024
+
+function sizeOf(key: Bytes, value: Bytes | null): number {
+  return ENTRY_OVERHEAD_BYTES + key.length + (value?.length ?? 0)
+}
+
+/** Approximates LRU with two generations: when the young one is full, the old one is dropped. Null caches an absence. */
+class ReadCache {
+  readonly #generationBytesMax: number
+  #young = new Map<Bytes, Bytes | null>()
+  #old = new Map<Bytes, Bytes | null>()
+  #youngBytes = 0
+
+  constructor(bytesMax: number) {
+    this.#generationBytesMax = bytesMax / 2
+  }
+
+  get(key: Bytes, backend: Backend): Bytes | null {
+    const young = this.#young.get(key)
+    if (young !== undefined) return young
+    const old = this.#old.get(key)
+    const value = old === undefined ? (backend.get(key) ?? null) : old
+    this.#add(key, value)
+    return value
+  }
+
+  /** Keys that were never read stay out. */
+  update(key: Bytes, value: Bytes | null): void {
+    const young = this.#young.get(key)
+    if (young !== undefined) this.#youngBytes -= sizeOf(key, young)
+    if (this.#old.delete(key) || young !== undefined) this.#add(key, value)
+  }
+
+  #add(key: Bytes, value: Bytes | null): void {
+    this.#young.set(key, value)
+    this.#youngBytes += sizeOf(key, value)
+    if (this.#youngBytes <= this.#generationBytesMax) return
+    this.#old = this.#young
+    this.#young = new Map()
+    this.#youngBytes = 0
+  }
+}
+
+/** A number that commits with the store's entries, such as the stream time that an operator has seen. It starts at -1. */
+export interface Mark {
+  value: number
+}
+
+export class BufferedStore {
+  readonly #backend: Backend
+  readonly #cache: ReadCache | null
+  readonly #marks = new Map<Bytes, Mark>()
+  #writes = new SortedMap<Bytes | null>()
+  #bufferedBytes = 0
+
+  constructor(backend: Backend, cacheBytes = 0) {
+    this.#backend = backend
+    this.#cache = backend.isOnDisk && cacheBytes > 0 ? new ReadCache(cacheBytes) : null
+  }
+
+  get bufferedBytes(): number {
+    return this.#bufferedBytes
+  }
+
+  get(key: Bytes): Bytes | null {
+    const buffered = this.#writes.get(key)
+    if (buffered !== undefined) return buffered
+    return this.#cache === null ? (this.#backend.get(key) ?? null) : this.#cache.get(key, this.#backend)
+  }
+
+  put(key: Bytes, value: Bytes | null): void {
+    const replaced = this.#writes.get(key)
+    this.#bufferedBytes += sizeOf(key, value) - (replaced === undefined ? 0 : sizeOf(key, replaced))
+    this.#writes.set(key, value)
+  }
+
+  /** Reads page by page, so the store may change during the iteration, and an abandoned one holds nothing. */
+  *range({ from, to, reverse }: KeyRange): Generator<Entry> {
+    const precedes = (a: Bytes, b: Bytes): boolean => (reverse ? a > b : a < b)
+    let rest = { from, to, reverse }
+    for (let limit = PAGE_SIZE_MIN; rest.from < rest.to; limit = Math.min(4 * limit, PAGE_SIZE_MAX)) {
+      const [stored, buffered] = [this.#backend.scan(rest, limit), this.#writes.scan(rest, limit)]
+      let [storedIndex, bufferedIndex, lastKey] = [0, 0, '']
+      // Past the end of a full page, the other page's keys may not be the next ones.
+      while (storedIndex < limit && bufferedIndex < limit) {
+        const [below, above] = [stored[storedIndex], buffered[bufferedIndex]]
+        const next: Write | undefined =
+          above === undefined || (below !== undefined && precedes(below[0], above[0])) ? below : above
+        if (next === undefined) return
+        lastKey = next[0]
+        if (below?.[0] === lastKey) storedIndex++
+        if (above?.[0] === lastKey) bufferedIndex++
+        if (next[1] !== null) yield next as Entry
+      }
+      rest = reverse ? { from, to: lastKey, reverse } : { from: successor(lastKey), to, reverse }
+    }
+  }
+
+  mark(name: string): Mark {
+    const key = keyspace.marks + name
+    const mark = this.#marks.get(key) ?? { value: this.#storedMark(key) }
+    this.#marks.set(key, mark)
+    return mark
+  }
+
+  /** What the next commit must add to the changelog. */
+  pendingWrites(): readonly Write[] {
+    for (const [key, { value }] of this.#marks)
+      if (value !== this.#storedMark(key)) this.put(key, encodeNumber(value + 1))
+    return [...this.#writes.entries()]
+  }
+
+  /** Call once the result of `pendingWrites` has committed, with no write in between. */
+  commit(checkpoint: Checkpoint): void {
+    this.#backend.write(this.#writes.entries(), checkpoint)
+    if (this.#cache !== null)
+      for (const [key, value] of this.#writes.entries()) this.#cache.update(key, value)
+    this.#writes = new SortedMap()
+    this.#bufferedBytes = 0
+  }
+
+  #storedMark(key: Bytes): number {
+    const stored = this.get(key)
+    return stored === null ? -1 : decodeNumber(stored) - 1
+  }
+}

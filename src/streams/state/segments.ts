@@ -1,0 +1,88 @@
+/**
+ * Groups the keys of a store by time, so that expired entries are adjacent and can be found without a full scan.
+ *
+ * A store's clock is the latest timestamp that it has seen. Expired entries are deleted like any others, through the changelog,
+ * so replaying old input never loses state to the broker's retention.
+ */
+import { type Bytes, encodeNumber, NUMBER_SIZE } from '../encoding/bytes.ts'
+import type { BufferedStore, Mark } from './buffered-store.ts'
+
+const SEGMENT_MS_MIN = 60_000
+/** Spreads the deletion of a segment over many records, each of which adds fewer entries than this. */
+const DELETIONS_PER_CALL_MAX = 64
+
+export const SEGMENT_PREFIX_SIZE = 1 + NUMBER_SIZE
+
+export class Segments {
+  readonly #store: BufferedStore
+  readonly #keyspace: Bytes
+  readonly #retentionMs: number
+  readonly #segmentMs: number
+  /** The first write fixes the size of a segment, so that a later run can have another retention. */
+  readonly #storedSegmentMs: Mark
+  readonly #clock: Mark
+  readonly #onDeleted: ((suffix: Bytes) => void) | undefined
+  /** Everything before this key is deleted. A scan from the start would have to pass all those tombstones. */
+  #cursor: Bytes
+  #cleanBeforeMs = 0
+
+  /** `onDeleted` receives each expired key without its segment's prefix. */
+  constructor(
+    store: BufferedStore,
+    keyspace: Bytes,
+    retentionMs: number,
+    onDeleted?: (suffix: Bytes) => void,
+  ) {
+    this.#store = store
+    this.#keyspace = keyspace
+    this.#retentionMs = retentionMs
+    this.#storedSegmentMs = store.mark('segment')
+    const { value: storedMs } = this.#storedSegmentMs
+    this.#segmentMs = storedMs > 0 ? storedMs : Math.max(SEGMENT_MS_MIN, Math.ceil(retentionMs / 2))
+    this.#clock = store.mark('clock')
+    this.#onDeleted = onDeleted
+    this.#cursor = keyspace
+  }
+
+  /** The earliest timestamp that has not expired. */
+  get liveFromMs(): number {
+    return Math.max(0, this.#clock.value - this.#retentionMs + 1)
+  }
+
+  prefixOf(timestampMs: number): Bytes {
+    return this.#keyspace + encodeNumber(this.#startOf(timestampMs))
+  }
+
+  /** The segments that may have live entries between the two times, oldest first. */
+  prefixesBetween(fromMs: number, toMs: number): Bytes[] {
+    const prefixes: Bytes[] = []
+    const lastMs = Math.min(toMs, this.#clock.value)
+    for (
+      let timeMs = this.#startOf(Math.max(fromMs, this.liveFromMs));
+      timeMs <= lastMs;
+      timeMs += this.#segmentMs
+    )
+      prefixes.push(this.prefixOf(timeMs))
+    return prefixes
+  }
+
+  /** Moves the clock forward, and deletes some of what has expired. */
+  advance(timestampMs: number): void {
+    this.#storedSegmentMs.value = this.#segmentMs
+    if (timestampMs > this.#clock.value) this.#clock.value = timestampMs
+    const liveSegmentMs = this.#startOf(this.liveFromMs)
+    if (liveSegmentMs <= this.#cleanBeforeMs) return
+    let count = 0
+    for (const [key] of this.#store.range({ from: this.#cursor, to: this.prefixOf(liveSegmentMs) })) {
+      this.#store.put(key, null)
+      this.#onDeleted?.(key.slice(SEGMENT_PREFIX_SIZE))
+      this.#cursor = key
+      if (++count === DELETIONS_PER_CALL_MAX) return
+    }
+    this.#cleanBeforeMs = liveSegmentMs
+  }
+
+  #startOf(timestampMs: number): number {
+    return timestampMs - (timestampMs % this.#segmentMs)
+  }
+}

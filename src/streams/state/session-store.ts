@@ -1,0 +1,96 @@
+/** A store with one value per session. Keys are: the segment of the end, key, end, start. A session's timestamp is its end. */
+import {
+  type Bytes,
+  decodeNumber,
+  delimit,
+  encodeNumber,
+  NUMBER_SIZE,
+  prefixEnd,
+  readDelimited,
+} from '../encoding/bytes.ts'
+import type { Timestamped, Windowed } from '../record.ts'
+import { type BufferedStore, keyspace } from './buffered-store.ts'
+import { type Codecs, checkTimestamp, type Row } from './codecs.ts'
+import { SEGMENT_PREFIX_SIZE, Segments } from './segments.ts'
+import type { TimeRange } from './window-store.ts'
+
+export class SessionStore<Key, Value> {
+  readonly #store: BufferedStore
+  readonly #codecs: Codecs<Key, Value>
+  readonly #segments: Segments
+
+  /** @internal A session expires when the latest end is more than `retentionMs` past its own. */
+  constructor(store: BufferedStore, codecs: Codecs<Key, Value>, retentionMs: number) {
+    this.#store = store
+    this.#codecs = codecs
+    this.#segments = new Segments(store, keyspace.data, retentionMs + 1)
+  }
+
+  get(session: Windowed<Key>): Timestamped<Value> | null {
+    const stored = session.endMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(session))
+    return stored === null ? null : { value: this.#codecs.value.decode(stored), timestampMs: session.endMs }
+  }
+
+  /** Null deletes the session. An expired session is ignored. */
+  put(session: Windowed<Key>, value: Value | null): void {
+    checkTimestamp(session.startMs)
+    this.#segments.advance(checkTimestamp(session.endMs))
+    if (session.endMs < this.#segments.liveFromMs) return
+    this.#store.put(
+      this.#keyOf(session),
+      value === null || value === undefined ? null : this.#codecs.value.encode(value),
+    )
+  }
+
+  /** The sessions of a key that overlap the range, in the order of their ends. */
+  *fetch(
+    key: Key,
+    { fromMs = 0, toMs = Number.POSITIVE_INFINITY }: TimeRange = {},
+  ): Generator<Row<Windowed<Key>, Value>> {
+    const delimited = delimit(this.#codecs.key.encode(key))
+    const from = delimited + encodeNumber(Math.max(fromMs, this.#segments.liveFromMs))
+    for (const prefix of this.#segments.prefixesBetween(fromMs, Number.POSITIVE_INFINITY))
+      for (const [storedKey, stored] of this.#store.range({
+        from: prefix + from,
+        to: prefixEnd(prefix + delimited),
+      })) {
+        const session = sessionAt(key, storedKey, SEGMENT_PREFIX_SIZE + delimited.length)
+        if (session.startMs <= toMs) yield this.#rowOf(session, stored)
+      }
+  }
+
+  /** The sessions of all keys that overlap the range, in no particular order. */
+  *fetchAll({
+    fromMs = 0,
+    toMs = Number.POSITIVE_INFINITY,
+  }: TimeRange = {}): Generator<Row<Windowed<Key>, Value>> {
+    for (const prefix of this.#segments.prefixesBetween(fromMs, Number.POSITIVE_INFINITY))
+      for (const [storedKey, stored] of this.#store.range({ from: prefix, to: prefixEnd(prefix) })) {
+        const { key, end } = readDelimited(storedKey, SEGMENT_PREFIX_SIZE)
+        const session = sessionAt(this.#codecs.key.decode(key), storedKey, end)
+        if (session.endMs >= Math.max(fromMs, this.#segments.liveFromMs) && session.startMs <= toMs)
+          yield this.#rowOf(session, stored)
+      }
+  }
+
+  #keyOf({ key, startMs, endMs }: Windowed<Key>): Bytes {
+    return (
+      this.#segments.prefixOf(endMs) +
+      delimit(this.#codecs.key.encode(key)) +
+      encodeNumber(endMs) +
+      encodeNumber(startMs)
+    )
+  }
+
+  #rowOf(session: Windowed<Key>, stored: Bytes): Row<Windowed<Key>, Value> {
+    return { key: session, value: this.#codecs.value.decode(stored), timestampMs: session.endMs }
+  }
+}
+
+function sessionAt<Key>(key: Key, storedKey: Bytes, position: number): Windowed<Key> {
+  return {
+    key,
+    startMs: decodeNumber(storedKey, position + NUMBER_SIZE),
+    endMs: decodeNumber(storedKey, position),
+  }
+}

@@ -1,0 +1,104 @@
+/** A store with one value per key and window. Keys are: segment, key, start, and in a store with duplicates a sequence number. */
+import {
+  type Bytes,
+  decodeNumber,
+  delimit,
+  encodeNumber,
+  prefixEnd,
+  readDelimited,
+} from '../encoding/bytes.ts'
+import type { Timestamped, Windowed } from '../record.ts'
+import { type BufferedStore, keyspace, type Mark } from './buffered-store.ts'
+import {
+  type Codecs,
+  checkTimestamp,
+  decodeRow,
+  decodeTimestamped,
+  encodeTimestamped,
+  type Row,
+} from './codecs.ts'
+import { SEGMENT_PREFIX_SIZE, Segments } from './segments.ts'
+
+export interface WindowStoreLayout {
+  readonly sizeMs: number
+  /** A window expires when the latest start is this far past its own. */
+  readonly retentionMs: number
+  /** `put` adds a value beside those of the same window, and `get` finds none. */
+  readonly keepsDuplicates?: boolean | undefined
+}
+
+/** Both ends are inclusive. */
+export interface TimeRange {
+  readonly fromMs?: number | undefined
+  readonly toMs?: number | undefined
+}
+
+export class WindowStore<Key, Value> {
+  readonly #store: BufferedStore
+  readonly #codecs: Codecs<Key, Value>
+  readonly #sizeMs: number
+  readonly #segments: Segments
+  readonly #sequence: Mark | null
+
+  /** @internal */
+  constructor(store: BufferedStore, codecs: Codecs<Key, Value>, layout: WindowStoreLayout) {
+    this.#store = store
+    this.#codecs = codecs
+    this.#sizeMs = layout.sizeMs
+    this.#segments = new Segments(store, keyspace.data, Math.max(1, layout.retentionMs))
+    this.#sequence = layout.keepsDuplicates ? store.mark('sequence') : null
+  }
+
+  get(key: Key, startMs: number): Timestamped<Value> | null {
+    const stored = startMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(key, startMs))
+    return stored === null ? null : decodeTimestamped(this.#codecs.value, stored)
+  }
+
+  /** Null deletes the window. Returns false, and stores nothing, if the window has expired. */
+  put(key: Key, startMs: number, value: Value | null, timestampMs = startMs): boolean {
+    const stored = encodeTimestamped(this.#codecs.value, value, checkTimestamp(timestampMs))
+    if (stored === null && this.#sequence !== null) return true
+    this.#segments.advance(checkTimestamp(startMs))
+    if (startMs < this.#segments.liveFromMs) return false
+    const suffix = this.#sequence === null ? '' : encodeNumber(++this.#sequence.value)
+    this.#store.put(this.#keyOf(key, startMs) + suffix, stored)
+    return true
+  }
+
+  /** The windows of a key whose start is in the range, oldest first. */
+  *fetch(
+    key: Key,
+    range: TimeRange & { readonly reverse?: boolean } = {},
+  ): Generator<Row<Windowed<Key>, Value>> {
+    const { fromMs = 0, toMs = Number.POSITIVE_INFINITY, reverse } = range
+    const delimited = delimit(this.#codecs.key.encode(key))
+    const from = delimited + encodeNumber(Math.max(fromMs, this.#segments.liveFromMs))
+    const to = delimited + encodeNumber(toMs + 1)
+    const prefixes = this.#segments.prefixesBetween(fromMs, toMs)
+    for (const prefix of reverse ? prefixes.reverse() : prefixes)
+      for (const [storedKey, stored] of this.#store.range({ from: prefix + from, to: prefix + to, reverse }))
+        yield this.#rowOf(key, decodeNumber(storedKey, SEGMENT_PREFIX_SIZE + delimited.length), stored)
+  }
+
+  /** The windows of all keys whose start is in the range, in no particular order. */
+  *fetchAll({
+    fromMs = 0,
+    toMs = Number.POSITIVE_INFINITY,
+  }: TimeRange = {}): Generator<Row<Windowed<Key>, Value>> {
+    for (const prefix of this.#segments.prefixesBetween(fromMs, toMs))
+      for (const [storedKey, stored] of this.#store.range({ from: prefix, to: prefixEnd(prefix) })) {
+        const { key, end } = readDelimited(storedKey, SEGMENT_PREFIX_SIZE)
+        const startMs = decodeNumber(storedKey, end)
+        if (startMs >= Math.max(fromMs, this.#segments.liveFromMs) && startMs <= toMs)
+          yield this.#rowOf(this.#codecs.key.decode(key), startMs, stored)
+      }
+  }
+
+  #keyOf(key: Key, startMs: number): Bytes {
+    return this.#segments.prefixOf(startMs) + delimit(this.#codecs.key.encode(key)) + encodeNumber(startMs)
+  }
+
+  #rowOf(key: Key, startMs: number, stored: Bytes): Row<Windowed<Key>, Value> {
+    return decodeRow(this.#codecs.value, { key, startMs, endMs: startMs + this.#sizeMs }, stored)
+  }
+}

@@ -1,0 +1,141 @@
+/** One instance of an application. Instances with the same `applicationId` share its tasks. */
+import { abortable, type CallOptions } from '../client/abort.ts'
+import { Client } from '../client/client.ts'
+import { clusterOptionsOf } from '../client/client-options.ts'
+import { Cluster } from '../client/cluster.ts'
+import { optionRemedies } from '../client/network/remedies.ts'
+import { createNodeClientWorld } from '../client/node-world.ts'
+import { StoreUnavailableError } from './errors.ts'
+import type { QueryTransport } from './queries/raw-query.ts'
+import { StoreQuery } from './queries/store-query.ts'
+import { Instance, type TaskMetrics } from './runtime/instance.ts'
+import { type StreamsConfig, type StreamsOptions, type StreamsState, streamsConfig } from './runtime/options.ts'
+import type { StateDirectory } from './state/state-directory.ts'
+import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
+import { prepareTopics } from './topics/internal-topics.ts'
+import type { Topology } from './topology/topology.ts'
+
+/** The counts include work that was dropped and repeated. */
+export interface StreamsMetrics extends Readonly<RecordCounts> {
+  readonly state: StreamsState
+  readonly commits: number
+  /** How often uncommitted work was dropped. */
+  readonly retries: number
+  readonly rebalances: number
+  readonly tasks: readonly TaskMetrics[]
+}
+
+/** How long the start waits for a cluster that does not respond. */
+const START_TIMEOUT_MS = 60_000
+
+export class Streams implements AsyncDisposable {
+  readonly #topology: Topology
+  readonly #config: StreamsConfig
+  readonly #cluster: Cluster
+  readonly #counts = emptyCounts()
+  readonly #stop = new AbortController()
+  #state: StreamsState = 'created'
+  #totals = { commits: 0, retries: 0, rebalances: 0 }
+  #instance: Instance | null = null
+  #running: Promise<void> | null = null
+
+  constructor(topology: Topology, options: StreamsOptions) {
+    const config = streamsConfig(options)
+    const { client } = config
+    this.#topology = topology
+    this.#config = config
+    this.#cluster =
+      client instanceof Cluster ? client : new Cluster(createNodeClientWorld(), clusterOptionsOf({ clientId: config.applicationId, ...client }), optionRemedies)
+  }
+
+  get state(): StreamsState {
+    return this.#state
+  }
+
+  /** Processes until `signal` aborts or `close` is called, and then commits and leaves the group. Rejects if it cannot go on. */
+  async run({ signal }: CallOptions = {}): Promise<void> {
+    if (this.#running !== null) throw new Error('An instance runs once. Create another one.')
+    const stop = (): void => this.#stop.abort()
+    if (signal?.aborted) stop()
+    signal?.addEventListener('abort', stop)
+    this.#running = this.#run().finally(() => signal?.removeEventListener('abort', stop))
+    await this.#running
+  }
+
+  /** Reads a store's committed state, on whichever instance has the key. */
+  query<Key = unknown, Value = unknown>(store: string | { readonly name: string }): StoreQuery<Key, Value> {
+    const started = (): Instance => {
+      if (this.#instance === null) throw new StoreUnavailableError(`The instance is ${this.#state === 'stopped' ? 'stopped' : 'not started'}`)
+      return this.#instance
+    }
+    return new StoreQuery(this.#topology.requireStore(store), {
+      clock: this.#cluster.world.clock,
+      layoutOf: (definition) => started().layoutOf(definition),
+      execute: (query) => started().route(query),
+    })
+  }
+
+  metrics(): StreamsMetrics {
+    const { processed, failed, dropped } = this.#counts
+    return { state: this.#state, processed, failed, dropped: { ...dropped }, ...this.#totals, tasks: this.#instance?.taskMetrics ?? [] }
+  }
+
+  /** Resolves when `run` has ended. Its error goes to the caller of `run`. */
+  async close(): Promise<void> {
+    this.#stop.abort()
+    await this.#running?.catch(() => {})
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #run(): Promise<void> {
+    const [topology, config, cluster] = [this.#topology, this.#config, this.#cluster]
+    const { signal } = this.#stop
+    let directory: StateDirectory | null = null
+    let transport: QueryTransport | null = null
+    try {
+      directory = config.stateDirectory ?? (await this.#openDirectory())
+      const client = new Client(cluster)
+      const prepared = cluster.retrying(() => prepareTopics(client, topology, config), START_TIMEOUT_MS, signal)
+      const catalog = await abortable(prepared, signal).finally(() => client.close({ signal }))
+      transport = await this.#serveQueries()
+      const onState = (state: StreamsState): void => this.#setState(state)
+      this.#instance = new Instance({ cluster, topology, config, catalog, directory, transport, counts: this.#counts, onState })
+      this.#totals = this.#instance.loop.totals
+      this.#setState('rebalancing')
+      await this.#instance.run(signal)
+    } catch (error) {
+      if (!signal.aborted || error !== signal.reason) throw error
+    } finally {
+      this.#instance = null
+      transport?.close()
+      directory?.close()
+      if (cluster !== config.client) await cluster.close()
+      this.#setState('stopped')
+    }
+  }
+
+  async #openDirectory(): Promise<StateDirectory | null> {
+    const { storage: preset, stateDir, applicationId, onEvent } = this.#config
+    if ([...this.#topology.graph.stores.values()].every(({ storage = preset }) => storage === 'memory')) return null
+    const { openStateDirectory } = await import('./node/state-directory.ts')
+    return await openStateDirectory(stateDir, applicationId, (id, reason) => onEvent({ type: 'state-discarded', ...id, reason }))
+  }
+
+  async #serveQueries(): Promise<QueryTransport | null> {
+    if (this.#config.queries === undefined) return null
+    const { startQueryServer } = await import('./node/query-server.ts')
+    return await startQueryServer(this.#config.queries, (query) => {
+      if (this.#instance === null) throw new StoreUnavailableError('The instance is not running')
+      return this.#instance.executeLocally(query)
+    })
+  }
+
+  #setState(state: StreamsState): void {
+    if (state === this.#state) return
+    this.#state = state
+    this.#config.onEvent({ type: 'state', state })
+  }
+}

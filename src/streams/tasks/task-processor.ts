@@ -1,0 +1,204 @@
+/** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
+import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { FailedStage } from '../errors.ts'
+import type { StreamRecord } from '../record.ts'
+import type { BufferedStore } from '../state/buffered-store.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
+import { AsyncLane } from './async-lane.ts'
+import { type FailurePolicy, handleFailure } from './failures.ts'
+import type { Input } from './input.ts'
+import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
+import { Punctuations } from './punctuations.ts'
+
+export interface RecordCounts {
+  processed: number
+  /** Failed records that were skipped or sent to a dead letter topic. */
+  failed: number
+  /** `late` counts each window that a record missed. */
+  readonly dropped: Record<DropReason, number>
+}
+
+export function emptyCounts(): RecordCounts {
+  return { processed: 0, failed: 0, dropped: { late: 0, 'null-key': 0, 'null-value': 0, duplicate: 0 } }
+}
+
+export interface TaskHost extends OutboxOptions {
+  readonly partition: number
+  readonly onError?: FailurePolicy | undefined
+  readonly counts: RecordCounts
+  bytesOf(definition: StoreDefinition): BufferedStore
+  wallMs(): number
+  /** `runContinuations` has work. */
+  onAsyncSettled(): void
+}
+
+/** What the current step belongs to. A punctuation has no input record. */
+interface Origin {
+  readonly raw: ConsumerRecord | null
+  readonly timestampMs: number
+}
+
+export class TaskProcessor {
+  readonly outbox: Outbox
+  readonly #host: TaskHost
+  readonly #nodes: readonly GraphNode[]
+  readonly #operators = new Map<GraphNode, Operator>()
+  readonly #stores = new Map<StoreDefinition, unknown>()
+  readonly #lanes: AsyncLane<Origin>[] = []
+  readonly #punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() }
+  #streamTimeMs: number
+  #raw: ConsumerRecord | null = null
+  #timestampMs = 0
+
+  constructor(nodes: readonly GraphNode[], host: TaskHost, streamTimeMs: number) {
+    this.outbox = new Outbox(host)
+    this.#host = host
+    this.#nodes = nodes
+    this.#streamTimeMs = streamTimeMs
+    // Children first, so that each node can hold its children's operators.
+    for (const node of nodes.toReversed()) this.#operators.set(node, node.create(this.#contextOf(node)))
+  }
+
+  /** The greatest timestamp so far, or -1. */
+  get streamTimeMs(): number {
+    return this.#streamTimeMs
+  }
+
+  get hasAsyncWork(): boolean {
+    return this.#lanes.some((lane) => lane.size > 0)
+  }
+
+  /** False while an asynchronous operator has a full backlog. */
+  get acceptsInput(): boolean {
+    return this.#lanes.length === 0 || !this.#lanes.some((lane) => lane.isFull)
+  }
+
+  /** Throws `RecordError` unless the failure policy handles the record. What a skipped record did before it failed stays. */
+  process(source: GraphNode, input: Input): void {
+    const { raw, record } = input
+    this.#host.counts.processed++
+    if (record === null) {
+      this.#fail('decode', raw, input.error)
+      return
+    }
+    this.#raw = raw
+    this.#timestampMs = record.timestampMs
+    if (record.timestampMs > this.#streamTimeMs) this.#streamTimeMs = record.timestampMs
+    try {
+      this.#operators.get(source)?.process(record)
+    } catch (error) {
+      this.#fail('process', raw, error)
+    }
+    this.#punctuate('stream-time', this.#streamTimeMs)
+  }
+
+  /** Forwards the results of asynchronous operators. Returns whether there were any. */
+  runContinuations(): boolean {
+    let hasRun = false
+    for (const lane of this.#lanes)
+      for (let call = lane.takeFinished(); call !== null; call = lane.takeFinished()) {
+        hasRun = true
+        this.#raw = call.origin.raw
+        this.#timestampMs = call.origin.timestampMs
+        try {
+          call.continuation()
+        } catch (error) {
+          this.#fail('process', call.origin.raw, error)
+        }
+      }
+    return hasRun
+  }
+
+  punctuateWallClock(): void {
+    this.#punctuate('wall-clock', this.#host.wallMs())
+  }
+
+  /** Closes windows without a record. Parents go first, so that what they emit is not late for their children. */
+  advanceStreamTime(timeMs: number): void {
+    if (timeMs <= this.#streamTimeMs) return
+    this.#streamTimeMs = timeMs
+    this.#punctuate('stream-time', timeMs)
+    for (const node of this.#nodes) this.#operators.get(node)?.advanceTime?.(timeMs)
+  }
+
+  store<Store>(definition: StoreDefinition<Store>): Store {
+    if (!this.#stores.has(definition))
+      this.#stores.set(
+        definition,
+        definition.open(this.#host.bytesOf(definition), definition.codecs, () => this.#timestampMs),
+      )
+    return this.#stores.get(definition) as Store
+  }
+
+  close(): void {
+    for (const lane of this.#lanes) lane.close()
+    for (const node of this.#nodes) this.#operators.get(node)?.close?.()
+  }
+
+  #punctuate(clock: 'stream-time' | 'wall-clock', timeMs: number): void {
+    this.#raw = null
+    this.#timestampMs = clock === 'stream-time' ? timeMs : Math.max(0, this.#streamTimeMs)
+    this.#punctuations[clock].fire(timeMs)
+  }
+
+  #fail(stage: FailedStage, raw: ConsumerRecord | null, error: unknown): void {
+    const deadLetter = this.#deadLetterOf(stage, raw, error)
+    if (deadLetter !== null) this.outbox.push(deadLetter)
+  }
+
+  /** A punctuation has no record to skip, so its failure always stops the application. */
+  #deadLetterOf(stage: FailedStage, raw: ConsumerRecord | null, error: unknown): Output | null {
+    if (raw === null) throw error
+    const deadLetter = handleFailure(this.#host, stage, raw, error)
+    this.#host.counts.failed++
+    return deadLetter
+  }
+
+  #forwarderOf({ children }: GraphNode): (record: StreamRecord) => void {
+    const operators = children.map((child) => this.#operators.get(child) as Operator)
+    const [only] = operators
+    if (only !== undefined && operators.length === 1) return (record) => only.process(record)
+    return (record) => {
+      for (const operator of operators) operator.process(record)
+    }
+  }
+
+  #contextOf(node: GraphNode): NodeContext {
+    const host = this.#host
+    const [streamTimeMs, raw] = [(): number => this.#streamTimeMs, (): ConsumerRecord | null => this.#raw]
+    const onLateFailure = (): ((error: unknown) => Output | null) => {
+      const origin = this.#raw
+      return (error) => this.#deadLetterOf('process', origin, error)
+    }
+    return {
+      partition: host.partition,
+      get streamTimeMs() {
+        return streamTimeMs()
+      },
+      get source() {
+        const current = raw()
+        return current && { topic: current.topic, partition: current.partition, offset: current.offset }
+      },
+      forward: this.#forwarderOf(node),
+      store: (definition) => this.store(definition),
+      mark: (definition, name) => host.bytesOf(definition).mark(name),
+      drop: (reason) => void host.counts.dropped[reason]++,
+      send: (sink, record) => this.outbox.add(sink, record, onLateFailure),
+      schedule: (intervalMs, clock, callback) =>
+        this.#punctuations[clock].add(
+          clock === 'stream-time' ? 0 : host.wallMs() + intervalMs,
+          intervalMs,
+          callback,
+        ),
+      asyncWork: (concurrency) => {
+        const lane = new AsyncLane<Origin>(concurrency, () => host.onAsyncSettled())
+        this.#lanes.push(lane)
+        return {
+          submit: (order, work) =>
+            lane.submit({ raw: this.#raw, timestampMs: this.#timestampMs }, order, work),
+        }
+      },
+    }
+  }
+}

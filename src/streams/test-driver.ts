@@ -1,0 +1,229 @@
+/** Runs a topology without a broker: one partition, state in memory, and every record processed before `pipe` returns. */
+import type { ConsumerRecord } from '../client/consumer/consumer-record.ts'
+import type { ProducerRecord } from '../client/producer/records.ts'
+import type { Serializer, Topic } from '../client/topic.ts'
+import type { HeadersInput, RecordHeaders } from '../client/types.ts'
+import { TopologyError } from './errors.ts'
+import type { StreamRecord } from './record.ts'
+import { MemoryBackend } from './state/backend.ts'
+import { BufferedStore } from './state/buffered-store.ts'
+import type { KeyValueStore } from './state/key-value-store.ts'
+import type { StoreDefinition } from './state/store-definition.ts'
+import type { FailurePolicy } from './tasks/failures.ts'
+import { type Input, inputDecoder } from './tasks/input.ts'
+import type { Output } from './tasks/outbox.ts'
+import { emptyCounts, type RecordCounts, TaskProcessor } from './tasks/task-processor.ts'
+import { isInternal, type Source, topicOf } from './topology/graph.ts'
+import type { Topology } from './topology/topology.ts'
+
+export interface TestDriverOptions {
+  readonly applicationId?: string | undefined
+  readonly onError?: FailurePolicy | undefined
+  /** The start of the driver's clock, which also stamps records without a timestamp. Default: 0. */
+  readonly wallMs?: number | undefined
+}
+
+export interface TestRecord<Key, Value> {
+  readonly key?: Key | null | undefined
+  readonly value: Value | null
+  readonly timestampMs?: number | undefined
+  readonly headers?: HeadersInput | undefined
+}
+
+/** The engine's loop. It yields the promises of asynchronous serializers, so that it can run with or without `await`. */
+type Steps<Result = void> = Generator<Promise<unknown>, Result, unknown>
+
+function* ready<T>(result: T | Promise<T>): Steps<T> {
+  return result instanceof Promise ? ((yield result) as T) : result
+}
+
+function runNow<T>(steps: Steps<T>): T {
+  const step = steps.next()
+  if (step.done) return step.value
+  step.value.catch(() => {})
+  throw new TopologyError('A serializer or an operator is asynchronous. Use pipeAsync and readAsync.')
+}
+
+async function runLater<T>(steps: Steps<T>): Promise<T> {
+  let step = steps.next()
+  while (!step.done) step = steps.next(await step.value)
+  return step.value
+}
+
+function bufferOf(bytes: ProducerRecord['key']): Buffer | null {
+  return bytes === null || bytes === undefined ? null : Buffer.from(bytes)
+}
+
+function headersOf(headers: HeadersInput = []): RecordHeaders {
+  const list = Array.isArray(headers)
+    ? headers
+    : Object.entries(headers).map(([key, value]) => ({ key, value }))
+  return list.map(({ key, value }) => ({ key, value: bufferOf(value) }))
+}
+
+export class TestDriver {
+  readonly counts: RecordCounts = emptyCounts()
+  readonly #topology: Topology
+  readonly #processor: TaskProcessor
+  readonly #inputs: ReadonlyMap<string, { readonly source: Source; readonly queue: Input[] }>
+  readonly #unread = new Map<string, ConsumerRecord[]>()
+  readonly #endOffsets = new Map<string, number>()
+  #wallMs: number
+  #onAsyncSettled = (): void => {}
+
+  constructor(topology: Topology, { applicationId = 'test', onError, wallMs = 0 }: TestDriverOptions = {}) {
+    const { nodes, sources, stores } = topology.graph
+    const bytes = new Map(
+      [...stores.values()].map((store) => [store, new BufferedStore(new MemoryBackend())]),
+    )
+    this.#topology = topology
+    this.#wallMs = wallMs
+    this.#inputs = new Map(
+      [...sources.values()].map((source) => [topicOf(applicationId, source.name), { source, queue: [] }]),
+    )
+    const host = {
+      applicationId,
+      onError,
+      partition: 0,
+      counts: this.counts,
+      partitionCountOf: () => 1,
+      bytesOf: (store: StoreDefinition) => bytes.get(store) as BufferedStore,
+      wallMs: () => this.#wallMs,
+      onAsyncSettled: () => this.#onAsyncSettled(),
+    }
+    this.#processor = new TaskProcessor(nodes, host, -1)
+  }
+
+  /** Throws `RecordError` as the application would. */
+  pipe<Key, Value>(topic: Topic<Key, Value>, ...records: NoInfer<TestRecord<Key, Value>>[]): void {
+    runNow(this.#pipe(topic, records))
+  }
+
+  /** For a topology with asynchronous serializers or operators. */
+  pipeAsync<Key, Value>(
+    topic: Topic<Key, Value>,
+    ...records: NoInfer<TestRecord<Key, Value>>[]
+  ): Promise<void> {
+    return runLater(this.#pipe(topic, records))
+  }
+
+  /** Removes and returns the records that the topology has written to the topic. */
+  read<Key, Value>(topic: Topic<Key, Value>): StreamRecord<Key | null, Value | null>[] {
+    return runNow(this.#read(topic))
+  }
+
+  readAsync<Key, Value>(topic: Topic<Key, Value>): Promise<StreamRecord<Key | null, Value | null>[]> {
+    return runLater(this.#read(topic))
+  }
+
+  /** Runs the wall-clock punctuations that become due. */
+  advanceWallClock(ms: number): void {
+    this.#wallMs += ms
+    this.#processor.punctuateWallClock()
+    runNow(this.#drain())
+  }
+
+  /** Closes windows as `idleTimeoutMs` does. */
+  advanceStreamTime(ms: number): void {
+    this.#processor.advanceStreamTime(this.#processor.streamTimeMs + ms)
+    runNow(this.#drain())
+  }
+
+  store<Store>(definition: StoreDefinition<Store>): Store
+  store<Store = KeyValueStore<unknown, unknown>>(name: string): Store
+  store(store: string | StoreDefinition): unknown {
+    return this.#processor.store(this.#topology.requireStore(store))
+  }
+
+  close(): void {
+    this.#processor.close()
+  }
+
+  *#pipe<Key, Value>(
+    { name: topic, ...format }: Topic<Key, Value>,
+    records: readonly TestRecord<Key, Value>[],
+  ): Steps {
+    if (!this.#inputs.has(topic) && !this.#topology.graph.globals.some(({ name }) => name === topic))
+      throw new TopologyError(`The topology does not read topic ${topic}`)
+    for (const { key = null, value, timestampMs = this.#wallMs, headers } of records) {
+      const keyBytes = key === null ? null : yield* ready(format.key.serialize(key, { topic, field: 'key' }))
+      const valueBytes =
+        value === null ? null : yield* ready(format.value.serialize(value, { topic, field: 'value' }))
+      yield* this.#deliver(
+        this.#append({ topic, record: { key: keyBytes, value: valueBytes, timestampMs, headers } }),
+      )
+      yield* this.#drain()
+    }
+  }
+
+  *#read<Key, Value>({
+    name: topic,
+    ...format
+  }: Topic<Key, Value>): Steps<StreamRecord<Key | null, Value | null>[]> {
+    const decode = <T>(
+      serializer: Serializer<T>,
+      bytes: Buffer | null,
+      field: 'key' | 'value',
+    ): Steps<T | null> => ready(bytes && serializer.deserialize(bytes, { topic, field }))
+    const records: StreamRecord<Key | null, Value | null>[] = []
+    for (const { key, value, timestampMs, headers } of this.#unread.get(topic)?.splice(0) ?? [])
+      records.push({
+        key: yield* decode(format.key, key, 'key'),
+        value: yield* decode(format.value, value, 'value'),
+        timestampMs,
+        headers,
+      })
+    return records
+  }
+
+  #append({ topic, record: { key, value, timestampMs = this.#wallMs, headers } }: Output): ConsumerRecord {
+    const offset = this.#endOffsets.get(topic) ?? 0
+    this.#endOffsets.set(topic, offset + 1)
+    return {
+      topic,
+      partition: 0,
+      offset,
+      leaderEpoch: -1,
+      timestampMs,
+      key: bufferOf(key),
+      value: bufferOf(value),
+      headers: headersOf(headers),
+    }
+  }
+
+  *#deliver(raw: ConsumerRecord): Steps {
+    const input = this.#inputs.get(raw.topic)
+    input?.queue.push(yield* ready(inputDecoder(input.source, raw.topic)(raw)))
+    for (const global of this.#topology.graph.globals.filter(({ name }) => name === raw.topic)) {
+      const decoded = yield* ready(inputDecoder(global, raw.topic)(raw))
+      if (decoded.record === null) throw decoded.error
+      const { key, value, timestampMs } = decoded.record
+      if (key !== null) this.#processor.store(global.store).put(key, value, timestampMs)
+    }
+  }
+
+  /** Feeds outputs back into the topics that the topology reads, and always takes the record with the lowest timestamp. */
+  *#drain(): Steps {
+    const timeOf = ([head]: readonly Input[]): number => head?.record?.timestampMs ?? -1
+    for (;;) {
+      this.#processor.runContinuations()
+      for (const output of yield* ready(this.#processor.outbox.take())) {
+        const raw = this.#append(output)
+        if (!this.#unread.has(raw.topic)) this.#unread.set(raw.topic, [])
+        if (!isInternal(this.#inputs.get(raw.topic)?.source.name ?? ''))
+          this.#unread.get(raw.topic)?.push(raw)
+        yield* this.#deliver(raw)
+      }
+      const [next] = [...this.#inputs.values()]
+        .filter(({ queue }) => queue.length > 0)
+        .sort((a, b) => timeOf(a.queue) - timeOf(b.queue))
+      if (next !== undefined) this.#processor.process(next.source.node, next.queue.shift() as Input)
+      else if (this.#processor.runContinuations()) continue
+      else if (!this.#processor.hasAsyncWork) return
+      else
+        yield new Promise<void>((resolve) => {
+          this.#onAsyncSettled = resolve
+        })
+    }
+  }
+}

@@ -1,0 +1,110 @@
+/** Checks an application's topics when it starts, and creates the missing ones. */
+import { AdminError } from '../../client/admin/batch.ts'
+import type { NewTopic, TopicDetails } from '../../client/admin/topics.ts'
+import type { Client } from '../../client/client.ts'
+import { ClientError } from '../../client/client-error.ts'
+import { TopologyError } from '../errors.ts'
+import type { StreamsConfig } from '../runtime/options.ts'
+import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
+import type { Topology } from '../topology/topology.ts'
+import { manifestOf, manifestTopicOf, orphanedTopics, readManifest, writeManifest } from './manifest.ts'
+import { planPartitions, taskCountOf } from './partition-plan.ts'
+
+/** By real name: every topic that the application reads or writes, unless a function chooses it. */
+export type TopicCatalog = ReadonlyMap<string, { readonly id: string; readonly partitionCount: number }>
+
+/** Local state that is older may have missed deletions. */
+export const TOMBSTONE_RETENTION_MS = 86_400_000
+
+const CHANGELOG_CONFIGS = {
+  'cleanup.policy': 'compact',
+  'delete.retention.ms': TOMBSTONE_RETENTION_MS,
+  // The active segment is never compacted, and a restore must read all of it.
+  'segment.bytes': 64 * 1024 * 1024,
+}
+
+/** The application deletes the records that it has consumed. Their timestamps are event time, which the broker must not judge. */
+const REPARTITION_CONFIGS = {
+  'cleanup.policy': 'delete',
+  'retention.ms': -1,
+  'segment.bytes': 64 * 1024 * 1024,
+  'message.timestamp.type': 'CreateTime',
+  'message.timestamp.after.max.ms': Number.MAX_SAFE_INTEGER,
+  'message.timestamp.before.max.ms': Number.MAX_SAFE_INTEGER,
+}
+
+export function changelogOf(applicationId: string, store: string): string {
+  return `${applicationId}-${store}-changelog`
+}
+
+/** Omits the topics that do not exist. */
+export async function describeExisting({ admin }: Client, names: readonly string[]): Promise<TopicCatalog> {
+  const found = await admin.describeTopics([...new Set(names)]).catch((error: unknown) => {
+    if (!(error instanceof AdminError)) throw error
+    const other = error.failed.find((failure) => failure.error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+    if (other !== undefined) throw other.error
+    return error.succeeded.map(({ value }) => value as TopicDetails)
+  })
+  return new Map(found.map(({ name, topicId, partitions }) => [name, { id: topicId, partitionCount: partitions.length }]))
+}
+
+async function createMissing(client: Client, topics: readonly NewTopic[]): Promise<TopicCatalog> {
+  const names = topics.map(({ name }) => name)
+  const existing = await describeExisting(client, names)
+  const missing = topics.filter(({ name }) => !existing.has(name))
+  if (missing.length > 0) await client.admin.createTopics(missing, { ifNotExists: true })
+  const catalog = missing.length > 0 ? await describeExisting(client, names) : existing
+  for (const { name, partitions } of topics) {
+    const count = catalog.get(name)?.partitionCount
+    if (count === undefined) throw new ClientError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} is not visible yet`, true)
+    if (partitions !== undefined && count !== partitions)
+      throw new TopologyError(
+        `Internal topic ${name} has ${count} partitions, but the topology needs ${partitions}. State cannot be repartitioned: start over with \`sluice streams reset\`.`,
+      )
+  }
+  return catalog
+}
+
+function externalTopics({ graph }: Topology, { onError }: StreamsConfig): { read: string[]; written: string[] } {
+  const sinks = graph.nodes.flatMap(({ sinks }) => sinks.map(({ topic }) => topic))
+  const written = [...sinks, typeof onError === 'object' ? onError.deadLetter : null].filter(
+    (topic): topic is string => typeof topic === 'string' && !isInternal(topic),
+  )
+  const read = [...graph.sources.keys(), ...graph.globals.map(({ name }) => name)].filter((name) => !isInternal(name))
+  return { read, written: [...new Set(written)] }
+}
+
+/** Nothing is deleted, and no internal topic but the manifest's is created, unless the checks pass. */
+export async function prepareTopics(client: Client, topology: Topology, config: StreamsConfig): Promise<TopicCatalog> {
+  const { applicationId, replicationFactor, topicConfigs } = config
+  const realName = (name: TopicName): string => topicOf(applicationId, name)
+  const internal = (name: string, partitions: number | undefined, configs: NonNullable<NewTopic['configs']>): NewTopic => ({
+    name,
+    partitions: partitions ?? 1,
+    configs: { ...topicConfigs, ...configs },
+    ...(replicationFactor !== undefined && { replicationFactor }),
+  })
+  const { read, written } = externalTopics(topology, config)
+  const inputs = await describeExisting(client, read)
+  const absent = read.filter((name) => !inputs.has(name) && !written.includes(name))
+  if (absent.length > 0) throw new TopologyError(`The topology reads topics that do not exist: ${absent.join(', ')}`)
+  const manifestTopic = internal(manifestTopicOf(applicationId), 1, { 'cleanup.policy': 'compact' })
+  const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
+  const [previous, manifest] = [await readManifest(client, applicationId), manifestOf(topology)]
+  const orphans = orphanedTopics(previous, manifest, config.discardState).map((topic) => realName(`~${topic}`))
+  const sources = [...topology.graph.sources.keys()]
+  const known = await describeExisting(client, [...sources.map(realName), ...orphans])
+  const kept = sources.filter((name) => known.has(realName(name)) && !orphans.includes(realName(name)))
+  const counts = planPartitions(topology, new Map(kept.map((name) => [name, known.get(realName(name))?.partitionCount ?? 0])))
+  const doomed = orphans.filter((name) => known.has(name))
+  if (doomed.length > 0) await client.admin.deleteTopics(doomed)
+  // First, so that a reset finds every topic even if this instance dies now.
+  if (JSON.stringify(previous) !== JSON.stringify(manifest)) await writeManifest(client, applicationId, manifest)
+  const created = await createMissing(client, [
+    ...sources.filter(isInternal).map((name) => internal(realName(name), counts.get(name), REPARTITION_CONFIGS)),
+    ...topology.subTopologies.flatMap((sub) =>
+      sub.stores.map(({ name }) => internal(changelogOf(applicationId, name), taskCountOf(sub, counts), CHANGELOG_CONFIGS)),
+    ),
+  ])
+  return new Map([...inputs, ...outputs, ...created])
+}

@@ -1,0 +1,70 @@
+/**
+ * The list of an application's internal topics and of what each holds, in the topic `APPLICATION-topology`.
+ *
+ * A changed topology is compared with it, so that state is neither left behind nor read in another layout unnoticed.
+ */
+import type { Client } from '../../client/client.ts'
+import { TopologyError } from '../errors.ts'
+import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
+import { isInternal } from '../topology/graph.ts'
+import type { Topology } from '../topology/topology.ts'
+
+export interface ManifestEntry {
+  /** Of the store or the repartition topic. */
+  readonly name: string
+  /** Without the application's id. */
+  readonly topic: string
+  readonly layout: string
+}
+
+export interface Manifest {
+  readonly version: number
+  readonly entries: readonly ManifestEntry[]
+}
+
+const KEY = 'manifest'
+const READ_TIMEOUT_MS = 30_000
+
+export function manifestTopicOf(applicationId: string): string {
+  return `${applicationId}-topology`
+}
+
+export function manifestOf({ graph, subTopologies }: Topology): Manifest {
+  const stores = subTopologies.flatMap(({ stores }) => stores).map(({ name, layout }) => ({ name, topic: `${name}-changelog`, layout }))
+  const repartitions = [...graph.sources.keys()].filter(isInternal).map((name) => ({ name: name.slice(1), topic: name.slice(1), layout: 'repartition' }))
+  return { version: STATE_FORMAT_VERSION, entries: [...stores, ...repartitions].sort((a, b) => (a.topic < b.topic ? -1 : 1)) }
+}
+
+/** Null if the topic is empty. */
+export async function readManifest(client: Client, applicationId: string): Promise<Manifest | null> {
+  const partition = { topic: manifestTopicOf(applicationId), partition: 0 }
+  const [end] = await client.admin.listOffsets([partition], 'latest')
+  if (!end?.offset) return null
+  await using consumer = client.consumer({ fetchMaxWaitMs: 10 })
+  consumer.assign([{ ...partition, offset: end.offset - 1 }])
+  const value = (await consumer.poll({ timeoutMs: READ_TIMEOUT_MS }))[0]?.records.at(-1)?.value
+  if (!value) throw new TopologyError(`Cannot read the last record of ${partition.topic}`)
+  const manifest = JSON.parse(value.toString()) as Manifest
+  if (manifest.version !== STATE_FORMAT_VERSION)
+    throw new TopologyError(`The state of ${applicationId} has format version ${manifest.version}, and this release reads ${STATE_FORMAT_VERSION}`)
+  return manifest
+}
+
+export async function writeManifest(client: Client, applicationId: string, manifest: Manifest): Promise<void> {
+  await using producer = client.producer()
+  await producer.send(manifestTopicOf(applicationId), { key: KEY, value: JSON.stringify(manifest), partition: 0 })
+}
+
+/** Returns the topics that `next` has no use for as they are. Throws unless the user has agreed to lose them. */
+export function orphanedTopics(previous: Manifest | null, next: Manifest, discarded: readonly string[]): string[] {
+  const layouts = new Map(next.entries.map(({ topic, layout }) => [topic, layout]))
+  const orphans = (previous?.entries ?? []).filter(({ topic, layout }) => layouts.get(topic) !== layout)
+  const refused = orphans.filter(({ name }) => !discarded.includes(name))
+  if (refused.length === 0) return orphans.map(({ topic }) => topic)
+  const changes = refused.map(({ name, topic, layout }) =>
+    layouts.has(topic) ? `${name} was "${layout}" and is now "${layouts.get(topic)}"` : `${name} is gone`,
+  )
+  throw new TopologyError(
+    `The topology would orphan state: ${changes.join('; ')}. Keep the state by giving the operator its old name, drop it with discardState: ${JSON.stringify(refused.map(({ name }) => name))}, or start over with \`sluice streams reset\`.`,
+  )
+}

@@ -1,0 +1,160 @@
+/** The nodes that the DSL adds, and what a running node receives from its task. */
+import type { Serializer, Topic } from '../../client/topic.ts'
+import { TopologyError } from '../errors.ts'
+import type { StreamRecord } from '../record.ts'
+import type { Mark } from '../state/buffered-store.ts'
+import type { StoreDefinition } from '../state/store-definition.ts'
+
+export type DropReason = 'late' | 'null-key' | 'null-value' | 'duplicate'
+export type PunctuationClock = 'stream-time' | 'wall-clock'
+
+export interface RecordSource {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+}
+
+/** One task's instance of a node. */
+export interface Operator {
+  process(record: StreamRecord): void
+  /** The input is idle, and stream time advances without a record. */
+  advanceTime?(streamTimeMs: number): void
+  close?(): void
+}
+
+export interface AsyncWork {
+  /** Starts the work. At most `concurrency` run at once, and those with equal `order` run one after another. */
+  submit(order: string | null, work: () => Promise<() => void>): void
+}
+
+export interface NodeContext {
+  readonly partition: number
+  readonly streamTimeMs: number
+  /** Null in a punctuation. */
+  readonly source: RecordSource | null
+  forward(record: StreamRecord): void
+  store<Store>(definition: StoreDefinition<Store>): Store
+  /** A number that commits with the store. */
+  mark(definition: StoreDefinition, name: string): Mark
+  drop(reason: DropReason): void
+  send(sink: Sink, record: StreamRecord): void
+  schedule(
+    intervalMs: number,
+    clock: PunctuationClock,
+    callback: (timeMs: number) => void,
+  ): { cancel(): void }
+  /** Each piece of work resolves to a continuation. The task runs those in the order of submission. */
+  asyncWork(concurrency: number): AsyncWork
+}
+
+export interface GraphNode {
+  readonly name: string
+  readonly children: GraphNode[]
+  /** Nodes that share a store run in one task. */
+  readonly stores: StoreDefinition[]
+  /** The topics that it writes. */
+  readonly sinks: Sink[]
+  create(context: NodeContext): Operator
+}
+
+/** A name that starts with `~` is internal, and stands for the application's id, a dash and the rest. */
+export type TopicName = string
+
+export type Partitioner = (key: never, value: never, partitionCount: number) => number
+
+export interface Sink {
+  /** A function chooses the topic of each record. */
+  readonly topic: TopicName | ((record: StreamRecord) => string)
+  readonly key: Serializer<unknown>
+  readonly value: Serializer<unknown>
+  readonly partitioner?: Partitioner | undefined
+}
+
+export interface SourceOptions<Key = unknown, Value = unknown> {
+  /** Takes event time from the record instead of its timestamp. */
+  readonly timestamp?: ((record: StreamRecord<Key | null, Value | null>) => number) | undefined
+  /** Where the application starts if it has no committed offset. Default: `earliest`. */
+  readonly offsetReset?: 'earliest' | 'latest' | undefined
+}
+
+export interface Source extends Topic<unknown, unknown>, SourceOptions {
+  readonly node: GraphNode
+  /** For an internal topic, the count that the user chose. */
+  readonly partitionCount?: number | undefined
+}
+
+export interface GlobalSource extends Topic<unknown, unknown> {
+  readonly store: StoreDefinition<{ put(key: unknown, value: unknown, timestampMs: number): void }>
+}
+
+/** How a store's keys are spread: by the hash of this serializer's bytes. */
+export interface KeyRouting {
+  readonly topic: TopicName
+  readonly key: Serializer<unknown>
+}
+
+export function isInternal(topic: TopicName): boolean {
+  return topic.startsWith('~')
+}
+
+export function topicOf(applicationId: string, topic: TopicName): string {
+  return isInternal(topic) ? `${applicationId}-${topic.slice(1)}` : topic
+}
+
+export class Graph {
+  /** Parents come before their children. */
+  readonly nodes: GraphNode[] = []
+  readonly sources = new Map<TopicName, Source>()
+  readonly globals: GlobalSource[] = []
+  readonly stores = new Map<string, StoreDefinition>()
+  /** By store name. A query for a store without routing asks every partition. */
+  readonly routings = new Map<string, KeyRouting>()
+  /** Sets of topics whose partitions must match, because an operator combines their records by key. */
+  readonly copartitioned: (readonly TopicName[])[] = []
+  /** Run once before the topology is built. A table's store is only added when something needs it. */
+  readonly finishers: (() => void)[] = []
+  readonly #nameCounts = new Map<string, number>()
+  #isSealed = false
+
+  /**
+   * Derives a name from a node's source and operator instead of its position, so that most changes of a topology keep the names of
+   * its stores and topics.
+   */
+  uniqueName(base: string): string {
+    const count = (this.#nameCounts.get(base) ?? 0) + 1
+    this.#nameCounts.set(base, count)
+    return count === 1 ? base : this.uniqueName(`${base}-${count}`)
+  }
+
+  addNode(
+    name: string,
+    parents: readonly GraphNode[],
+    create: GraphNode['create'],
+    stores: readonly StoreDefinition[] = [],
+  ): GraphNode {
+    if (this.#isSealed) throw new TopologyError('The topology is already built, and cannot change')
+    if (parents.some((parent) => !this.nodes.includes(parent)))
+      throw new TopologyError('Streams and tables of different builders cannot be combined')
+    const node: GraphNode = { name: this.uniqueName(name), children: [], stores: [], sinks: [], create }
+    for (const parent of parents) parent.children.push(node)
+    for (const store of stores) this.connect(node, store)
+    this.nodes.push(node)
+    return node
+  }
+
+  connect(node: GraphNode, store: StoreDefinition): void {
+    this.addStore(store)
+    if (!node.stores.includes(store)) node.stores.push(store)
+  }
+
+  addStore(store: StoreDefinition): void {
+    if ((this.stores.get(store.name) ?? store) !== store)
+      throw new TopologyError(`Two different stores have the name ${store.name}`)
+    this.stores.set(store.name, store)
+  }
+
+  seal(): void {
+    for (const finish of this.finishers.splice(0)) finish()
+    this.#isSealed = true
+  }
+}

@@ -1,0 +1,76 @@
+/** The kinds of windows. A window accepts records until stream time passes its end plus `graceMs`, which defaults to 0. */
+import { checkedInteger, TopologyError } from './errors.ts'
+
+export interface TimeWindows {
+  readonly kind: 'time'
+  readonly sizeMs: number
+  readonly advanceMs: number
+  readonly graceMs: number
+  /** How long a window can be queried after its start. */
+  readonly retentionMs: number
+}
+
+export interface SlidingWindows {
+  readonly kind: 'sliding'
+  readonly sizeMs: number
+  readonly graceMs: number
+  readonly retentionMs: number
+}
+
+export interface SessionWindows {
+  readonly kind: 'session'
+  readonly gapMs: number
+  readonly graceMs: number
+  /** How long a session can be queried after its end. */
+  readonly retentionMs: number
+}
+
+export type Windows = TimeWindows | SlidingWindows | SessionWindows
+
+export interface WindowOptions {
+  readonly graceMs?: number | undefined
+  /** Default: until the window closes. */
+  readonly retentionMs?: number | undefined
+}
+
+/** Each record updates this many hopping windows at most. */
+const OVERLAP_MAX = 10_000
+
+function lifetimeOf(lengthMs: number, options: WindowOptions): { graceMs: number; retentionMs: number } {
+  const graceMs = checkedInteger('graceMs', options.graceMs ?? 0)
+  const neededMs = lengthMs + graceMs
+  return { graceMs, retentionMs: checkedInteger('retentionMs', options.retentionMs ?? neededMs, neededMs) }
+}
+
+function hopping(
+  options: WindowOptions & { readonly sizeMs: number; readonly advanceMs: number },
+): TimeWindows {
+  const sizeMs = checkedInteger('sizeMs', options.sizeMs, 1)
+  const advanceMs = checkedInteger('advanceMs', options.advanceMs, Math.ceil(sizeMs / OVERLAP_MAX))
+  if (advanceMs > sizeMs) throw new TopologyError('advanceMs must not exceed sizeMs')
+  return { kind: 'time', sizeMs, advanceMs, ...lifetimeOf(sizeMs, options) }
+}
+
+export const windows = {
+  /** Adjacent windows, aligned to the epoch. */
+  tumbling: (options: WindowOptions & { readonly sizeMs: number }): TimeWindows =>
+    hopping({ ...options, advanceMs: options.sizeMs }),
+  /** Overlapping windows, which start every `advanceMs`. */
+  hopping,
+  /** One window for each distinct set of records that lie within `sizeMs` of each other (KIP-450). */
+  sliding(options: WindowOptions & { readonly sizeMs: number }): SlidingWindows {
+    const sizeMs = checkedInteger('sizeMs', options.sizeMs)
+    // A new window is computed from a neighbour that may start two sizes earlier.
+    return { kind: 'sliding', sizeMs, ...lifetimeOf(2 * sizeMs, options) }
+  },
+  /** A key's records belong to one session while they are at most `gapMs` apart. */
+  session(options: WindowOptions & { readonly gapMs: number }): SessionWindows {
+    const gapMs = checkedInteger('gapMs', options.gapMs)
+    return { kind: 'session', gapMs, ...lifetimeOf(gapMs, options) }
+  },
+}
+
+/** How long after its end a window closes. */
+export function closeDelayMs(windows: Windows): number {
+  return windows.graceMs + (windows.kind === 'session' ? windows.gapMs : 0)
+}
