@@ -6,6 +6,7 @@ const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', impor
 const EXPORTS = {
   client: 'src/client/index.ts',
   serde: 'src/serde/index.ts',
+  streams: 'src/streams/index.ts',
   testing: 'src/embedded/testing.ts',
 }
 

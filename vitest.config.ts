@@ -9,6 +9,7 @@ export default defineConfig({
     alias: {
       'sluice/client': new URL('./src/client/index.ts', import.meta.url).pathname,
       'sluice/serde': new URL('./src/serde/index.ts', import.meta.url).pathname,
+      'sluice/streams': new URL('./src/streams/index.ts', import.meta.url).pathname,
       'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname,
     },
   },

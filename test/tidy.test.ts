@@ -34,8 +34,9 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
     'runtime',
   ],
   serde: ['runtime'],
-  services: ['serde', 'client', 'security', 'protocol', 'runtime'],
-  cli: ['serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
+  streams: ['serde', 'client', 'protocol', 'runtime'],
+  services: ['streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
+  cli: ['streams', 'serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
   main: ['services', 'broker', 'cli', 'security', 'runtime'],
 }
 
@@ -93,6 +94,7 @@ const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 /** The packages and Node built-ins that each module may use. Only `runtime/node` and the services may use those that do I/O. */
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
+  'streams/node': ['*'],
   runtime: [],
   protocol: [
     ...PURE_BUILTINS,
@@ -159,6 +161,11 @@ function moduleOf(file: string): string {
   return parts.length === 1 ? 'main' : (parts[0] as string)
 }
 
+/** These implement interfaces with Node.js's own I/O. */
+function isNodeAdapter(name: string): boolean {
+  return /^src\/(runtime|streams)\/node\//.test(name)
+}
+
 function importsOf(text: string): string[] {
   return [
     ...text.matchAll(/(?:^(?:import |export |\} )(?:.* )?from |^import |\bimport\(\s*)'([^']+)'/gm),
@@ -216,8 +223,7 @@ describe('tidy', () => {
 
   it('lets modules use only their allowed packages', () => {
     const violations = sources.flatMap((source) => {
-      const allowed =
-        PACKAGES[source.name.startsWith('src/runtime/node/') ? 'runtime/node' : source.module] ?? []
+      const allowed = PACKAGES[isNodeAdapter(source.name) ? `${source.module}/node` : source.module] ?? []
       if (allowed.includes('*')) return []
       return importsOf(codeOf(source.text))
         .filter((path) => !path.startsWith('.'))
@@ -265,7 +271,7 @@ describe('tidy', () => {
 
   it('uses the clock, timers, randomness and the process only in src/runtime/node and the services', () => {
     const violations = sources
-      .filter((source) => !source.name.startsWith('src/runtime/node/') && source.module !== 'services')
+      .filter((source) => !isNodeAdapter(source.name) && source.module !== 'services')
       .flatMap((source) =>
         FORBIDDEN.filter((rule) => rule.pattern.test(codeOf(source.text))).map(
           (rule) => `${source.name} uses ${rule.what}`,

@@ -23,6 +23,7 @@ const need = (file) => {
 }
 need(join(TYPES, 'client/index.d.ts'))
 need(join(TYPES, 'serde/index.d.ts'))
+need(join(TYPES, 'streams/index.d.ts'))
 need(join(TYPES, 'embedded/testing.d.ts'))
 
 for (const entry of readdirSync(TYPES, { recursive: true, withFileTypes: true })) {

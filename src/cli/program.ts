@@ -30,6 +30,7 @@ import { addSchemaCommands } from './schema/schema.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
 import { addServiceCommands, type StartService } from './services/services.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
+import { addStreamsCommands } from './streams/streams.ts'
 import { addPartitionCommands } from './topics/partition.ts'
 import { addTopicCommands } from './topics/topic.ts'
 import { addUsageCommand } from './usage/usage.ts'
@@ -87,6 +88,7 @@ export async function runProgram(
   addConsumeCommand(program, context)
   addSchemaCommands(program, context)
   addGroupCommands(program, context)
+  addStreamsCommands(program, context)
   addTransactionCommands(program, context)
   addConfigCommands(program, context)
   addUserCommands(program, context)

@@ -9,7 +9,12 @@ import { StoreUnavailableError } from './errors.ts'
 import type { QueryTransport } from './queries/raw-query.ts'
 import { StoreQuery } from './queries/store-query.ts'
 import { Instance, type TaskMetrics } from './runtime/instance.ts'
-import { type StreamsConfig, type StreamsOptions, type StreamsState, streamsConfig } from './runtime/options.ts'
+import {
+  type StreamsConfig,
+  type StreamsOptions,
+  type StreamsState,
+  streamsConfig,
+} from './runtime/options.ts'
 import type { StateDirectory } from './state/state-directory.ts'
 import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
 import { prepareTopics } from './topics/internal-topics.ts'
@@ -45,7 +50,13 @@ export class Streams implements AsyncDisposable {
     this.#topology = topology
     this.#config = config
     this.#cluster =
-      client instanceof Cluster ? client : new Cluster(createNodeClientWorld(), clusterOptionsOf({ clientId: config.applicationId, ...client }), optionRemedies)
+      client instanceof Cluster
+        ? client
+        : new Cluster(
+            createNodeClientWorld(),
+            clusterOptionsOf({ clientId: config.applicationId, ...client }),
+            optionRemedies,
+          )
   }
 
   get state(): StreamsState {
@@ -65,7 +76,10 @@ export class Streams implements AsyncDisposable {
   /** Reads a store's committed state, on whichever instance has the key. */
   query<Key = unknown, Value = unknown>(store: string | { readonly name: string }): StoreQuery<Key, Value> {
     const started = (): Instance => {
-      if (this.#instance === null) throw new StoreUnavailableError(`The instance is ${this.#state === 'stopped' ? 'stopped' : 'not started'}`)
+      if (this.#instance === null)
+        throw new StoreUnavailableError(
+          `The instance is ${this.#state === 'stopped' ? 'stopped' : 'not started'}`,
+        )
       return this.#instance
     }
     return new StoreQuery(this.#topology.requireStore(store), {
@@ -77,7 +91,14 @@ export class Streams implements AsyncDisposable {
 
   metrics(): StreamsMetrics {
     const { processed, failed, dropped } = this.#counts
-    return { state: this.#state, processed, failed, dropped: { ...dropped }, ...this.#totals, tasks: this.#instance?.taskMetrics ?? [] }
+    return {
+      state: this.#state,
+      processed,
+      failed,
+      dropped: { ...dropped },
+      ...this.#totals,
+      tasks: this.#instance?.taskMetrics ?? [],
+    }
   }
 
   /** Resolves when `run` has ended. Its error goes to the caller of `run`. */
@@ -98,11 +119,24 @@ export class Streams implements AsyncDisposable {
     try {
       directory = config.stateDirectory ?? (await this.#openDirectory())
       const client = new Client(cluster)
-      const prepared = cluster.retrying(() => prepareTopics(client, topology, config), START_TIMEOUT_MS, signal)
+      const prepared = cluster.retrying(
+        () => prepareTopics(client, topology, config),
+        START_TIMEOUT_MS,
+        signal,
+      )
       const catalog = await abortable(prepared, signal).finally(() => client.close({ signal }))
       transport = await this.#serveQueries()
       const onState = (state: StreamsState): void => this.#setState(state)
-      this.#instance = new Instance({ cluster, topology, config, catalog, directory, transport, counts: this.#counts, onState })
+      this.#instance = new Instance({
+        cluster,
+        topology,
+        config,
+        catalog,
+        directory,
+        transport,
+        counts: this.#counts,
+        onState,
+      })
       this.#totals = this.#instance.loop.totals
       this.#setState('rebalancing')
       await this.#instance.run(signal)
@@ -119,9 +153,12 @@ export class Streams implements AsyncDisposable {
 
   async #openDirectory(): Promise<StateDirectory | null> {
     const { storage: preset, stateDir, applicationId, onEvent } = this.#config
-    if ([...this.#topology.graph.stores.values()].every(({ storage = preset }) => storage === 'memory')) return null
+    if ([...this.#topology.graph.stores.values()].every(({ storage = preset }) => storage === 'memory'))
+      return null
     const { openStateDirectory } = await import('./node/state-directory.ts')
-    return await openStateDirectory(stateDir, applicationId, (id, reason) => onEvent({ type: 'state-discarded', ...id, reason }))
+    return await openStateDirectory(stateDir, applicationId, (id, reason) =>
+      onEvent({ type: 'state-discarded', ...id, reason }),
+    )
   }
 
   async #serveQueries(): Promise<QueryTransport | null> {

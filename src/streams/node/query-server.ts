@@ -26,22 +26,34 @@ async function queryOf(request: IncomingMessage): Promise<RawQuery> {
 }
 
 async function send(endpoint: string, authorization: string, query: RawQuery): Promise<RawRow[]> {
-  const request = { method: 'POST', headers: { authorization }, body: JSON.stringify(query), redirect: 'error' } as const
+  const request = {
+    method: 'POST',
+    headers: { authorization },
+    body: JSON.stringify(query),
+    redirect: 'error',
+  } as const
   const { status, text } = await fetch(endpoint, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
     .then(async (response) => ({ status: response.status, text: await response.text() }))
     .catch((cause: unknown) => {
       throw new StoreUnavailableError(`The instance at ${endpoint} does not respond`, { cause })
     })
   if (status === 200) return JSON.parse(text) as RawRow[]
-  throw status === 503 ? new StoreUnavailableError(text) : new Error(`The instance at ${endpoint} refused the query: ${text}`)
+  throw status === 503
+    ? new StoreUnavailableError(text)
+    : new Error(`The instance at ${endpoint} refused the query: ${text}`)
 }
 
-export async function startQueryServer(options: QueryEndpoint, execute: (query: RawQuery) => RawRow[]): Promise<QueryTransport> {
+export async function startQueryServer(
+  options: QueryEndpoint,
+  execute: (query: RawQuery) => RawRow[],
+): Promise<QueryTransport> {
   const { host = '127.0.0.1', port = 0, advertisedHost = host } = options
   const authorization = `Bearer ${digestOf(options.secret).toString('hex')}`
   const server = createServer({ requestTimeout: TIMEOUT_MS }, (request, response) => {
-    const respond = (status: number, text: string): void => void response.writeHead(status, { 'content-type': 'text/plain' }).end(text)
-    if (!timingSafeEqual(digestOf(request.headers.authorization ?? ''), digestOf(authorization))) respond(401, 'its secret differs')
+    const respond = (status: number, text: string): void =>
+      void response.writeHead(status, { 'content-type': 'text/plain' }).end(text)
+    if (!timingSafeEqual(digestOf(request.headers.authorization ?? ''), digestOf(authorization)))
+      respond(401, 'its secret differs')
     else
       queryOf(request)
         .then((query) => respond(200, JSON.stringify(execute(query))))

@@ -18,10 +18,10 @@ export type RocksBinding = typeof RocksDatabase
 /** No keyspace of a store starts with this byte. */
 const CHECKPOINT_KEY = toBuffer('\0checkpoint')
 /**
- * The binding refuses keys above 4,096 bytes. A key of this size or more is stored as its head and its hash, and the value starts with
+ * The binding has 4,096 bytes for a key, or for both bounds of a scan. A key of this size or more is stored as its head and its hash, and the value starts with
  * the key's tail.
  */
-const HEAD_SIZE = 2_048
+const HEAD_SIZE = 1_024
 const MiB = 1024 * 1024
 
 /** All stores of the process share the memory for memtables and blocks. */
@@ -40,17 +40,27 @@ export async function loadRocksDb(): Promise<RocksBinding> {
 
 function storedKeyOf(key: Bytes): Buffer {
   if (key.length < HEAD_SIZE) return toBuffer(key)
-  return Buffer.concat([toBuffer(key.slice(0, HEAD_SIZE)), createHash('sha256').update(key, 'latin1').digest()])
+  return Buffer.concat([
+    toBuffer(key.slice(0, HEAD_SIZE)),
+    createHash('sha256').update(key, 'latin1').digest(),
+  ])
 }
 
 function storedValueOf(key: Bytes, value: Bytes): Buffer {
-  return toBuffer(key.length < HEAD_SIZE ? value : encodeNumber(key.length - HEAD_SIZE) + key.slice(HEAD_SIZE) + value)
+  return toBuffer(
+    key.length < HEAD_SIZE ? value : encodeNumber(key.length - HEAD_SIZE) + key.slice(HEAD_SIZE) + value,
+  )
 }
 
 function entryOf(storedKey: Bytes, stored: Bytes): Entry {
   if (storedKey.length < HEAD_SIZE) return [storedKey, stored]
   const end = NUMBER_SIZE + decodeNumber(stored)
   return [storedKey.slice(0, HEAD_SIZE) + stored.slice(NUMBER_SIZE, end), stored.slice(end)]
+}
+
+function justBelow(key: Bytes): Bytes {
+  const last = key.charCodeAt(key.length - 1)
+  return key.slice(0, -1) + (last === 0 ? '' : `${String.fromCharCode(last - 1)}\xff`)
 }
 
 export class RocksBackend implements Backend {
@@ -97,7 +107,10 @@ export class RocksBackend implements Backend {
         if (value === null) database.removeSync(storedKeyOf(key))
         else database.putSync(storedKeyOf(key), storedValueOf(key, value))
       }
-      database.putSync(CHECKPOINT_KEY, Buffer.from(JSON.stringify({ version: STATE_FORMAT_VERSION, ...checkpoint })))
+      database.putSync(
+        CHECKPOINT_KEY,
+        Buffer.from(JSON.stringify({ version: STATE_FORMAT_VERSION, ...checkpoint })),
+      )
       this.checkpoint = checkpoint
     } catch (error) {
       throw this.#failure('write', error)
@@ -133,20 +146,30 @@ export class RocksBackend implements Backend {
   #open(): void {
     mkdirSync(this.#path, { recursive: true })
     const encodings = { encoding: 'binary', keyEncoding: 'binary' } as const
-    this.#database = this.#binding.open(this.#path, { ...encodings, disableWAL: true, maxWriteBufferNumber: 3, maxLogFileSize: MiB })
+    this.#database = this.#binding.open(this.#path, {
+      ...encodings,
+      disableWAL: true,
+      maxWriteBufferNumber: 3,
+      maxLogFileSize: MiB,
+    })
     const stored = this.#database.getBinarySync(CHECKPOINT_KEY) as Buffer | undefined
-    const { version = STATE_FORMAT_VERSION, ...checkpoint } = stored === undefined ? {} : JSON.parse(stored.toString())
+    const { version = STATE_FORMAT_VERSION, ...checkpoint } =
+      stored === undefined ? {} : JSON.parse(stored.toString())
     if (version !== STATE_FORMAT_VERSION) throw new Error(`it has format version ${version}`)
     // Without a checkpoint, the entries may come from any changelog.
-    if (stored === undefined && this.#scan({ from: '\x01', to: '\xff' }, 1).length > 0) throw new Error('it has no checkpoint')
+    if (stored === undefined && this.#scan({ from: '\x01', to: '\xff' }, 1).length > 0)
+      throw new Error('it has no checkpoint')
     this.checkpoint = stored === undefined ? null : checkpoint
   }
 
   /** Long keys with one head are stored in the order of their hashes, so such a group is read whole and sorted. */
   #scan({ from, to, reverse = false }: KeyRange, limit: number): Entry[] {
-    const low = toBuffer(from.slice(0, HEAD_SIZE))
+    const low = from.slice(0, HEAD_SIZE)
     const high = toBuffer(to.length < HEAD_SIZE ? to : to.slice(0, HEAD_SIZE) + '\xff'.repeat(33))
-    const bounds = reverse ? { start: high, end: low, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: low, end: high }
+    // In reverse, the binding includes the high key and excludes the low one.
+    const bounds = reverse
+      ? { start: high, end: toBuffer(justBelow(low)), reverse }
+      : { start: toBuffer(low), end: high }
     const entries: Entry[] = []
     let groupHead: Bytes | null = null
     let hasLongKeys = false
@@ -163,6 +186,8 @@ export class RocksBackend implements Backend {
 
   #failure(action: string, cause: unknown): StateError {
     this.hasFailed = true
-    return new StateError(`Cannot ${action} the store in ${this.#path}: ${(cause as Error).message}`, { cause })
+    return new StateError(`Cannot ${action} the store in ${this.#path}: ${(cause as Error).message}`, {
+      cause,
+    })
   }
 }

@@ -25,11 +25,16 @@ function lockSlot(root: string): { readonly path: string; release(): void } {
 function instanceIdOf(path: string): string {
   const file = join(path, 'instance-id')
   if (!readdirSync(path).includes('instance-id')) writeFileSync(file, randomUUID())
-  return createHash('sha256').update(`${readFileSync(file)} ${hostname()} ${path}`).digest('hex').slice(0, 24)
+  return createHash('sha256')
+    .update(`${readFileSync(file)} ${hostname()} ${path}`)
+    .digest('hex')
+    .slice(0, 24)
 }
 
 function directoriesIn(path: string): string[] {
-  return readdirSync(path, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
+  return readdirSync(path, { withFileTypes: true }).flatMap((entry) =>
+    entry.isDirectory() ? [entry.name] : [],
+  )
 }
 
 export async function openStateDirectory(
@@ -46,7 +51,9 @@ export async function openStateDirectory(
       // The directory may have been deleted to force a restore.
       mkdirSync(path, { recursive: true })
       return directoriesIn(path).flatMap((store) =>
-        directoriesIn(join(path, store)).filter((name) => /^\d+$/.test(name)).map((name) => ({ store, partition: Number(name) })),
+        directoriesIn(join(path, store))
+          .filter((name) => /^\d+$/.test(name))
+          .map((name) => ({ store, partition: Number(name) })),
       )
     },
     open: (id) => new RocksBackend(binding, pathOf(id), (reason) => onDiscard(id, reason)),

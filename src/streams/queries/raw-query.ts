@@ -36,7 +36,8 @@ export interface QueryTransport {
 
 function rowsOf(store: unknown, query: RawQuery): Iterable<RawRow> {
   const { key, toMs } = query
-  if (store instanceof WindowStore || store instanceof SessionStore) return key === undefined ? store.fetchAll(query) : store.fetch(key, query)
+  if (store instanceof WindowStore || store instanceof SessionStore)
+    return key === undefined ? store.fetchAll(query) : store.fetch(key, query)
   if (store instanceof KeyValueStore && key === undefined) return store.range(query)
   if (key === undefined || !(store instanceof KeyValueStore || store instanceof VersionedStore))
     throw new TopologyError(`Store ${query.store} does not support this query`)
@@ -45,14 +46,22 @@ function rowsOf(store: unknown, query: RawQuery): Iterable<RawRow> {
 }
 
 /** At most `limit` rows of each backend. */
-export function executeQuery(definition: StoreDefinition, backends: readonly Backend[], query: RawQuery): RawRow[] {
+export function executeQuery(
+  definition: StoreDefinition,
+  backends: readonly Backend[],
+  query: RawQuery,
+): RawRow[] {
   const codecs = { key: bytesCodec as Codec, value: bytesCodec as Codec }
   let length = 0
   return backends.flatMap((backend) => {
     const rows: RawRow[] = []
-    for (const row of rowsOf(definition.open(new BufferedStore(backend), codecs, () => -1), query)) {
+    for (const row of rowsOf(
+      definition.open(new BufferedStore(backend), codecs, () => -1),
+      query,
+    )) {
       length += row.value.length
-      if (length > QUERY_LENGTH_MAX) throw new RangeError(`The result exceeds ${QUERY_LENGTH_MAX} bytes. Lower the limit.`)
+      if (length > QUERY_LENGTH_MAX)
+        throw new RangeError(`The result exceeds ${QUERY_LENGTH_MAX} bytes. Lower the limit.`)
       if (rows.push(row) >= Math.min(query.limit, QUERY_ROWS_MAX)) break
     }
     return rows

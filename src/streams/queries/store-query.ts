@@ -26,7 +26,10 @@ export interface ScanOptions extends QueryOptions {
 export interface QueryRouter {
   readonly clock: Clock
   /** The routing's topic is the real one. */
-  layoutOf(store: StoreDefinition): { readonly partitionCount: number; readonly routing: KeyRouting | undefined }
+  layoutOf(store: StoreDefinition): {
+    readonly partitionCount: number
+    readonly routing: KeyRouting | undefined
+  }
   execute(query: RawQuery): Promise<RawRow[]>
 }
 
@@ -49,37 +52,58 @@ export class StoreQuery<Key, Value> {
   }
 
   /** For a key-value store, or with `asOfMs` for a versioned one. */
-  async get(key: Key, options: QueryOptions & { readonly asOfMs?: number | undefined } = {}): Promise<Value | null> {
+  async get(
+    key: Key,
+    options: QueryOptions & { readonly asOfMs?: number | undefined } = {},
+  ): Promise<Value | null> {
     const [row] = await this.#run<Key>(false, key, { toMs: options.asOfMs }, options)
     return row?.value ?? null
   }
 
   /** The rows of a key-value store in the order of their encoded keys. Both bounds are inclusive. */
-  async range(options: ScanOptions & { readonly from?: Key | undefined; readonly to?: Key | undefined } = {}): Promise<Row<Key, Value>[]> {
-    const [from, to] = [options.from, options.to].map((key) => (key === undefined ? key : this.#store.codecs.key.encode(key)))
+  async range(
+    options: ScanOptions & { readonly from?: Key | undefined; readonly to?: Key | undefined } = {},
+  ): Promise<Row<Key, Value>[]> {
+    const [from, to] = [options.from, options.to].map((key) =>
+      key === undefined ? undefined : this.#store.codecs.key.encode(key),
+    )
     return await this.#run(false, undefined, { from, to }, options)
   }
 
   /** The windows that start in the range, or the sessions that overlap it, oldest first. Without `key`, those of any keys. */
-  windows(options: ScanOptions & TimeRange & { readonly key?: Key | undefined } = {}): Promise<Row<Windowed<Key>, Value>[]> {
+  windows(
+    options: ScanOptions & TimeRange & { readonly key?: Key | undefined } = {},
+  ): Promise<Row<Windowed<Key>, Value>[]> {
     return this.#run(true, options.key, { fromMs: options.fromMs, toMs: options.toMs }, options)
   }
 
-  async #run<RowKey>(isWindowed: boolean, key: Key | undefined, bounds: Partial<RawQuery>, options: ScanOptions): Promise<Row<RowKey, Value>[]> {
+  async #run<RowKey>(
+    isWindowed: boolean,
+    key: Key | undefined,
+    bounds: Partial<RawQuery>,
+    options: ScanOptions,
+  ): Promise<Row<RowKey, Value>[]> {
     const { name: store, codecs, layout } = this.#store
     if (isWindowed !== /^(window|session)/.test(layout))
-      throw new TopologyError(`Store ${store} (${layout}) is queried with ${isWindowed ? 'get or range' : 'windows'}`)
+      throw new TopologyError(
+        `Store ${store} (${layout}) is queried with ${isWindowed ? 'get or range' : 'windows'}`,
+      )
     const limit = checkedInteger('limit', options.limit ?? LIMIT_DEFAULT, 1)
     if (limit > QUERY_ROWS_MAX) throw new TopologyError(`limit must be at most ${QUERY_ROWS_MAX}`)
     const query = { ...bounds, store, limit, key: key === undefined ? undefined : codecs.key.encode(key) }
     const rows = await this.#retrying(options.timeoutMs ?? TIMEOUT_MS_DEFAULT, async () =>
       this.#router.execute({ ...query, partitions: await this.#partitionsOf(key, options.partition) }),
     )
-    return rows.sort(compareRows).slice(0, limit).map((row) => ({
-      key: (typeof row.key === 'string' ? codecs.key.decode(row.key) : { ...row.key, key: codecs.key.decode(row.key.key) }) as RowKey,
-      value: codecs.value.decode(row.value) as Value,
-      timestampMs: row.timestampMs,
-    }))
+    return rows
+      .sort(compareRows)
+      .slice(0, limit)
+      .map((row) => ({
+        key: (typeof row.key === 'string'
+          ? codecs.key.decode(row.key)
+          : { ...row.key, key: codecs.key.decode(row.key.key) }) as RowKey,
+        value: codecs.value.decode(row.value) as Value,
+        timestampMs: row.timestampMs,
+      }))
   }
 
   async #partitionsOf(key: Key | undefined, chosen: number | undefined): Promise<number[]> {
@@ -87,8 +111,14 @@ export class StoreQuery<Key, Value> {
     if (chosen !== undefined && checkedInteger('partition', chosen) >= partitionCount)
       throw new TopologyError(`Store ${this.#store.name} has ${partitionCount} partitions`)
     if (chosen !== undefined) return [chosen]
-    if (key === undefined || routing === undefined) return Array.from({ length: partitionCount }, (_, partition) => partition)
-    return [partitionOfKey(await routing.key.serialize(key, { topic: routing.topic, field: 'key' }), partitionCount)]
+    if (key === undefined || routing === undefined)
+      return Array.from({ length: partitionCount }, (_, partition) => partition)
+    return [
+      partitionOfKey(
+        await routing.key.serialize(key, { topic: routing.topic, field: 'key' }),
+        partitionCount,
+      ),
+    ]
   }
 
   async #retrying<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
@@ -100,7 +130,9 @@ export class StoreQuery<Key, Value> {
       } catch (error) {
         const leftMs = deadlineMs - clock.monotonicMs()
         if (!(error instanceof StoreUnavailableError) || leftMs <= 0) throw error
-        await new Promise<void>((resolve) => clock.schedule(Math.ceil(Math.min(leftMs, backoffMs(failures))), resolve))
+        await new Promise<void>((resolve) =>
+          clock.schedule(Math.ceil(Math.min(leftMs, backoffMs(failures))), resolve),
+        )
       }
     }
   }

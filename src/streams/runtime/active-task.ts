@@ -5,7 +5,8 @@
  * The order matters. Reading the offsets waits for a former owner's last transaction, so the changelogs then include it.
  */
 import type { Consumer } from '../../client/consumer/consumer.ts'
-import type { PartitionOffset, TopicPartition } from '../../client/types.ts'
+import { without } from '../../client/group/partitions.ts'
+import type { PartitionOffset } from '../../client/types.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
@@ -44,6 +45,8 @@ export class ActiveTask {
   readonly stores: readonly TaskStore[]
   /** Null until the stores are restored. */
   processor: TaskProcessor | null = null
+  /** What the group has for its partitions. */
+  committedOffsets: readonly PartitionOffset[] = []
   readonly #subTopology: SubTopology
   readonly #partition: number
   readonly #services: TaskServices
@@ -59,11 +62,16 @@ export class ActiveTask {
     cacheBytesPerStore: number,
   ) {
     const { id, subTopology, partition } = task
-    const isAssigned = (one: TopicPartition): boolean =>
-      services.consumer.assignment.some(({ topic, partition }) => topic === one.topic && partition === one.partition)
     this.id = id
-    this.queues = subTopology.sources.map((source) => new InputQueue(source, topicOf(services.config.applicationId, source.name), partition)).filter(isAssigned)
-    this.stores = stores.map((store) => ({ ...store, bytes: new BufferedStore(store.backend, cacheBytesPerStore) }))
+    const queues = subTopology.sources.map(
+      (source) => new InputQueue(source, topicOf(services.config.applicationId, source.name), partition),
+    )
+    // A source may have fewer partitions than another of the sub-topology.
+    this.queues = without(queues, without(queues, services.consumer.assignment))
+    this.stores = stores.map((store) => ({
+      ...store,
+      bytes: new BufferedStore(store.backend, cacheBytesPerStore),
+    }))
     this.#subTopology = subTopology
     this.#partition = partition
     this.#services = services
@@ -85,20 +93,32 @@ export class ActiveTask {
   /** Starts the restore. `committed` may include the offsets of other tasks. */
   onCommittedOffsets(committed: readonly Required<PartitionOffset>[]): void {
     const own = this.queues.flatMap((queue) => {
-      const found = committed.find(({ topic, partition }) => topic === queue.topic && partition === queue.partition)
+      const found = committed.find(
+        ({ topic, partition }) => topic === queue.topic && partition === queue.partition,
+      )
       queue.committedOffset = found?.offset ?? null
       return found ?? []
     })
     const { streamTimeMs, changelogs } = decodeCommitMetadata(own.map(({ metadata }) => metadata))
+    this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
-    for (const store of this.stores) this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
+    for (const store of this.stores)
+      this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
     this.#hasOffsets = true
   }
 
   /** Starts processing if the restore has finished. */
   maybeStart(): void {
-    const { config, clock, catalog, consumer, restorer, counts, globalBytesOf, onAsyncSettled } = this.#services
-    if (this.processor !== null || !this.#hasOffsets || !this.stores.every((store) => restorer.isRestored(store))) return
+    const { config, clock, catalog, consumer, restorer, counts, globalBytesOf, onAsyncSettled } =
+      this.#services
+    if (
+      this.processor !== null ||
+      !this.#hasOffsets ||
+      !this.stores.every((store) => restorer.isRestored(store))
+    )
+      return
+    // The member was fenced, and `onLost` is about to close this task.
+    if (without(this.queues, consumer.assignment).length > 0) return
     for (const store of this.stores) restorer.unfollow(store)
     for (const { topic, partition, committedOffset, source } of this.queues)
       consumer.seek({ topic, partition, offset: committedOffset ?? source.offsetReset ?? 'earliest' })
@@ -108,7 +128,8 @@ export class ActiveTask {
       partition: this.#partition,
       counts,
       partitionCountOf: (topic: string) => catalog.get(topic)?.partitionCount ?? 0,
-      bytesOf: (definition: StoreDefinition) => this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),
+      bytesOf: (definition: StoreDefinition) =>
+        this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),
       wallMs: () => clock.wallMs(),
       onAsyncSettled,
     }
@@ -121,7 +142,11 @@ export class ActiveTask {
     if (processor === null) return 0
     let count = 0
     // Reading the clock for every record would cost more than a simple topology does.
-    for (; count < countMax && processor.acceptsInput && !(count % CLOCK_INTERVAL === 1 && isLate()); count++) {
+    for (
+      ;
+      count < countMax && processor.acceptsInput && !(count % CLOCK_INTERVAL === 1 && isLate());
+      count++
+    ) {
       const queue = nextQueue(this.queues)
       if (queue === null) break
       processor.process(queue.source.node, queue.shift())
@@ -149,13 +174,22 @@ export class ActiveTask {
 
   /** `changelogEnds` has the new end of each changelog that this commit wrote to. */
   offsetsToCommit(changelogEnds: ReadonlyMap<TaskStore, number>): PartitionOffset[] {
-    const ends = this.stores.map((store) => [changelogKey(store.topicId), changelogEnds.get(store) ?? store.backend.checkpoint?.offset ?? 0])
-    const metadata = encodeCommitMetadata({ streamTimeMs: this.processor?.streamTimeMs ?? -1, changelogs: Object.fromEntries(ends) })
-    return this.queues.flatMap(({ topic, partition, nextOffset: offset }) => (offset === null ? [] : [{ topic, partition, offset, metadata }]))
+    const ends = this.stores.map((store) => [
+      changelogKey(store.topicId),
+      changelogEnds.get(store) ?? store.backend.checkpoint?.offset ?? 0,
+    ])
+    const metadata = encodeCommitMetadata({
+      streamTimeMs: this.processor?.streamTimeMs ?? -1,
+      changelogs: Object.fromEntries(ends),
+    })
+    return this.queues.flatMap(({ topic, partition, nextOffset: offset }) =>
+      offset === null ? [] : [{ topic, partition, offset, metadata }],
+    )
   }
 
   onCommitted(changelogEnds: ReadonlyMap<TaskStore, number>): void {
     const wallMs = this.#services.clock.wallMs()
+    this.committedOffsets = this.offsetsToCommit(changelogEnds)
     for (const queue of this.queues) queue.committedOffset = queue.nextOffset ?? queue.committedOffset
     for (const store of this.stores) {
       const offset = changelogEnds.get(store)

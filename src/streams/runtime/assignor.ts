@@ -27,10 +27,17 @@ function fingerprintOf(topology: Topology): number {
 }
 
 /** Instances with another topology than the leader's get nothing, until a rolling upgrade has replaced the leader. */
-function assign(topology: Topology, config: StreamsConfig, { members, partitionCounts }: AssignorInput): GroupAssignment {
+function assign(
+  topology: Topology,
+  config: StreamsConfig,
+  { members, partitionCounts }: AssignorInput,
+): GroupAssignment {
   const fingerprint = fingerprintOf(topology)
   const instances = members
-    .map(({ memberId: id, userData }) => ({ id, ...(JSON.parse(String(userData)) as Subscription & { fingerprint: number }) }))
+    .map(({ memberId: id, userData }) => ({
+      id,
+      ...(JSON.parse(String(userData)) as Subscription & { fingerprint: number }),
+    }))
     .filter((instance) => instance.fingerprint === fingerprint)
   const tasks = topology.subTopologies.flatMap((subTopology) => {
     const topics = subTopology.sources.map(({ name }) => topicOf(config.applicationId, name))
@@ -43,12 +50,17 @@ function assign(topology: Topology, config: StreamsConfig, { members, partitionC
   })
   const assigned = assignTasks(tasks, instances, config.standbyReplicas)
   const endpoints = Object.fromEntries(
-    instances.flatMap(({ id, endpoint }) => (endpoint === null ? [] : (assigned.get(id)?.active.map((task) => [task, endpoint]) ?? []))),
+    instances.flatMap(({ id, endpoint }) =>
+      endpoint === null ? [] : (assigned.get(id)?.active.map((task) => [task, endpoint]) ?? []),
+    ),
   )
   return new Map(
     [...assigned].map(([memberId, own]) => {
       const partitions = tasks.filter(({ id }) => own.active.includes(id)).flatMap((task) => task.partitions)
-      return [memberId, { partitions, userData: Buffer.from(JSON.stringify({ ...own, endpoints } satisfies Assignment)) }]
+      return [
+        memberId,
+        { partitions, userData: Buffer.from(JSON.stringify({ ...own, endpoints } satisfies Assignment)) },
+      ]
     }),
   )
 }
@@ -63,6 +75,7 @@ export function streamsAssignor(
     name: 'sluice-streams-v1',
     userData: () => Buffer.from(JSON.stringify({ ...subscription(), fingerprint: fingerprintOf(topology) })),
     assign: (group) => assign(topology, config, group),
-    onAssignment: ({ userData }, member) => onAssignment(userData?.length ? JSON.parse(String(userData)) : NO_TASKS, member),
+    onAssignment: ({ userData }, member) =>
+      onAssignment(userData?.length ? JSON.parse(String(userData)) : NO_TASKS, member),
   }
 }

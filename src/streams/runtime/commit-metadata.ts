@@ -25,7 +25,8 @@ export function decodeCommitMetadata(texts: readonly string[]): CommitMetadata {
   for (const text of texts.filter((one) => one.startsWith('{"streamTimeMs":'))) {
     const metadata = JSON.parse(text) as CommitMetadata
     streamTimeMs = Math.max(streamTimeMs, metadata.streamTimeMs)
-    for (const [key, offset] of Object.entries(metadata.changelogs)) changelogs[key] = Math.max(offset, changelogs[key] ?? 0)
+    for (const [key, offset] of Object.entries(metadata.changelogs))
+      changelogs[key] = Math.max(offset, changelogs[key] ?? 0)
   }
   return { streamTimeMs, changelogs }
 }

@@ -23,31 +23,50 @@ export async function sendOutputs(writer: RecordWriter, tasks: readonly ActiveTa
   for (const { processor } of tasks) {
     if (!processor?.outbox.size) continue
     for (const [topic, outputs] of Map.groupBy(await processor.outbox.take(), (output) => output.topic))
-      await writer.send(topic, outputs.map(({ record }) => record))
+      await writer.send(
+        topic,
+        outputs.map(({ record }) => record),
+      )
   }
 }
 
 /** The tasks must have no asynchronous work in progress. Returns false if there was nothing to commit. */
-export async function commitTasks({ writer, consumer, member, isExactlyOnce }: CommitContext, tasks: readonly ActiveTask[]): Promise<boolean> {
+export async function commitTasks(
+  { writer, consumer, member, isExactlyOnce }: CommitContext,
+  tasks: readonly ActiveTask[],
+): Promise<boolean> {
   await sendOutputs(writer, tasks)
-  const changed = tasks.flatMap(({ stores }) => stores.map((store) => ({ store, writes: store.bytes.pendingWrites() }))).filter(({ writes }) => writes.length > 0)
-  const hasAdvanced = tasks.some(({ queues }) => queues.some(({ nextOffset, committedOffset }) => (nextOffset ?? committedOffset) !== committedOffset))
+  const changed = tasks
+    .flatMap(({ stores }) => stores.map((store) => ({ store, writes: store.bytes.pendingWrites() })))
+    .filter(({ writes }) => writes.length > 0)
+  const hasAdvanced = tasks.some(({ queues }) =>
+    queues.some(({ nextOffset, committedOffset }) => (nextOffset ?? committedOffset) !== committedOffset),
+  )
   if (!hasAdvanced && changed.length === 0 && !writer.hasUncommitted) return false
   if (!isExactlyOnce && changed.length > 0) {
     await writer.flush()
     // No transaction fences a former owner here. Confirming the membership keeps one from overwriting its successor's changelog.
-    const committed = tasks.flatMap(({ queues }) => queues.flatMap(({ topic, partition, committedOffset: offset }) => (offset === null ? [] : [{ topic, partition, offset }])))
-    await consumer.commit(committed)
+    await consumer.commit(tasks.flatMap(({ committedOffsets }) => committedOffsets))
   }
   const changelogEnds = new Map<TaskStore, number>()
   for (const { store, writes } of changed)
     for (let start = 0; start < writes.length; start += WRITES_PER_SEND) {
       const { topic, partition } = store
-      const records = writes.slice(start, start + WRITES_PER_SEND).map(([key, value]) => ({ key: toBuffer(key), value: value === null ? null : toBuffer(value), partition }))
-      await writer.send(topic, records, (offset) => changelogEnds.set(store, Math.max(offset + 1, changelogEnds.get(store) ?? 0)))
+      const records = writes.slice(start, start + WRITES_PER_SEND).map(([key, value]) => ({
+        key: toBuffer(key),
+        value: value === null ? null : toBuffer(value),
+        partition,
+      }))
+      await writer.send(topic, records, (offset) =>
+        changelogEnds.set(store, Math.max(offset + 1, changelogEnds.get(store) ?? 0)),
+      )
     }
   await writer.flush()
-  await writer.commit(tasks.flatMap((task) => task.offsetsToCommit(changelogEnds)), member, consumer)
+  await writer.commit(
+    tasks.flatMap((task) => task.offsetsToCommit(changelogEnds)),
+    member,
+    consumer,
+  )
   for (const task of tasks) task.onCommitted(changelogEnds)
   return true
 }

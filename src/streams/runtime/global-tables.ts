@@ -30,10 +30,17 @@ export class GlobalTable {
   readonly #consumer: Consumer
   readonly #lifetime: Condition
 
-  constructor(cluster: Cluster, config: StreamsConfig, source: GlobalSource, catalog: TopicCatalog, backend: Backend) {
+  constructor(
+    cluster: Cluster,
+    config: StreamsConfig,
+    source: GlobalSource,
+    catalog: TopicCatalog,
+    backend: Backend,
+  ) {
     const { id = '', partitionCount = 0 } = catalog.get(source.name) ?? {}
     const { checkpoint } = backend
-    const isOld = checkpoint !== null && cluster.world.clock.wallMs() - checkpoint.wallMs > TOMBSTONE_RETENTION_MS
+    const isOld =
+      checkpoint !== null && cluster.world.clock.wallMs() - checkpoint.wallMs > TOMBSTONE_RETENTION_MS
     if (checkpoint !== null && (checkpoint.topicId !== id || isOld)) backend.clear()
     this.definition = source.store
     this.backend = backend
@@ -42,9 +49,15 @@ export class GlobalTable {
     this.#cluster = cluster
     this.#config = config
     this.#topicId = id
-    this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({ topic: source.name, partition }))
+    this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({
+      topic: source.name,
+      partition,
+    }))
     this.#lifetime = new Condition(cluster.world.clock)
-    this.#consumer = new Consumer(cluster, { maxPollRecords: 2_000, retryTimeoutMs: Number.POSITIVE_INFINITY })
+    this.#consumer = new Consumer(cluster, {
+      maxPollRecords: 2_000,
+      retryTimeoutMs: Number.POSITIVE_INFINITY,
+    })
     this.#consumer.assign(
       this.#partitions.map((partition) => {
         const offset = this.bytes.mark(`offset-${partition.partition}`).value
@@ -55,7 +68,8 @@ export class GlobalTable {
 
   /** Resolves when it has what the topic had at the call. */
   async load(): Promise<void> {
-    const lookUp = () => listOffsets(this.#cluster, this.#partitions, 'latest', { isolation: 'read_committed' })
+    const lookUp = () =>
+      listOffsets(this.#cluster, this.#partitions, 'latest', { isolation: 'read_committed' })
     const ends = await this.#lifetime.race(this.#cluster.retrying(lookUp))
     const isBehind = (): boolean => ends.some((end) => (this.#consumer.position(end) ?? 0) < end.offset)
     while (!this.#lifetime.isClosed && isBehind()) await this.#step(POLL_MS.loading)
@@ -89,7 +103,8 @@ export class GlobalTable {
     const store = definition.open(this.bytes, definition.codecs, () => 0)
     for (const input of inputs) {
       if (input.record === null) handleFailure(this.#config, 'decode', input.raw, input.error)
-      else if (input.record.key !== null) store.put(input.record.key, input.record.value, input.record.timestampMs)
+      else if (input.record.key !== null)
+        store.put(input.record.key, input.record.value, input.record.timestampMs)
     }
     this.bytes.mark(`offset-${partition}`).value = nextOffset
     this.bytes.pendingWrites()

@@ -46,7 +46,9 @@ export class InputQueue implements TopicPartition {
 
   async add({ records }: ConsumerBatch): Promise<void> {
     const inputs = records.map(this.#decode)
-    const decoded = inputs.some((input) => input instanceof Promise) ? await Promise.all(inputs) : (inputs as Input[])
+    const decoded = inputs.some((input) => input instanceof Promise)
+      ? await Promise.all(inputs)
+      : (inputs as Input[])
     this.#inputs = this.#inputs.slice(this.#index).concat(decoded)
     this.#index = 0
   }

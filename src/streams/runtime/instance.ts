@@ -46,10 +46,6 @@ export interface TaskMetrics {
 const HEARTBEAT_INTERVAL_MS_MAX = 1_000
 const FETCH_WAIT_MS = 100
 
-function randomId({ world }: Cluster): string {
-  return Buffer.from(Array.from({ length: 12 }, () => world.random.below(256))).toString('hex')
-}
-
 export class Instance {
   readonly loop: ProcessingLoop
   readonly #parts: InstanceParts
@@ -66,7 +62,9 @@ export class Instance {
     this.#consumer = this.#createConsumer()
     this.#restorer = new Restorer(cluster, config.onEvent)
     this.#state = new LocalState(topology, config, catalog, directory)
-    this.#globals = topology.graph.globals.map((source) => new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0)))
+    this.#globals = topology.graph.globals.map(
+      (source) => new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0)),
+    )
     const services: TaskServices = {
       config,
       catalog,
@@ -78,18 +76,38 @@ export class Instance {
       onAsyncSettled: () => this.loop.wake(),
     }
     this.#tasks = new TaskManager(topology, services, this.#state)
-    const instanceId = directory?.instanceId ?? randomId(cluster)
+    const instanceId = directory?.instanceId ?? cluster.world.random.bytes(12).toString('hex')
     const onFatal = (error: unknown): void => this.#fail(error)
-    this.loop = new ProcessingLoop({ cluster, services, tasks: this.#tasks, state: this.#state, instanceId, onState, onFatal })
+    this.loop = new ProcessingLoop({
+      cluster,
+      services,
+      tasks: this.#tasks,
+      state: this.#state,
+      instanceId,
+      onState,
+      onFatal,
+    })
   }
 
   get taskMetrics(): TaskMetrics[] {
     const tasks = this.#tasks
-    const restoring = (id: string, role: TaskMetrics['role']): TaskMetrics => ({ id, role, lag: tasks.restoreLagOf(id), streamTimeMs: null })
+    const restoring = (id: string, role: TaskMetrics['role']): TaskMetrics => ({
+      id,
+      role,
+      lag: tasks.restoreLagOf(id),
+      streamTimeMs: null,
+    })
     const active = tasks.active.map(({ id, processor, queues }): TaskMetrics => {
       if (processor === null) return restoring(id, 'restoring')
-      const lag = queues.some((queue) => queue.lag === null) ? null : queues.reduce((sum, queue) => sum + queue.length + (queue.lag ?? 0), 0)
-      return { id, role: 'running', lag, streamTimeMs: processor.streamTimeMs < 0 ? null : processor.streamTimeMs }
+      const lag = queues.some((queue) => queue.lag === null)
+        ? null
+        : queues.reduce((sum, queue) => sum + queue.length + (queue.lag ?? 0), 0)
+      return {
+        id,
+        role: 'running',
+        lag,
+        streamTimeMs: processor.streamTimeMs < 0 ? null : processor.streamTimeMs,
+      }
     })
     return [...active, ...tasks.assignment.standby.map((id) => restoring(id, 'standby'))]
   }
@@ -109,7 +127,9 @@ export class Instance {
       if (error !== signal.reason) fail(error)
     }
     await this.loop.close().catch(fail)
-    await Promise.all([this.#consumer, this.#restorer, ...this.#globals].map((part) => part.close().catch(fail)))
+    await Promise.all(
+      [this.#consumer, this.#restorer, ...this.#globals].map((part) => part.close().catch(fail)),
+    )
     this.#state.close()
     if (this.#failure !== null) throw this.#failure.error
   }
@@ -134,10 +154,14 @@ export class Instance {
       if (id === undefined || active.includes(id)) return null
       const endpoint = transport === null ? undefined : endpoints[id]
       if (endpoint !== undefined) return endpoint
-      throw new StoreUnavailableError(`Partition ${partition} of store ${query.store} is not on this instance. To query other instances, set the option queries on all.`)
+      throw new StoreUnavailableError(
+        `Partition ${partition} of store ${query.store} is not on this instance. To query other instances, set the option queries on all.`,
+      )
     }
     const parts = [...Map.groupBy(query.partitions, ownerOf)].map(async ([endpoint, partitions]) =>
-      endpoint === null || transport === null ? this.executeLocally({ ...query, partitions }) : await transport.send(endpoint, { ...query, partitions }),
+      endpoint === null || transport === null
+        ? this.executeLocally({ ...query, partitions })
+        : await transport.send(endpoint, { ...query, partitions }),
     )
     return (await Promise.all(parts)).flat()
   }
@@ -148,9 +172,13 @@ export class Instance {
     // After its session has ended, another instance may have changed the state.
     const stores = this.#consumer.isSessionLive ? this.#tasks.running.flatMap((task) => task.stores) : []
     const backends = query.partitions.map((partition) => {
-      const found = global?.isLoaded ? global : stores.find((store) => store.definition === definition && store.partition === partition)
+      const found = global?.isLoaded
+        ? global
+        : stores.find((store) => store.definition === definition && store.partition === partition)
       if (found !== undefined) return found.backend
-      throw new StoreUnavailableError(`Partition ${partition} of store ${query.store} is restoring, or has moved`)
+      throw new StoreUnavailableError(
+        `Partition ${partition} of store ${query.store} is restoring, or has moved`,
+      )
     })
     return executeQuery(definition, backends, query)
   }

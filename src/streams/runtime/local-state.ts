@@ -28,7 +28,12 @@ export class LocalState {
   #unusedSinceMs = new Map<string, number>()
 
   /** `directory` is null if every store is in memory. */
-  constructor(topology: Topology, config: StreamsConfig, catalog: TopicCatalog, directory: StateDirectory | null) {
+  constructor(
+    topology: Topology,
+    config: StreamsConfig,
+    catalog: TopicCatalog,
+    directory: StateDirectory | null,
+  ) {
     this.#topology = topology
     this.#config = config
     this.#catalog = catalog
@@ -46,7 +51,9 @@ export class LocalState {
   }
 
   backendOf({ name: store, storage = this.#config.storage }: StoreDefinition, partition: number): Backend {
-    return storage === 'memory' || this.#directory === null ? new MemoryBackend() : this.#directory.open({ store, partition })
+    return storage === 'memory' || this.#directory === null
+      ? new MemoryBackend()
+      : this.#directory.open({ store, partition })
   }
 
   /** Opens them on first use. */
@@ -91,7 +98,9 @@ export class LocalState {
   }
 
   #taskOf({ store, partition }: StorePartitionId): string | undefined {
-    const subTopology = this.#topology.subTopologies.find(({ stores }) => stores.some(({ name }) => name === store))
+    const subTopology = this.#topology.subTopologies.find(({ stores }) =>
+      stores.some(({ name }) => name === store),
+    )
     return subTopology && taskIdOf(subTopology, partition)
   }
 }

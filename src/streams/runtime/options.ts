@@ -13,9 +13,20 @@ export type StreamsEvent =
   | { readonly type: 'state'; readonly state: StreamsState }
   | { readonly type: 'assigned'; readonly active: readonly string[]; readonly standby: readonly string[] }
   /** About once a second while a store restores, and when it has finished. */
-  | { readonly type: 'restore'; readonly store: string; readonly partition: number; readonly offset: number; readonly endOffset: number }
+  | {
+      readonly type: 'restore'
+      readonly store: string
+      readonly partition: number
+      readonly offset: number
+      readonly endOffset: number
+    }
   /** Local state was unusable, and is rebuilt from the changelog. */
-  | { readonly type: 'state-discarded'; readonly store: string; readonly partition: number; readonly reason: string }
+  | {
+      readonly type: 'state-discarded'
+      readonly store: string
+      readonly partition: number
+      readonly reason: string
+    }
   /** Uncommitted work was dropped, and is repeated. */
   | { readonly type: 'retry'; readonly error: Error }
 
@@ -48,7 +59,9 @@ export interface StreamsOptions {
   readonly topicConfigs?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Stores and repartition topics whose data may be dropped, because the topology no longer has them in the same form. */
   readonly discardState?: readonly string[] | undefined
-  readonly producer?: Pick<ProducerOptions, 'compression' | 'compressionLevel' | 'batchBytes' | 'transactionTimeoutMs'> | undefined
+  readonly producer?:
+    | Pick<ProducerOptions, 'compression' | 'compressionLevel' | 'batchBytes' | 'transactionTimeoutMs'>
+    | undefined
   /** Lets instances answer each other's queries. */
   readonly queries?: QueryEndpoint | undefined
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
@@ -100,7 +113,10 @@ function checkQueries(queries: QueryEndpoint): void {
 }
 
 export function streamsConfig(options: StreamsOptions) {
-  checkOptions('Streams', options, RULES, { bootstrap: 'client: { bootstrap }', brokers: 'client: { bootstrap }' })
+  checkOptions('Streams', options, RULES, {
+    bootstrap: 'client: { bootstrap }',
+    brokers: 'client: { bootstrap }',
+  })
   requireOptions('Streams', options, 'applicationId', 'client')
   if (options.queries !== undefined) checkQueries(options.queries)
   const isExactlyOnce = options.processingGuarantee !== 'at-least-once'

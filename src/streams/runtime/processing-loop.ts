@@ -105,6 +105,7 @@ export class ProcessingLoop {
       this.#hasRequestedRebalance = false
       tasks.reassign(assignment)
       services.config.onEvent({ type: 'assigned', active: assignment.active, standby: assignment.standby })
+      this.#parts.onState('restoring')
       this.#startTasks()
     })
   }
@@ -137,16 +138,22 @@ export class ProcessingLoop {
   #pollTimeoutMs(): number {
     const { active } = this.#parts.tasks
     if (active.some((task) => task.canProcess || task.processor?.hasAsyncWork)) return 0
-    const isStarting = active.some(({ processor, queues }) => processor === null || queues.some(({ lag }) => lag === null))
-    return Math.min(isStarting ? POLL_MS.starting : POLL_MS.idle, Math.max(1, this.#parts.services.config.commitIntervalMs))
+    const isStarting = active.some(
+      ({ processor, queues }) => processor === null || queues.some(({ lag }) => lag === null),
+    )
+    return Math.min(
+      isStarting ? POLL_MS.starting : POLL_MS.idle,
+      Math.max(1, this.#parts.services.config.commitIntervalMs),
+    )
   }
 
   async #step(batches: readonly ConsumerBatch[]): Promise<void> {
     const { tasks, services } = this.#parts
-    const { clock, config, consumer } = services
+    const { clock, consumer } = services
     await tasks.onPolled(batches)
     const { running } = tasks
-    if (this.#member !== null) this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
+    if (this.#member !== null)
+      this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
     await this.#processSlice()
     const nowMs = clock.monotonicMs()
     for (const task of running) task.tick(nowMs)
@@ -165,7 +172,10 @@ export class ProcessingLoop {
     for (let total = 0; total < RECORDS_PER_SLICE_MAX && !this.#isBufferFull(); ) {
       let count = 0
       // Each task gets a turn, however slow its records are. A turn ends early once the slice is over.
-      for (const task of running) count += Number(task.processor?.runContinuations()) + task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
+      for (const task of running)
+        count +=
+          Number(task.processor?.runContinuations()) +
+          task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
       total += count
       const leftMs = endMs - clock.monotonicMs()
       const isBlocked = running.some(({ processor }) => processor?.acceptsInput === false)
@@ -203,7 +213,9 @@ export class ProcessingLoop {
     state.cleanUp(nowMs)
     const consumed = tasks.running
       .flatMap(({ queues }) => queues)
-      .flatMap(({ source, topic, partition, committedOffset: offset }) => (isInternal(source.name) && offset ? [{ topic, partition, offset }] : []))
+      .flatMap(({ source, topic, partition, committedOffset: offset }) =>
+        isInternal(source.name) && offset ? [{ topic, partition, offset }] : [],
+      )
     if (consumed.length > 0) deleteRecords(cluster, consumed, { retryMs: 0 }).catch(() => {})
   }
 
@@ -236,7 +248,8 @@ export class ProcessingLoop {
     this.#dropUncommitted()
     if (isCorrupt) {
       this.#rebuiltMs = nowMs
-      for (const store of stores) if (store.backend.hasFailed) services.restorer.discard(store, (error as Error).message)
+      for (const store of stores)
+        if (store.backend.hasFailed) services.restorer.discard(store, (error as Error).message)
     }
     if (this.#member === null || this.#isStopping) return
     services.consumer.pause()

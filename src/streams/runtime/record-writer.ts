@@ -3,7 +3,12 @@ import { AbortableTransactionError, ClientError } from '../../client/client-erro
 import type { Cluster } from '../../client/cluster.ts'
 import type { Consumer } from '../../client/consumer/consumer.ts'
 import { isTransient } from '../../client/processing/lifetime.ts'
-import { Producer, type ProducerRecord, type RecordMetadata, type Transaction } from '../../client/producer/producer.ts'
+import {
+  Producer,
+  type ProducerRecord,
+  type RecordMetadata,
+  type Transaction,
+} from '../../client/producer/producer.ts'
 import type { GroupMetadata, PartitionOffset } from '../../client/types.ts'
 import type { StreamsConfig } from './options.ts'
 
@@ -37,7 +42,10 @@ export class RecordWriter {
   constructor(cluster: Cluster, config: StreamsConfig, instanceId: string) {
     const { applicationId, isExactlyOnce, transactionTimeoutMs } = config
     const { transactionTimeoutMs: _, ...options } = config.producer ?? {}
-    const transactional = isExactlyOnce && { transactionalId: `${applicationId}-${instanceId}`, transactionTimeoutMs }
+    const transactional = isExactlyOnce && {
+      transactionalId: `${applicationId}-${instanceId}`,
+      transactionTimeoutMs,
+    }
     this.#producer = new Producer(cluster, { ...options, ...transactional })
     this.#isExactlyOnce = isExactlyOnce
     // At once, because readers wait for the predecessor's transaction. A failure shows again with the first send.
@@ -49,14 +57,20 @@ export class RecordWriter {
   }
 
   /** Resolves when the records are buffered. `onSent` receives the last one's offset. */
-  async send(topic: string, records: readonly ProducerRecord[], onSent?: (offset: number) => void): Promise<void> {
+  async send(
+    topic: string,
+    records: readonly ProducerRecord[],
+    onSent?: (offset: number) => void,
+  ): Promise<void> {
     const target = (await this.#begin()) ?? this.#producer
     for (let start = 0; start < records.length; start += CHUNK_LENGTH) {
       if (!this.#producer.hasRoom) await this.#producer.ready()
       const isLast = start + CHUNK_LENGTH >= records.length
-      const sent = target.send(topic, records.slice(start, start + CHUNK_LENGTH)).then((results: readonly RecordMetadata[]) => {
-        if (isLast) onSent?.(results.at(-1)?.offset ?? -1)
-      })
+      const sent = target
+        .send(topic, records.slice(start, start + CHUNK_LENGTH))
+        .then((results: readonly RecordMetadata[]) => {
+          if (isLast) onSent?.(results.at(-1)?.offset ?? -1)
+        })
       sent.catch(() => {})
       this.#sends.push(sent)
     }
@@ -68,7 +82,11 @@ export class RecordWriter {
   }
 
   /** `member` is the identity under which the tasks were assigned, so that the coordinator fences a former owner (KIP-447). */
-  async commit(offsets: readonly PartitionOffset[], member: GroupMetadata, consumer: Consumer): Promise<void> {
+  async commit(
+    offsets: readonly PartitionOffset[],
+    member: GroupMetadata,
+    consumer: Consumer,
+  ): Promise<void> {
     const transaction = await this.#begin()
     if (transaction === null) return await consumer.commit(offsets)
     await transaction.sendOffsets(offsets, member)

@@ -50,7 +50,14 @@ export class Restorer {
 
   /** Starts a restore to the changelog's current end, and keeps following it afterwards. */
   follow(store: StorePartition, endOffsetMin = 0): void {
-    const followed = { store, endOffsetMin, endOffset: null, position: 0, lag: null, reportedMs: Number.NEGATIVE_INFINITY }
+    const followed = {
+      store,
+      endOffsetMin,
+      endOffset: null,
+      position: 0,
+      lag: null,
+      reportedMs: Number.NEGATIVE_INFINITY,
+    }
     this.#followed.set(partitionName(store), followed)
     this.#changed.notify()
     this.#interrupt.abort()
@@ -98,10 +105,12 @@ export class Restorer {
     const { signal } = this.#interrupt
     await this.#startNew()
     const isRestoring = [...this.#followed.values()].some(({ reportedMs }) => reportedMs !== null)
-    const batches = await this.#consumer.poll({ timeoutMs: isRestoring ? POLL_MS.restoring : POLL_MS.following, signal }).catch((error: unknown) => {
-      if (error !== signal.reason) throw error
-      return []
-    })
+    const batches = await this.#consumer
+      .poll({ timeoutMs: isRestoring ? POLL_MS.restoring : POLL_MS.following, signal })
+      .catch((error: unknown) => {
+        if (error !== signal.reason) throw error
+        return []
+      })
     for (const batch of batches) this.#apply(batch)
     for (const { position, lag, ...partition } of this.#consumer.progress()) {
       const followed = this.#started(partitionName(partition))
@@ -114,14 +123,20 @@ export class Restorer {
 
   #started(name: string): (Followed & { endOffset: number }) | undefined {
     const followed = this.#followed.get(name)
-    return followed?.endOffset === null ? undefined : (followed as (Followed & { endOffset: number }) | undefined)
+    return followed?.endOffset === null
+      ? undefined
+      : (followed as (Followed & { endOffset: number }) | undefined)
   }
 
   /** A partition without a leader is tried again in the next step. */
   async #startNew(): Promise<void> {
     const pending = [...this.#followed.values()].filter(({ endOffset }) => endOffset === null)
     if (pending.length === 0) return
-    const ends = await endOffsets(this.#cluster, pending.map(({ store }) => store), { retryMs: 0 })
+    const ends = await endOffsets(
+      this.#cluster,
+      pending.map(({ store }) => store),
+      { retryMs: 0 },
+    )
     for (const followed of pending) {
       const { store } = followed
       const endOffset = ends.get(partitionName(store))
@@ -154,8 +169,14 @@ export class Restorer {
   #apply(batch: ConsumerBatch): void {
     const store = this.#started(partitionName(batch))?.store
     if (store === undefined) return
-    const writes = batch.records.flatMap(({ key, value }): Write[] => (key === null ? [] : [[fromBuffer(key), value && fromBuffer(value)]]))
-    store.backend.write(writes, { topicId: store.topicId, offset: batch.nextOffset, wallMs: this.#cluster.world.clock.wallMs() })
+    const writes = batch.records.flatMap(({ key, value }): Write[] =>
+      key === null ? [] : [[fromBuffer(key), value && fromBuffer(value)]],
+    )
+    store.backend.write(writes, {
+      topicId: store.topicId,
+      offset: batch.nextOffset,
+      wallMs: this.#cluster.world.clock.wallMs(),
+    })
   }
 
   #report(followed: Followed & { endOffset: number }): void {
@@ -164,7 +185,14 @@ export class Restorer {
     const isDone = offset >= endOffset
     if (reportedMs === null || (!isDone && nowMs - reportedMs < REPORT_INTERVAL_MS)) return
     followed.reportedMs = isDone ? null : nowMs
-    if (endOffset > 0) this.#onEvent({ type: 'restore', store: store.definition.name, partition: store.partition, offset, endOffset })
+    if (endOffset > 0)
+      this.#onEvent({
+        type: 'restore',
+        store: store.definition.name,
+        partition: store.partition,
+        offset,
+        endOffset,
+      })
   }
 
   async #onError(error: unknown): Promise<void> {
@@ -174,7 +202,8 @@ export class Restorer {
     const followed = this.#followed.get(partitionName(error))
     if (followed === undefined) return
     const { store, endOffsetMin } = followed
-    if (store.backend.checkpoint === null) throw new StateError(`Cannot restore ${store.definition.name}: ${error.message}`)
+    if (store.backend.checkpoint === null)
+      throw new StateError(`Cannot restore ${store.definition.name}: ${error.message}`)
     this.discard(store, 'its changelog no longer has its offset')
     this.unfollow(store)
     this.follow(store, endOffsetMin)

@@ -6,7 +6,10 @@ export function taskIdOf({ id }: SubTopology, partition: number): string {
   return `${id}_${partition}`
 }
 
-export function parseTaskId({ subTopologies }: Topology, taskId: string): { subTopology: SubTopology; partition: number } {
+export function parseTaskId(
+  { subTopologies }: Topology,
+  taskId: string,
+): { subTopology: SubTopology; partition: number } {
   const [id, partition] = taskId.split('_').map(Number) as [number, number]
   return { subTopology: subTopologies[id] as SubTopology, partition }
 }

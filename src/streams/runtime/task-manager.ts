@@ -68,10 +68,18 @@ export class TaskManager {
     const ids = this.assignment.active
     const storeCount = ids.reduce((sum, id) => sum + this.#state.storesOf(id).length, 0)
     const tasks = ids.map(
-      (id) => new ActiveTask(this.#services, { id, ...parseTaskId(this.#topology, id) }, this.#state.storesOf(id), config.cacheBytes / 2 / storeCount),
+      (id) =>
+        new ActiveTask(
+          this.#services,
+          { id, ...parseTaskId(this.#topology, id) },
+          this.#state.storesOf(id),
+          config.cacheBytes / 2 / storeCount,
+        ),
     )
     this.active = tasks
-    this.#queues = new Map(tasks.flatMap(({ queues }) => queues.map((queue) => [partitionName(queue), queue])))
+    this.#queues = new Map(
+      tasks.flatMap(({ queues }) => queues.map((queue) => [partitionName(queue), queue])),
+    )
     consumer.pause()
     for (let failures = 1; this.active === tasks && !lifetime.isClosed; failures++) {
       try {
@@ -97,7 +105,8 @@ export class TaskManager {
   async onPolled(batches: readonly ConsumerBatch[]): Promise<void> {
     const { consumer } = this.#services
     const running = new Set(this.running.flatMap(({ queues }) => queues))
-    const runningQueue = (name: string): InputQueue | undefined => [this.#queues.get(name)].find((queue) => queue && running.has(queue))
+    const runningQueue = (name: string): InputQueue | undefined =>
+      [this.#queues.get(name)].find((queue) => queue && running.has(queue))
     for (const batch of batches) await runningQueue(partitionName(batch))?.add(batch)
     for (const task of this.active) {
       task.maybeStart()
@@ -106,7 +115,8 @@ export class TaskManager {
     for (const progress of consumer.progress()) {
       const queue = runningQueue(partitionName(progress))
       queue?.onProgress(progress)
-      if (queue !== undefined && queue.isFull !== progress.paused) consumer[queue.isFull ? 'pause' : 'resume']([queue])
+      if (queue !== undefined && queue.isFull !== progress.paused)
+        consumer[queue.isFull ? 'pause' : 'resume']([queue])
     }
   }
 

@@ -45,7 +45,9 @@ export async function describeExisting({ admin }: Client, names: readonly string
     if (other !== undefined) throw other.error
     return error.succeeded.map(({ value }) => value as TopicDetails)
   })
-  return new Map(found.map(({ name, topicId, partitions }) => [name, { id: topicId, partitionCount: partitions.length }]))
+  return new Map(
+    found.map(({ name, topicId, partitions }) => [name, { id: topicId, partitionCount: partitions.length }]),
+  )
 }
 
 async function createMissing(client: Client, topics: readonly NewTopic[]): Promise<TopicCatalog> {
@@ -56,7 +58,8 @@ async function createMissing(client: Client, topics: readonly NewTopic[]): Promi
   const catalog = missing.length > 0 ? await describeExisting(client, names) : existing
   for (const { name, partitions } of topics) {
     const count = catalog.get(name)?.partitionCount
-    if (count === undefined) throw new ClientError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} is not visible yet`, true)
+    if (count === undefined)
+      throw new ClientError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} is not visible yet`, true)
     if (partitions !== undefined && count !== partitions)
       throw new TopologyError(
         `Internal topic ${name} has ${count} partitions, but the topology needs ${partitions}. State cannot be repartitioned: start over with \`sluice streams reset\`.`,
@@ -65,20 +68,33 @@ async function createMissing(client: Client, topics: readonly NewTopic[]): Promi
   return catalog
 }
 
-function externalTopics({ graph }: Topology, { onError }: StreamsConfig): { read: string[]; written: string[] } {
+function externalTopics(
+  { graph }: Topology,
+  { onError }: StreamsConfig,
+): { read: string[]; written: string[] } {
   const sinks = graph.nodes.flatMap(({ sinks }) => sinks.map(({ topic }) => topic))
   const written = [...sinks, typeof onError === 'object' ? onError.deadLetter : null].filter(
     (topic): topic is string => typeof topic === 'string' && !isInternal(topic),
   )
-  const read = [...graph.sources.keys(), ...graph.globals.map(({ name }) => name)].filter((name) => !isInternal(name))
+  const read = [...graph.sources.keys(), ...graph.globals.map(({ name }) => name)].filter(
+    (name) => !isInternal(name),
+  )
   return { read, written: [...new Set(written)] }
 }
 
 /** Nothing is deleted, and no internal topic but the manifest's is created, unless the checks pass. */
-export async function prepareTopics(client: Client, topology: Topology, config: StreamsConfig): Promise<TopicCatalog> {
+export async function prepareTopics(
+  client: Client,
+  topology: Topology,
+  config: StreamsConfig,
+): Promise<TopicCatalog> {
   const { applicationId, replicationFactor, topicConfigs } = config
   const realName = (name: TopicName): string => topicOf(applicationId, name)
-  const internal = (name: string, partitions: number | undefined, configs: NonNullable<NewTopic['configs']>): NewTopic => ({
+  const internal = (
+    name: string,
+    partitions: number | undefined,
+    configs: NonNullable<NewTopic['configs']>,
+  ): NewTopic => ({
     name,
     partitions: partitions ?? 1,
     configs: { ...topicConfigs, ...configs },
@@ -87,23 +103,34 @@ export async function prepareTopics(client: Client, topology: Topology, config: 
   const { read, written } = externalTopics(topology, config)
   const inputs = await describeExisting(client, read)
   const absent = read.filter((name) => !inputs.has(name) && !written.includes(name))
-  if (absent.length > 0) throw new TopologyError(`The topology reads topics that do not exist: ${absent.join(', ')}`)
+  if (absent.length > 0)
+    throw new TopologyError(`The topology reads topics that do not exist: ${absent.join(', ')}`)
   const manifestTopic = internal(manifestTopicOf(applicationId), 1, { 'cleanup.policy': 'compact' })
   const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
   const [previous, manifest] = [await readManifest(client, applicationId), manifestOf(topology)]
-  const orphans = orphanedTopics(previous, manifest, config.discardState).map((topic) => realName(`~${topic}`))
+  const orphans = orphanedTopics(previous, manifest, config.discardState).map((topic) =>
+    realName(`~${topic}`),
+  )
   const sources = [...topology.graph.sources.keys()]
   const known = await describeExisting(client, [...sources.map(realName), ...orphans])
   const kept = sources.filter((name) => known.has(realName(name)) && !orphans.includes(realName(name)))
-  const counts = planPartitions(topology, new Map(kept.map((name) => [name, known.get(realName(name))?.partitionCount ?? 0])))
+  const counts = planPartitions(
+    topology,
+    new Map(kept.map((name) => [name, known.get(realName(name))?.partitionCount ?? 0])),
+  )
   const doomed = orphans.filter((name) => known.has(name))
   if (doomed.length > 0) await client.admin.deleteTopics(doomed)
   // First, so that a reset finds every topic even if this instance dies now.
-  if (JSON.stringify(previous) !== JSON.stringify(manifest)) await writeManifest(client, applicationId, manifest)
+  if (JSON.stringify(previous) !== JSON.stringify(manifest))
+    await writeManifest(client, applicationId, manifest)
   const created = await createMissing(client, [
-    ...sources.filter(isInternal).map((name) => internal(realName(name), counts.get(name), REPARTITION_CONFIGS)),
+    ...sources
+      .filter(isInternal)
+      .map((name) => internal(realName(name), counts.get(name), REPARTITION_CONFIGS)),
     ...topology.subTopologies.flatMap((sub) =>
-      sub.stores.map(({ name }) => internal(changelogOf(applicationId, name), taskCountOf(sub, counts), CHANGELOG_CONFIGS)),
+      sub.stores.map(({ name }) =>
+        internal(changelogOf(applicationId, name), taskCountOf(sub, counts), CHANGELOG_CONFIGS),
+      ),
     ),
   ])
   return new Map([...inputs, ...outputs, ...created])

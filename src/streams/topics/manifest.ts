@@ -30,9 +30,16 @@ export function manifestTopicOf(applicationId: string): string {
 }
 
 export function manifestOf({ graph, subTopologies }: Topology): Manifest {
-  const stores = subTopologies.flatMap(({ stores }) => stores).map(({ name, layout }) => ({ name, topic: `${name}-changelog`, layout }))
-  const repartitions = [...graph.sources.keys()].filter(isInternal).map((name) => ({ name: name.slice(1), topic: name.slice(1), layout: 'repartition' }))
-  return { version: STATE_FORMAT_VERSION, entries: [...stores, ...repartitions].sort((a, b) => (a.topic < b.topic ? -1 : 1)) }
+  const stores = subTopologies
+    .flatMap(({ stores }) => stores)
+    .map(({ name, layout }) => ({ name, topic: `${name}-changelog`, layout }))
+  const repartitions = [...graph.sources.keys()]
+    .filter(isInternal)
+    .map((name) => ({ name: name.slice(1), topic: name.slice(1), layout: 'repartition' }))
+  return {
+    version: STATE_FORMAT_VERSION,
+    entries: [...stores, ...repartitions].sort((a, b) => (a.topic < b.topic ? -1 : 1)),
+  }
 }
 
 /** Null if the topic is empty. */
@@ -46,17 +53,31 @@ export async function readManifest(client: Client, applicationId: string): Promi
   if (!value) throw new TopologyError(`Cannot read the last record of ${partition.topic}`)
   const manifest = JSON.parse(value.toString()) as Manifest
   if (manifest.version !== STATE_FORMAT_VERSION)
-    throw new TopologyError(`The state of ${applicationId} has format version ${manifest.version}, and this release reads ${STATE_FORMAT_VERSION}`)
+    throw new TopologyError(
+      `The state of ${applicationId} has format version ${manifest.version}, and this release reads ${STATE_FORMAT_VERSION}`,
+    )
   return manifest
 }
 
-export async function writeManifest(client: Client, applicationId: string, manifest: Manifest): Promise<void> {
+export async function writeManifest(
+  client: Client,
+  applicationId: string,
+  manifest: Manifest,
+): Promise<void> {
   await using producer = client.producer()
-  await producer.send(manifestTopicOf(applicationId), { key: KEY, value: JSON.stringify(manifest), partition: 0 })
+  await producer.send(manifestTopicOf(applicationId), {
+    key: KEY,
+    value: JSON.stringify(manifest),
+    partition: 0,
+  })
 }
 
 /** Returns the topics that `next` has no use for as they are. Throws unless the user has agreed to lose them. */
-export function orphanedTopics(previous: Manifest | null, next: Manifest, discarded: readonly string[]): string[] {
+export function orphanedTopics(
+  previous: Manifest | null,
+  next: Manifest,
+  discarded: readonly string[],
+): string[] {
   const layouts = new Map(next.entries.map(({ topic, layout }) => [topic, layout]))
   const orphans = (previous?.entries ?? []).filter(({ topic, layout }) => layouts.get(topic) !== layout)
   const refused = orphans.filter(({ name }) => !discarded.includes(name))

@@ -5,7 +5,10 @@ import { connectedSets, type SubTopology } from '../topology/sub-topology.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /** `existing` has the counts of the source topics, and of those internal topics that exist. The result covers all sources. */
-export function planPartitions({ graph, subTopologies }: Topology, existing: ReadonlyMap<TopicName, number>): Map<TopicName, number> {
+export function planPartitions(
+  { graph, subTopologies }: Topology,
+  existing: ReadonlyMap<TopicName, number>,
+): Map<TopicName, number> {
   const groups = connectedSets([...graph.copartitioned, ...[...graph.sources.keys()].map((name) => [name])])
   const counts = new Map<TopicName, number>()
   const inProgress = new Set<Set<TopicName>>()

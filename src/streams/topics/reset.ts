@@ -22,13 +22,23 @@ export async function planReset(client: Client, applicationId: string): Promise<
     throw error
   })
   if (group !== undefined && group.members.length > 0)
-    throw new TopologyError(`Application ${applicationId} has ${group.members.length} running instance(s). Stop them first.`)
-  const listed = (await readManifest(client, applicationId))?.entries.map(({ topic }) => `${applicationId}-${topic}`) ?? []
-  return { topics: [...(await describeExisting(client, listed)).keys(), manifestTopic], hasGroup: group !== undefined }
+    throw new TopologyError(
+      `Application ${applicationId} has ${group.members.length} running instance(s). Stop them first.`,
+    )
+  const listed =
+    (await readManifest(client, applicationId))?.entries.map(({ topic }) => `${applicationId}-${topic}`) ?? []
+  return {
+    topics: [...(await describeExisting(client, listed)).keys(), manifestTopic],
+    hasGroup: group !== undefined,
+  }
 }
 
 /** The group goes first, because that fails if an instance has started. The manifest goes last, so that a reset can be repeated. */
-export async function executeReset({ admin }: Client, applicationId: string, { topics, hasGroup }: ResetPlan): Promise<void> {
+export async function executeReset(
+  { admin }: Client,
+  applicationId: string,
+  { topics, hasGroup }: ResetPlan,
+): Promise<void> {
   if (hasGroup) await admin.deleteGroups([applicationId])
   if (topics.length > 1) await admin.deleteTopics(topics.slice(0, -1))
   await admin.deleteTopics(topics.slice(-1))

@@ -1,0 +1,42 @@
+/** `sluice streams reset`: deletes an application's state and offsets, so that it processes its input again. */
+import type { Command } from 'commander'
+import { Client } from '../../client/client.ts'
+import { executeReset, planReset } from '../../streams/topics/reset.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  withCluster,
+  withClusterFlags,
+  withPlanFlags,
+} from '../context.ts'
+import { escapeControls, jsonText } from '../output.ts'
+
+export function addStreamsCommands(program: Command, context: CliContext): void {
+  const reset = program
+    .command('streams')
+    .description('manage applications of sluice/streams')
+    .command('reset <application-id>')
+    .description(
+      "delete a stopped application's internal topics and offsets; only prints the plan without --execute",
+    )
+  withPlanFlags(withClusterFlags(reset, context), 'delete them').action(
+    (applicationId: string, flags: ClusterFlags & { readonly execute?: boolean }) =>
+      withCluster(context, flags, async (cluster) => {
+        await using client = new Client(cluster)
+        const plan = await planReset(client, applicationId)
+        const isExecuted = flags.execute === true
+        if (isExecuted) await executeReset(client, applicationId, plan)
+        const verb = isExecuted ? 'Deleted' : 'Would delete'
+        const lines = [
+          ...(plan.hasGroup ? [`${verb} the offsets of group ${applicationId}`] : []),
+          ...plan.topics.map((topic) => `${verb} topic ${topic}`),
+          isExecuted ? 'Output topics keep their records.' : 'Nothing was changed; add --execute.',
+        ]
+        const text =
+          flags.output === 'table'
+            ? `${lines.map(escapeControls).join('\n')}\n`
+            : `${jsonText({ ...plan, isExecuted }, flags.output)}\n`
+        await context.terminal.write(text)
+      }),
+  )
+}
