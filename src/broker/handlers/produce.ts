@@ -48,6 +48,8 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13
 /** The result for one partition, updated as its append progresses. */
 interface PartitionResult {
   readonly topic: TopicData
+  /** The partition's own string once it is found, which is faster to look up. Until then it may be empty. */
+  topicName: string
   readonly index: number
   /** The records are appended but not yet acknowledged. */
   isWaiting: boolean
@@ -89,6 +91,7 @@ class ProduceInFlight {
   append(topic: TopicData, index: number, records: Buffer | null, topicCode: number): void {
     const part: PartitionResult = {
       topic,
+      topicName: topic.name,
       index,
       isWaiting: false,
       errorCode: topicCode,
@@ -109,6 +112,7 @@ class ProduceInFlight {
       part.errorCode = partition
       return
     }
+    part.topicName = partition.topic
     if (isInternalTopic(partition.topic)) {
       part.errorCode = errorCode.INVALID_TOPIC_EXCEPTION
       part.message = `Cannot append to internal topic ${partition.topic}`
@@ -295,7 +299,8 @@ class ProduceInFlight {
 
   #countResults(): void {
     const { traffic } = this.#call.broker
-    for (const part of this.#parts) traffic.onProduceCompleted(part.topic, part.errorCode !== 0)
+    for (const part of this.#parts)
+      traffic.onProduceCompleted(part.topicName, part.topic.topicId, part.errorCode !== 0)
   }
 
   #respond(): void {

@@ -148,5 +148,8 @@ export async function collectLag(
         : requestEnds(sources, leader, wanted, ends),
     ),
   )
-  for (const state of states) await runInSlices(clock, addGroups(scrape, image, state, ends))
+  function* addAll(): Generator<void, void> {
+    for (const state of states) yield* addGroups(scrape, image, state, ends)
+  }
+  await runInSlices(clock, addAll())
 }

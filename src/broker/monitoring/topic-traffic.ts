@@ -37,12 +37,6 @@ function zeroCounts(): Counts {
   }
 }
 
-/** Produce and Fetch name a topic by one of the two, depending on their version. */
-export interface TopicReference {
-  readonly name: string
-  readonly topicId: string
-}
-
 export class TopicTraffic {
   readonly #image: () => MetadataImage
   readonly #totals: Readonly<Record<Kind, Counter>>
@@ -64,8 +58,8 @@ export class TopicTraffic {
     this.#totals.bytesIn.add(sizeBytes)
   }
 
-  /** Call once for each partition of a Produce request. */
-  onProduceCompleted({ name, topicId }: TopicReference, hasFailed: boolean): void {
+  /** Call once for each partition of a Produce request. `name` is empty if only the id is known. */
+  onProduceCompleted(name: string, topicId: string, hasFailed: boolean): void {
     const counts = this.#countsOf(name || this.#nameOf(topicId))
     counts.produces++
     this.#totals.produces.add()

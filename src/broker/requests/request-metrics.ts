@@ -15,7 +15,7 @@ interface ApiMetrics {
 
 /** A series appears with the first error of its kind. */
 function errorCounting(metrics: MetricsRegistry, api: Api): ApiMetrics['countErrors'] {
-  const find = errorFinder(api.response.fields)
+  const find = errorFinder(api)
   const counters = new Map<number, Counter>()
   const count = (code: number): void => {
     const counter =

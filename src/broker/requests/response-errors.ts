@@ -1,16 +1,19 @@
 /** Finds the error codes in a response of any API. The schema says where they can be, so nothing else is visited. */
+import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
+import { type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
+import type { Api } from '../../protocol/schema/message.ts'
 
 /** Calls `found` with each code other than NONE. */
 export type ErrorFinder = (value: unknown, found: (code: number) => void) => void
 
 /** Returns null for a struct without error codes. The finder also accepts an array of such structs. */
-export function errorFinder(fields: Fields): ErrorFinder | null {
+function finderOfStruct(fields: Fields): ErrorFinder | null {
   const codeNames: string[] = []
   const children: { readonly name: string; readonly find: ErrorFinder }[] = []
   for (const [name, field] of Object.entries(fields)) {
     if (field.kind === 'int16' && /errorCode$/i.test(name)) codeNames.push(name)
-    const find = errorFinder((field.element ?? field).fields ?? {})
+    const find = finderOfStruct((field.element ?? field).fields ?? {})
     if (find !== null) children.push({ name, find })
   }
   if (codeNames.length + children.length === 0) return null
@@ -25,4 +28,22 @@ export function errorFinder(fields: Fields): ErrorFinder | null {
     for (const child of children) child.find(struct[child.name], found)
   }
   return find
+}
+
+const findInProduce: ErrorFinder = (response, found) => {
+  for (const { partitionResponses } of (response as ProduceResponseInput).responses)
+    for (const { errorCode } of partitionResponses) if (errorCode !== 0) found(errorCode)
+}
+
+const findInFetch: ErrorFinder = (response, found) => {
+  const { errorCode: code, responses } = response as FetchResponseInput
+  if (code) found(code)
+  for (const { partitions } of responses)
+    for (const { errorCode } of partitions) if (errorCode !== 0) found(errorCode)
+}
+
+/** The two hot APIs have finders of their own, because reading properties by variable names is slow. */
+export function errorFinder(api: Api): ErrorFinder | null {
+  if (api.key === produce.key) return findInProduce
+  return api.key === fetch.key ? findInFetch : finderOfStruct(api.response.fields)
 }
