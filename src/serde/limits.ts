@@ -13,6 +13,10 @@ export const MESSAGE_DEPTH_MAX = 31
 /** A full name, with its namespace or package, and a `$id` or `$ref`. */
 export const NAME_LENGTH_MAX = 1024
 export const PATTERN_LENGTH_MAX = 1024
+/** The options of one Protobuf element. Applying one decodes those before it. */
+export const OPTIONS_MAX = 100
+/** The subschemas that a JSON Schema may reach if it is to validate values. Each is compiled to code. */
+export const VALIDATED_SUBSCHEMAS_MAX = 10_000
 
 /** The steps of one compatibility check, or of validating one schema's defaults. */
 export const WORK_STEPS_MAX = 1_000_000

@@ -56,6 +56,15 @@ describe('parsing', () => {
     expect(() => avro(schema)).toThrow(message)
   })
 
+  it('accepts a name before its definition, and an equal definition twice', () => {
+    expect(avro(record('R', { a: 'E', b: enumOf(['A']), c: enumOf(['A']) })).canonical).toBe(
+      avro(record('R', { a: enumOf(['A']), b: 'E', c: 'E' })).canonical,
+    )
+    expect(() => avro(times(5000, (index) => record(`R${index}`, { next: `R${index + 1}` })))).toThrow(
+      'levels deep',
+    )
+  })
+
   it('tolerates an invalid default in a schema that is registered already', () => {
     const codec = avro(
       record('R', { 'a-b': field('int', { default: null }) }),

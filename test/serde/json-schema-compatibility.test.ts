@@ -239,6 +239,15 @@ it('follows references into other schemas', () => {
   expect(after.incompatibilities(before, BACKWARD)).toMatchObject([{ path: 'b.json#/properties/a/type' }])
 })
 
+it('compares a long list of event types', () => {
+  const events = (count) =>
+    jsonSchema({
+      oneOf: times(count, (index) => open({ kind: { const: count - index } }, { required: ['kind'] })),
+    })
+  expect(brokenRules(events(1000), events(1001))).toEqual([])
+  expect(brokenRules(events(1001), events(1000))).toContain('SUM_TYPE_NARROWED')
+})
+
 it('decides on exponential schemas, or gives up', () => {
   const next = (index) => ({ $ref: `#/$defs/${index + 1}` })
   const doubling = (leaf) =>

@@ -75,6 +75,7 @@ describe('parsing', () => {
     ['enum E { A = 0; B = 0; }', 'both have the number 0'],
     ['option java_pakage = "a";', 'cannot apply the option'],
     ['message M {} extend M { int32 a = 1; }', 'not in an extension range'],
+    ['option (a) = 1;'.repeat(101), 'more than 100 options'],
     ['/* open', 'cannot read'],
     ['message M {'.repeat(10_000), 'levels deep'],
     [`option (a) = ${'{'.repeat(10_000)}`, 'too deeply'],
@@ -178,8 +179,7 @@ describe('the codec', () => {
       google.protobuf.Timestamp at = 9; confluent.type.Decimal price = 10;
       message Other {}
       message Inner { float x = 1; }
-    }
-    enum Kind { NONE = 0; SOME = 1; }`)
+    } enum Kind { NONE = 0; SOME = 1; }`)
   const all = parsed.codec('All')
 
   it('keeps every kind of value, in binary and in JSON', () => {

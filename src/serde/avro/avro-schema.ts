@@ -39,7 +39,7 @@ export const parseAvroSchema: SchemaParser = (text, dependencies, { registered =
 }
 
 function checkDefaults(types: readonly NamedType[]): void {
-  const reader = new JsonReader(new WorkBudget(), true)
+  const reader = new JsonReader(new WorkBudget(), 'registration')
   for (const type of types) {
     for (const field of type.kind === 'record' ? type.fields.values() : []) {
       try {
@@ -102,7 +102,7 @@ class AvroSchema implements ParsedSchema {
           // Each union adds a level.
           const json = parseJson(text, 2 * VALUE_DEPTH_MAX + 2)
           const budget = new WorkBudget(WORK_STEPS_MAX + 4 * text.length)
-          return fromDatum(type, type, new JsonReader(budget, false).read(type, json))
+          return fromDatum(type, type, new JsonReader(budget, 'value').read(type, json))
         }),
       toJson: (value) => attempt("write Avro's JSON encoding", () => datumToJson(type, toDatum(type, value))),
     }

@@ -46,21 +46,26 @@ export function branchList(union: UnionType): string {
   return [...union.branches.keys()].slice(0, 10).join(', ')
 }
 
+/**
+ * A `default` does not name its union branches: the first one that fits applies. At `registration`, Java also
+ * accepts any string as the default of an enum, fixed or bytes.
+ */
+type Mode = 'value' | 'default' | 'registration'
+
 export class JsonReader {
   readonly #budget: WorkBudget
-  /** A default does not name its union branches: the first one that fits applies. */
-  readonly #readsDefaults: boolean
+  readonly #mode: Mode
 
-  constructor(budget: WorkBudget, readsDefaults: boolean) {
+  constructor(budget: WorkBudget, mode: Mode) {
     this.#budget = budget
-    this.#readsDefaults = readsDefaults
+    this.#mode = mode
   }
 
   read(type: AvroType, json: Json, depth = 0): Datum {
     this.#budget.spend()
     checkValueDepth(depth)
     if (type.kind === 'union')
-      return this.#readsDefaults ? this.#firstBranch(type, json, depth) : this.#branch(type, json, depth)
+      return this.#mode === 'value' ? this.#branch(type, json, depth) : this.#firstBranch(type, json, depth)
     if (type.kind === 'record' && isJsonObject(json)) return this.#record(type, json, depth)
     if (type.kind === 'array' && Array.isArray(json))
       return json.map((item, index) => this.#child(type.items, item, index, depth))
@@ -68,6 +73,12 @@ export class JsonReader {
       return Object.fromEntries(
         Object.entries(json).map(([key, item]) => [key, this.#child(type.values, item, key, depth)]),
       )
+    if (
+      this.#mode === 'registration' &&
+      typeof json === 'string' &&
+      ['enum', 'fixed', 'bytes'].includes(type.kind)
+    )
+      return json
     const datum = scalarFromJson(type, json)
     if (datum === undefined) throw new SerdeError(`expected ${expectation(type)}`)
     return datum
@@ -82,12 +93,14 @@ export class JsonReader {
   }
 
   #record(type: RecordType, json: JsonObject, depth: number): Datum {
-    const unknown = this.#readsDefaults ? undefined : Object.keys(json).find((key) => !type.fields.has(key))
+    const unknown =
+      this.#mode === 'value' ? Object.keys(json).find((key) => !type.fields.has(key)) : undefined
     if (unknown !== undefined) throw new SerdeError(`${type.fullName} has no field ${quote(unknown)}`)
     const record: DatumObject = {}
     for (const field of type.fields.values()) {
       const given = Object.hasOwn(json, field.name) ? json[field.name] : undefined
-      const reader = given === undefined ? new JsonReader(this.#budget, true) : this
+      const reader =
+        given === undefined && this.#mode === 'value' ? new JsonReader(this.#budget, 'default') : this
       const source = given === undefined ? field.default : given
       if (source === undefined) throw new SerdeError(`the field ${field.name} is missing and has no default`)
       record[field.key] = reader.#child(field.type, source, field.name, depth)
@@ -127,7 +140,7 @@ export function defaultOf(field: Field): Datum {
   if (field.default === undefined)
     throw new SerdeError(`the field ${field.name} is missing and has no default`)
   if (!defaults.has(field))
-    defaults.set(field, new JsonReader(new WorkBudget(), true).read(field.type, field.default))
+    defaults.set(field, new JsonReader(new WorkBudget(), 'default').read(field.type, field.default))
   return defaults.get(field) as Datum
 }
 

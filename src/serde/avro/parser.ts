@@ -1,6 +1,6 @@
 /** Parses and validates an Avro schema by the rules of Java's `Schema.Parser`, which Confluent's registry uses. */
 import { isJsonObject, type Json, JsonNumber, type JsonObject, printJson } from '../json.ts'
-import { NAME_LENGTH_MAX } from '../limits.ts'
+import { NAME_LENGTH_MAX, SCHEMA_DEPTH_MAX } from '../limits.ts'
 import { InvalidSchemaError } from '../schema.ts'
 import { quote } from '../schema-text.ts'
 import {
@@ -42,21 +42,44 @@ interface Scope {
   readonly path: string
 }
 
+interface Definition {
+  readonly json: JsonObject
+  readonly namespace: string
+}
+
+type Naming = Pick<NamedType, 'fullName' | 'key' | 'doc' | 'aliases' | 'properties'>
+
 export class AvroParser {
   /** The named types of this and all earlier documents. */
   readonly names = new Map<string, NamedType>()
-  #definedHere = new Set<string>()
+  /** The source of each type of the current document, and its text once another definition was compared with it. */
+  #definedHere = new Map<string, { readonly json: JsonObject; text?: string }>()
+  /** Since Avro 1.12, a name may be used before its definition. */
+  #inDocument = new Map<string, Definition>()
+  /** The records whose fields are being parsed. */
+  readonly #open = new Set<NamedType>()
+  #depth = 0
   #checksNames = true
   #namedCount = 0
 
   /** A document may use and redefine the names of earlier ones, since two references can hold the same type. */
   parse(document: Json, checksNames: boolean): AvroType {
-    this.#definedHere = new Set()
+    this.#definedHere = new Map()
+    this.#inDocument = new Map()
+    findDefinitions(document, '', this.#inDocument)
     this.#checksNames = checksNames
     return this.#type(document, { namespace: '', path: 'the schema' })
   }
 
   #type(json: Json | undefined, scope: Scope): AvroType {
+    if (++this.#depth > SCHEMA_DEPTH_MAX)
+      throw invalid(scope.path, `types are nested more than ${SCHEMA_DEPTH_MAX} levels deep`)
+    const type = this.#typeOf(json, scope)
+    this.#depth--
+    return type
+  }
+
+  #typeOf(json: Json | undefined, scope: Scope): AvroType {
     if (typeof json === 'string') return this.#lookUp(json, scope)
     if (Array.isArray(json)) return this.#union(json, scope)
     if (!isJsonObject(json)) throw invalid(scope.path, 'expected a type name, an object or a union')
@@ -66,11 +89,9 @@ export class AvroParser {
     switch (kind) {
       case 'record':
       case 'error':
-        return this.#record(json, scope)
       case 'enum':
-        return this.#enum(json, scope)
       case 'fixed':
-        return this.#fixed(json, scope)
+        return this.#definition(json, scope)
       case 'array':
         if (json.items === undefined) throw invalid(scope.path, 'an array needs "items"')
         return { kind, items: this.#type(json.items, scope), properties }
@@ -85,13 +106,13 @@ export class AvroParser {
   }
 
   #lookUp(name: string, { namespace, path }: Scope): AvroType {
-    const type =
-      BARE.get(name) ?? this.names.get(qualify(name, namespace)) ?? this.names.get(qualify(name, ''))
+    const type = BARE.get(name) ?? this.names.get(qualify(name, namespace))
     if (type) return type
-    throw invalid(
-      path,
-      `unknown type ${quote(name)}. Define it before its first use, or add a reference to it`,
-    )
+    const later = this.#inDocument.get(qualify(name, namespace))
+    const unqualified = this.names.get(name)
+    if (unqualified && !(later && this.#open.has(unqualified))) return unqualified
+    if (later) return this.#definition(later.json, { namespace: later.namespace, path })
+    throw invalid(path, `unknown type ${quote(name)}. Define it, or add a reference to it`)
   }
 
   #union(json: readonly Json[], scope: Scope): UnionType {
@@ -110,8 +131,20 @@ export class AvroParser {
     }
   }
 
-  #record(json: JsonObject, scope: Scope): RecordType {
+  #definition(json: JsonObject, scope: Scope): NamedType {
     const named = this.#named(json, scope)
+    const earlier = this.#definedHere.get(named.fullName)
+    if (earlier) {
+      earlier.text ??= structureOf(earlier.json)
+      if (earlier.text === structureOf(json)) return this.names.get(named.fullName) as NamedType
+      throw invalid(named.fullName, 'the type is defined twice, in different ways')
+    }
+    this.#definedHere.set(named.fullName, { json })
+    if (json.type === 'enum') return this.#enum(json, named)
+    return json.type === 'fixed' ? this.#fixed(json, named) : this.#record(json, named)
+  }
+
+  #record(json: JsonObject, named: Naming): RecordType {
     const record = this.#define<RecordType>({
       ...named,
       kind: 'record',
@@ -119,12 +152,14 @@ export class AvroParser {
       fields: new Map(),
     })
     if (!Array.isArray(json.fields)) throw invalid(named.fullName, 'a record needs an array "fields"')
+    this.#open.add(record)
     for (const item of json.fields) {
       const field = this.#field(item, `f${record.fields.size}`, named.fullName)
       if (record.fields.has(field.name))
         throw invalid(named.fullName, `two fields are named ${quote(field.name)}`)
       record.fields.set(field.name, field)
     }
+    this.#open.delete(record)
     return record
   }
 
@@ -150,8 +185,7 @@ export class AvroParser {
     }
   }
 
-  #enum(json: JsonObject, scope: Scope): EnumType {
-    const named = this.#named(json, scope)
+  #enum(json: JsonObject, named: Naming): EnumType {
     if (json.symbols === undefined) throw invalid(named.fullName, 'an enum needs an array "symbols"')
     const symbols = new Set<string>()
     for (const symbol of strings(json, 'symbols', named.fullName)) {
@@ -166,18 +200,14 @@ export class AvroParser {
     return this.#define<EnumType>({ ...named, kind: 'enum', symbols, default: fallback, properties })
   }
 
-  #fixed(json: JsonObject, scope: Scope): FixedType {
-    const named = this.#named(json, scope)
+  #fixed(json: JsonObject, named: Naming): FixedType {
     const size = json.size instanceof JsonNumber && json.size.isInteger ? Number(json.size.text) : -1
     if (size < 0 || size >= 2 ** 31)
       throw invalid(named.fullName, '"size" must be a non-negative 32-bit integer')
     return this.#define<FixedType>({ ...named, kind: 'fixed', size })
   }
 
-  #named(
-    json: JsonObject,
-    scope: Scope,
-  ): Pick<NamedType, 'fullName' | 'key' | 'doc' | 'aliases' | 'properties'> {
+  #named(json: JsonObject, scope: Scope): Naming {
     if (typeof json.name !== 'string')
       throw invalid(scope.path, `the ${printJson(json.type ?? null)} needs a "name"`)
     const fullName = qualify(json.name, text(json.namespace) ?? scope.namespace)
@@ -198,9 +228,6 @@ export class AvroParser {
   }
 
   #define<T extends NamedType>(type: T): T {
-    if (this.#definedHere.has(type.fullName))
-      throw invalid(type.fullName, 'the type is defined twice. Refer to it by name the second time')
-    this.#definedHere.add(type.fullName)
     this.names.set(type.fullName, type)
     return type
   }
@@ -218,6 +245,23 @@ export class AvroParser {
 
 function invalid(path: string, reason: string): InvalidSchemaError {
   return new InvalidSchemaError(`Invalid Avro schema at ${path}: ${reason}`)
+}
+
+function findDefinitions(json: Json | undefined, namespace: string, found: Map<string, Definition>): void {
+  if (Array.isArray(json)) for (const branch of json) findDefinitions(branch, namespace, found)
+  if (!isJsonObject(json)) return
+  findDefinitions(json.items ?? json.values, namespace, found)
+  if (typeof json.name !== 'string' || !['record', 'error', 'enum', 'fixed'].includes(json.type as string))
+    return
+  const fullName = qualify(json.name, text(json.namespace) ?? namespace)
+  if (fullName.length > NAME_LENGTH_MAX) return
+  if (!found.has(fullName)) found.set(fullName, { json, namespace })
+  for (const field of Array.isArray(json.fields) ? json.fields : [])
+    if (isJsonObject(field)) findDefinitions(field.type, namespaceOf(fullName), found)
+}
+
+function structureOf(json: JsonObject): string {
+  return printJson(without(json, ['name', 'namespace', 'doc', 'aliases', 'default']), { sortKeys: true })
 }
 
 function qualify(name: string, namespace: string): string {

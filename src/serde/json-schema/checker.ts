@@ -40,6 +40,7 @@ export class JsonSchemaChecker {
   /** A pair that is still being compared is `pending`, and becomes `assumed` when a recursion relies on it. */
   readonly #results = new Map<string, Findings | 'pending' | 'assumed'>()
   readonly #finished: string[] = []
+  readonly #nextBranch = new Map<Choice, number>()
 
   constructor(roles: Roles, isLenient: boolean, budget: WorkBudget) {
     this.#roles = roles
@@ -104,7 +105,14 @@ export class JsonSchemaChecker {
 
   #anyBranch(reader: Choice, writer: Facts): Findings {
     const whole = { nodes: writer.nodes, choices: [] }
-    if (reader.branches.some((branch) => this.#all(branch, whole).length === 0)) return []
+    // Branches mostly keep their order, so continuing after the last match avoids comparing all pairs.
+    const start = this.#nextBranch.get(reader) ?? 0
+    for (let offset = 0; offset < reader.branches.length; offset++) {
+      const index = (start + offset) % reader.branches.length
+      if (this.#all(reader.branches[index] as SchemaNode, whole).length > 0) continue
+      this.#nextBranch.set(reader, index + 1)
+      return []
+    }
     const cases = this.#cases(writer)
     if (cases.length > 1) {
       const found: Incompatibility[] = []

@@ -67,7 +67,7 @@ export class JsonSchemaCompiler {
     if (typeof json.description === 'string') node.description = json.description
     const scope = this.#identify(json, outer)
     const subschema = (child: Json, ...steps: (string | number)[]): SchemaNode =>
-      this.#compile(child, { ...scope, location: `${scope.location}/${steps.map(escapeStep).join('/')}` })
+      this.#compile(child, { ...scope, location: locationBelow(scope.location, steps) })
     for (const keyword of ['definitions', '$defs'])
       for (const [name, child] of entries(json, keyword, node)) subschema(child, keyword, name)
     const ref = uriOf(json, REF_KEYWORDS, scope)
@@ -127,7 +127,11 @@ function resolveUri(uri: string, base: string): string | undefined {
   return URL.canParse(uri, base) ? new URL(uri, base).href : undefined
 }
 
-/** Long names are abbreviated, because the location is only for messages. */
+/** A long location is abbreviated, because it is only for messages. */
+function locationBelow(location: string, steps: readonly (string | number)[]): string {
+  return location.length > NAME_LENGTH_MAX ? location : `${location}/${steps.map(escapeStep).join('/')}`
+}
+
 function escapeStep(step: string | number): string {
   return String(step).slice(0, 100).replaceAll('~', '~0').replaceAll('/', '~1')
 }

@@ -93,7 +93,7 @@ export class Conjunctions {
 
 export function typeOfValue(value: Json): JsonType {
   if (value === null) return 'null'
-  if (value instanceof JsonNumber) return valueKey(value).includes('.') ? 'number' : 'integer'
+  if (value instanceof JsonNumber) return /\.|e-/.test(valueKey(value)) ? 'number' : 'integer'
   return Array.isArray(value) ? 'array' : (typeof value as 'boolean' | 'string' | 'object')
 }
 

@@ -14,6 +14,8 @@ import {
   type SchemaNode,
 } from './node.ts'
 
+const PLAIN_DIGITS_MAX = 20
+
 /** Compiles the subschema at `steps` below the current object. */
 export type Subschema = (json: Json, ...steps: (string | number)[]) => SchemaNode
 
@@ -26,9 +28,17 @@ export function valueKey(json: Json): string {
   return printJson(json, { sortKeys: true, printNumber: ({ text }) => numberKey(text) })
 }
 
+/** Has a point or a negative exponent exactly if the number is not an integer. */
 function numberKey(text: string): string {
-  const plain = Decimal.from(text).toString()
-  return plain.includes('.') ? plain.replace(/\.?0+$/, '') : plain
+  const { unscaled, scale } = Decimal.from(text)
+  if (unscaled === 0n) return '0'
+  const digits = String(unscaled)
+  let length = digits.length
+  while (digits[length - 1] === '0') length--
+  const shortest = new Decimal(BigInt(digits.slice(0, length)), scale - (digits.length - length))
+  return Math.abs(shortest.scale) <= PLAIN_DIGITS_MAX
+    ? String(shortest)
+    : `${shortest.unscaled}e${-shortest.scale}`
 }
 
 export function readKeywords(node: SchemaNode, source: JsonObject, subschema: Subschema): void {

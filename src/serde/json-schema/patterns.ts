@@ -25,7 +25,7 @@ export class Patterns {
       compiled = null
     }
     this.#compiled.set(pattern, compiled)
-    budget.spend(100 + pattern.length + 2 * (compiled?.programSize() ?? 0))
+    budget.spend(100 + 30 * pattern.length + 2 * (compiled?.programSize() ?? 0))
     return compiled
   }
 }

@@ -1,8 +1,8 @@
 /** Validates values with ajv. It receives the resolved graph as one document, so it resolves no URI itself. */
-import { Ajv2020, type ErrorObject, type Options } from 'ajv/dist/2020.js'
+import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from 'ajv/dist/2020.js'
 import { fullFormats } from 'ajv-formats/dist/formats.js'
 import { parseJson, printJson } from '../json.ts'
-import { VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
+import { VALIDATED_SUBSCHEMAS_MAX, VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
 import { SerdeError } from '../schema.ts'
 import { quote } from '../schema-text.ts'
 import { Decimal } from '../values.ts'
@@ -54,7 +54,15 @@ export function compileValidator(root: SchemaNode): (text: string) => void {
     budget.spend(steps)
     return true
   }
-  const validate = ajv.compile(bundle(root, (pattern) => patterns.compile(pattern, budget) !== null))
+  let validate: ValidateFunction
+  try {
+    validate = ajv.compile(bundle(root, (pattern) => patterns.compile(pattern, budget) !== null))
+  } catch (error) {
+    // Fail every call without compiling again.
+    return () => {
+      throw new SerdeError(`the schema is too complex to validate with: ${(error as Error).message}`)
+    }
+  }
   return (text) => {
     budget = new WorkBudget(WORK_STEPS_MAX + STEPS_PER_CHARACTER * text.length)
     if (!validate(JSON.parse(text))) throw new SerdeError(describe(validate.errors ?? []))
@@ -85,7 +93,8 @@ function bundle(root: SchemaNode, canRun: (pattern: string) => boolean): object 
   const targets = new Map([[root, 0]])
   let size = 0
   const print = (node: SchemaNode): Record<string, unknown> | false => {
-    size++
+    if (++size > VALIDATED_SUBSCHEMAS_MAX)
+      throw new SerdeError(`it has more than ${VALIDATED_SUBSCHEMAS_MAX} subschemas`)
     if (isFalse(node) || node.values?.size === 0) return false
     const schema = assertionsOf(node)
     if (node.ref && !targets.has(node.ref)) targets.set(node.ref, targets.size)
@@ -107,10 +116,10 @@ function bundle(root: SchemaNode, canRun: (pattern: string) => boolean): object 
   }
   const $defs: Record<number, unknown> = {}
   for (const [node, index] of targets) {
-    size = 0
+    const sizeBefore = size
     const schema = print(node)
     // References can make validation exponential, so each use of one is counted.
-    $defs[index] = schema && { ...schema, spend: Math.ceil(size / 10) }
+    $defs[index] = schema && { ...schema, spend: Math.ceil((size - sizeBefore) / 10) }
   }
   return { $defs, $ref: '#/$defs/0' }
 }

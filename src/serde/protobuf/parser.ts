@@ -6,7 +6,7 @@
  */
 import { create, type DescMessage } from '@bufbuild/protobuf'
 import * as pb from '@bufbuild/protobuf/wkt'
-import { MESSAGE_DEPTH_MAX } from '../limits.ts'
+import { MESSAGE_DEPTH_MAX, OPTIONS_MAX } from '../limits.ts'
 import { quote } from '../schema-text.ts'
 import { defaultJsonName, ENUM_NUMBER_MAX, FIELD_NUMBER_MAX, has, SCALAR_TYPES } from './descriptors.ts'
 import { Lexer } from './lexer.ts'
@@ -18,6 +18,7 @@ const LABELS = new Map([
   ['required', Label.REQUIRED],
   ['repeated', Label.REPEATED],
 ])
+const SHARING_RANGES_MAX = 16
 const EDITIONS = new Map([
   ['2023', pb.Edition.EDITION_2023],
   ['2024', pb.Edition.EDITION_2024],
@@ -279,7 +280,7 @@ class Parser {
     const holder: Pick<pb.DescriptorProto_ExtensionRange, 'options'> = {}
     this.#inlineOptions(holder, pb.ExtensionRangeOptionsSchema)
     // Each range would get a copy, which multiplies the size of the schema.
-    if (holder.options && ranges.length > MESSAGE_DEPTH_MAX)
+    if (holder.options && ranges.length > SHARING_RANGES_MAX)
       throw this.#lexer.error('too many ranges share their options')
     this.#lexer.expect(';')
     for (const [start, last] of ranges)
@@ -332,7 +333,8 @@ class Parser {
 
   #addOption(owner: HasOptions, schema: DescMessage): void {
     owner.options ??= create(schema) as pb.FieldOptions
-    owner.options.uninterpretedOption.push(parseOption(this.#lexer))
+    if (owner.options.uninterpretedOption.push(parseOption(this.#lexer)) > OPTIONS_MAX)
+      throw this.#lexer.error(`an element has more than ${OPTIONS_MAX} options`)
   }
 }
 

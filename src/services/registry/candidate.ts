@@ -27,7 +27,7 @@ export async function candidateOf(
   const isImport =
     settings.mode(subject) === 'IMPORT' && requested.references.every(({ version }) => version > 0)
   const references = isImport ? requested.references : parser.pinReferences(requested, subject.context)
-  const parsed = await parser.parse({ ...requested, references }, subject.context)
+  const parsed = await parser.parse({ ...requested, references }, subject.context, { registered: isImport })
   const isNormalized = normalize || settings.config(subject).normalize === true
   const { schemaType, metadata, ruleSet } = requested
   const content = isNormalized

@@ -4,6 +4,7 @@ import {
   type Dependency,
   InvalidSchemaError,
   type ParsedSchema,
+  type ParseOptions,
   SCHEMA_TYPES,
   type SchemaReference,
   type SchemaSource,
@@ -39,8 +40,8 @@ export class RegistryParser {
     })
   }
 
-  async parse(source: SchemaSource, context: string): Promise<ParsedSchema> {
-    return await parseWith(source, this.#dependenciesOf(source, context))
+  async parse(source: SchemaSource, context: string, options?: ParseOptions): Promise<ParsedSchema> {
+    return await parseWith(source, this.#dependenciesOf(source, context), options)
   }
 
   async parseStored(stored: SchemaVersion): Promise<ParsedSchema> {
@@ -59,7 +60,7 @@ export class RegistryParser {
     try {
       const dependencies = this.#dependenciesOf(stored, parseSubject(stored.subject).context)
       const length = dependencies.reduce((sum, { schema }) => sum + schema.length, stored.schema.length)
-      return { parsed: await parseWith(stored, dependencies), length }
+      return { parsed: await parseWith(stored, dependencies, { registered: true }), length }
     } catch (error) {
       if (!(error instanceof InvalidSchemaError)) throw error
       throw new InvalidSchemaError(`stored version ${stored.version} of ${stored.subject}: ${error.message}`)
@@ -99,11 +100,12 @@ export class RegistryParser {
 async function parseWith(
   { schemaType, schema }: SchemaSource,
   dependencies: readonly Dependency[],
+  options?: ParseOptions,
 ): Promise<ParsedSchema> {
   // An existing topic may hold the types of a plugin.
   if (!SCHEMA_TYPES.includes(schemaType))
     throw new InvalidSchemaError(`the type ${schemaType} is not supported`)
-  return (await loadParser(schemaType))(schema, dependencies)
+  return (await loadParser(schemaType))(schema, dependencies, options)
 }
 
 function missingReference({ name, subject, version }: SchemaReference): InvalidSchemaError {

@@ -36,7 +36,7 @@ public class AvroOracle {
     try {
       return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getType().name();
     } catch (RuntimeException ambiguousAlias) {
-      return "INCOMPATIBLE";
+      return "THROWS";
     }
   }
 }

@@ -5,8 +5,8 @@ import { InvalidSchemaError } from '../../../src/serde/schema.ts'
 import { java } from '../programs.ts'
 import { chooser } from './random.ts'
 
-/** Java refuses a few of these, and at least 5,000 must remain. */
-const VALID_PAIRS = 5200
+/** Java gives no verdict on some of these, and at least 5,000 must remain. */
+const VALID_PAIRS = 6000
 const DEFAULTS = {
   null: null,
   boolean: true,
@@ -189,7 +189,9 @@ export async function compareWithJava(): Promise<boolean> {
   const isRefusedByJavaOnly = (one) =>
     one.ours !== one.theirs &&
     one.theirs.split('\t').every((part, index) => part === 'INVALID' || part === one.ours.split('\t')[index])
-  const compared = all.filter((one) => !isRefusedByJavaOnly(one))
+  // Java's checker throws if a field's name and alias both match, even in a union branch that does not apply.
+  const judged = all.filter((one) => !one.theirs.startsWith('THROWS'))
+  const compared = judged.filter((one) => !isRefusedByJavaOnly(one))
   const differing = compared.filter((one) => one.ours !== one.theirs)
   for (const one of differing
     .sort((a, b) => a.ours.length + a.theirs.length - b.ours.length - b.theirs.length)
@@ -200,7 +202,7 @@ export async function compareWithJava(): Promise<boolean> {
   )
   console.log(`Avro: ${differing.length} of ${compared.length} pairs differ from Java (${counts.join(', ')})`)
   console.log(
-    `Avro: in ${all.length - compared.length} more pairs, Java refuses a schema that Sluice accepts`,
+    `Avro: in ${judged.length - compared.length} more pairs Java refuses a schema that Sluice accepts, and in ${all.length - judged.length} it throws`,
   )
   return differing.length === 0 && compared.filter(({ verdict }) => verdict !== 'INVALID').length >= 5000
 }

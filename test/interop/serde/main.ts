@@ -1,0 +1,17 @@
+/**
+ * Compares `sluice/serde` and the registry with other implementations, which it installs in the temporary directory.
+ * It needs Java, Maven, Python and the package registries.
+ *
+ *   npm run interop:serde -- [avro] [protobuf] [clients]
+ */
+import { compareWithJava } from './avro-oracle.ts'
+import { exchangeWithConfluent } from './confluent-clients.ts'
+import { compareWithBuf } from './protobuf-oracle.ts'
+
+const CHECKS = { avro: compareWithJava, protobuf: compareWithBuf, clients: exchangeWithConfluent }
+
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS)) {
+  if (!Object.hasOwn(CHECKS, name))
+    throw new Error(`Unknown check ${name}: use ${Object.keys(CHECKS).join(', ')}`)
+  if (!(await CHECKS[name]())) process.exitCode = 1
+}

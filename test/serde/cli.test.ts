@@ -1,0 +1,146 @@
+/** `sluice schema`, and the registry flags of `produce` and `consume`, against real registries. */
+import { startCluster } from 'sluice/testing'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { runProgram } from '../../src/cli/program.ts'
+import { createNodeClientWorld } from '../../src/client/node-world.ts'
+import { nodeHttpClient } from '../../src/runtime/node/http/client.ts'
+import { RegistryClient } from '../../src/serde/index.ts'
+import { startRegistry } from '../../src/services/registry/registry.ts'
+import { streamOf } from '../cli/simulated-terminal.ts'
+import { serviceContext } from '../services/support.ts'
+import { SHOP } from './shop-schemas.ts'
+import { field, record } from './support.ts'
+
+let cluster = null
+beforeAll(async () => {
+  cluster = await startCluster({ registry: true })
+})
+afterAll(() => cluster.close())
+
+/** `content` is both standard input and every file. */
+async function sluice(words: string, content: string | Buffer | object = '') {
+  const result = { output: '', errors: '', exitCode: 0 }
+  const read = () =>
+    streamOf(typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content))
+  const terminal = {
+    arguments: words.split(' '),
+    environment: { SLUICE_BOOTSTRAP: cluster.bootstrap.join(), SLUICE_REGISTRY: cluster.registryUrl },
+    write: async (text) => void (result.output += text),
+    writeError: (text) => void (result.errors += text),
+    setExitCode: (code) => void (result.exitCode = code),
+    readInput: read,
+    readFile: read,
+    onSignal() {},
+    stayAlive() {},
+  }
+  await runProgram(terminal, { ...createNodeClientWorld(), http: nodeHttpClient })
+  return result
+}
+
+const jsonOf = async (words: string, content?) =>
+  JSON.parse((await sluice(`${words} -o json`, content)).output)
+
+it.each(Object.entries(SHOP))(
+  'registers %s with a reference, from files in any encoding',
+  async (type, { name, money, order }) => {
+    await sluice(`schema register money-${type} -`, money)
+    const text = `\uFEFF${order}\n`
+    const files = [
+      order,
+      text.replaceAll('\n', '\r\n'),
+      text.replaceAll('\n', '\r'),
+      Buffer.from(text, 'utf16le'),
+      Buffer.from(text, 'utf16le').swap16(),
+    ]
+    for (const file of files)
+      expect(
+        await jsonOf(`schema register ${type}-value order.txt -r ${name}=money-${type}:latest`, file),
+      ).toMatchObject({ version: 1 })
+    expect(await jsonOf(`schema list ${type}-value`)).toMatchObject([{ version: 1, type }])
+    expect((await sluice(`schema types ${type}-value`)).output).toMatch(
+      /export type Order = \{[^}]*total\??: Money/,
+    )
+
+    const line = '{"note":"é","total":{"cents":5}}\n'
+    expect((await sluice(`produce ${type} --value-encoding schema`, line)).errors).toContain('1 records sent')
+    expect((await sluice(`consume ${type} --value-encoding schema`)).output).toBe(line)
+    expect(await sluice(`produce ${type} --value-schema ${type}-value:1`, '{"note":1}')).toMatchObject({
+      exitCode: 1,
+      errors: expect.stringContaining('note'),
+    })
+  },
+)
+
+it('checks, warns, prints and deletes', async () => {
+  const version = (scale, more = {}) =>
+    record('R', { price: { type: 'bytes', logicalType: 'decimal', precision: 9, scale }, ...more })
+  const { id } = await jsonOf('schema register prices a.avsc', version(2))
+  expect(await sluice('schema check prices a.avsc', version(2, { id: 'int' }))).toMatchObject({
+    exitCode: 1,
+    output: expect.stringContaining('R.id'),
+  })
+  expect(
+    await sluice('schema check prices a.avsc', version(3, { id: field('int', { default: 0 }) })),
+  ).toMatchObject({ exitCode: 0, errors: expect.stringContaining('Warning: R.price') })
+  expect(JSON.parse((await sluice(`schema get --id ${id}`)).output)).toEqual(version(2))
+  expect((await sluice('schema delete prices --version latest')).output).toBe(
+    'Soft-deleted version 1 of prices\n',
+  )
+  expect(await jsonOf('schema list prices --deleted')).toMatchObject([{ id, deleted: true }])
+  expect(await jsonOf('schema delete prices --permanent')).toMatchObject({ versions: [1] })
+})
+
+it.each([
+  ['schema get', '', 'name a subject'],
+  ['schema get nothing', '', 'not found'],
+  ['schema register s a.json', '{"type":"string"}', 'add --type'],
+  ['schema register s a.avsc', Buffer.of(0x22, 0xe9, 0x22), '--input-encoding'],
+  ['schema register s a.avsc -r money', '', 'NAME=SUBJECT:VERSION'],
+  ['schema import a.json', '{"schemas":[]}', 'is not a file of sluice schema export'],
+])('%s fails', async (words, content, message) => {
+  expect(await sluice(words, content)).toMatchObject({
+    exitCode: 1,
+    errors: expect.stringContaining(message),
+  })
+})
+
+it('exports and imports ids, versions, references, soft deletes and configs', async () => {
+  const source = new RegistryClient({ url: cluster.registryUrl })
+  await source.setConfig({ compatibilityLevel: 'NONE' }, 'gaps')
+  for (const schema of ['"int"', '"string"', '"boolean"']) await source.register('gaps', { schema })
+  for (const [version, permanent] of [
+    [1, false],
+    [1, true],
+    [2, false],
+  ])
+    await source.deleteVersion('gaps', version, { permanent })
+  await source.register(':.old:z', { schema: SHOP.AVRO.money })
+  await source.register(':.old:a', {
+    schema: SHOP.AVRO.order,
+    references: [{ name: 'shop.Money', subject: 'z', version: 1 }],
+  })
+  for (const subject of [':.old:a', ':.old:z']) await source.deleteSubject(subject)
+  const { output: archive } = await sluice('schema export')
+  expect(JSON.parse(archive).schemas.filter(({ subject }) => subject === 'gaps')).toMatchObject([
+    { version: 2, deleted: true },
+    { version: 3, deleted: false },
+  ])
+
+  await using target = await startRegistry(
+    serviceContext(cluster, { 'schema.registry.group.id': 'copy', 'kafkastore.topic': 'copy' }),
+  )
+  expect(await jsonOf(`schema import - --registry ${target.url}`, archive)).toMatchObject({
+    present: 0,
+    configs: 2,
+  })
+  expect(await jsonOf(`schema import - --registry ${target.url}`, archive)).toMatchObject({ imported: 0 })
+  expect((await sluice(`schema export --registry ${target.url}`)).output).toBe(archive)
+  expect(await jsonOf(`schema register gaps a.avsc --registry ${target.url}`, '"double"')).toMatchObject({
+    version: 4,
+  })
+  const conflicting = await sluice(
+    `schema import - --registry ${target.url}`,
+    archive.replace('\\"boolean\\"', '\\"float\\"'),
+  )
+  expect(conflicting).toMatchObject({ exitCode: 1, errors: expect.stringContaining('nothing was imported') })
+})
