@@ -26,7 +26,7 @@ async function problemsWith(
   ]
   return found.map(
     ({ rule, path, description, remedy }) =>
-      `${rule} at ${path}, against version ${stored.version} (${level}): ${description} ${remedy}`,
+      `${rule} at ${path}, against version ${stored.version} (${level}): ${description}. ${remedy}.`,
   )
 }
 
