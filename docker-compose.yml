@@ -1,7 +1,7 @@
 # A cluster of three nodes: `docker compose up`.
 # Clients on this machine: localhost:9092,localhost:9093,localhost:9094
 # Clients in other containers of the network: sluice-1:29092,sluice-2:29092,sluice-3:29092
-# `docker compose --profile platform up` adds the Schema Registry at localhost:8081.
+# `docker compose --profile platform up` adds the Schema Registry at localhost:8081 and the REST Proxy at 8082.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 x-node: &node
   image: sluice
@@ -70,6 +70,14 @@ services:
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8081', /readyz]
     ports: ['127.0.0.1:8081:8081']
+
+  rest:
+    <<: *service
+    command: rest start --listen 0.0.0.0:8082 --registry http://registry:8081 --set allowed.hosts=rest
+    environment: *service-settings
+    healthcheck:
+      test: [CMD, /sluice/docker/healthcheck, ':8082', /readyz]
+    ports: ['127.0.0.1:8082:8082']
 
 volumes:
   sluice-1:

@@ -114,7 +114,6 @@ const PACKAGES: Record<string, readonly string[]> = {
     'avsc',
     'ajv',
     'ajv-formats',
-    'ajv-draft-04',
     'lossless-json',
     'protobufjs',
     '@bufbuild/protobuf',
@@ -288,6 +287,11 @@ describe('tidy', () => {
         ),
     )
     expect(violations).toEqual([])
+  })
+
+  it('has no `using` in src, which the build for Node.js 20 would turn into an import of a missing helper', () => {
+    const violations = sources.filter(({ text }) => /^\s*(await )?using \w+ =/m.test(codeOf(text)))
+    expect(violations.map(({ name }) => name)).toEqual([])
   })
 
   it('starts every source file with a doc comment', () => {

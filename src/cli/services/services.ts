@@ -7,6 +7,7 @@ import { type ConnectionFlags, connectionOptions } from '../profile.ts'
 /** In the order in which `--with` starts them. */
 const SERVICES = {
   registry: { title: 'the Schema Registry', port: 8081, usesRegistry: false },
+  rest: { title: 'the REST Proxy', port: 8082, usesRegistry: true },
 } as const
 
 export type ServiceName = keyof typeof SERVICES

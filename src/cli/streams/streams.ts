@@ -22,7 +22,7 @@ export function addStreamsCommands(program: Command, context: CliContext): void 
   withPlanFlags(withClusterFlags(reset, context), 'delete them').action(
     (applicationId: string, flags: ClusterFlags & { readonly execute?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
-        await using client = new Client(cluster)
+        const client = new Client(cluster)
         const plan = await planReset(client, applicationId)
         const isExecuted = flags.execute === true
         if (isExecuted) await executeReset(client, applicationId, plan)

@@ -11,6 +11,11 @@ const MISSING_GRACE_MS = 1_000
 /** A requested refresh after this much quiet starts the back-off again. */
 const QUIET_MS = 2_000
 
+/** Removes the flags that make `test` stateful. Any other pattern is kept, because a subclass may do its own matching. */
+function stateless(pattern: RegExp): RegExp {
+  return /[gy]/.test(pattern.flags) ? new RegExp(pattern.source, pattern.flags.replace(/[gy]/g, '')) : pattern
+}
+
 export class TopicWatcher implements SubscribedTopics {
   readonly pattern: RegExp | null
   readonly #context: ConsumerContext
@@ -31,8 +36,7 @@ export class TopicWatcher implements SubscribedTopics {
     this.#context = context
     this.#onRefreshed = onRefreshed
     this.#changed = new Condition(context.cluster.world.clock)
-    // These flags would make `test` stateful.
-    this.pattern = isPattern ? new RegExp(topics.source, topics.flags.replace(/[gy]/g, '')) : null
+    this.pattern = isPattern ? stateless(topics) : null
     const names = isPattern ? [] : topics.map((topic) => (typeof topic === 'string' ? topic : topic.name))
     this.#names = [...new Set(names)].sort()
   }

@@ -35,13 +35,20 @@ export interface ServiceDefinition {
   start(context: ServiceContext): Promise<RunningService>
 }
 
-/** `prefix` precedes Kafka's client properties, as in `kafkastore.security.protocol`. */
+/** `prefix` precedes Kafka's client properties, as in `kafkastore.security.protocol`. `omitsLogin` is for a service whose callers log in. */
 export async function kafkaConnection(
   { config, connection }: ServiceContext,
   prefix: string,
   bootstrapConfig = `${prefix}bootstrap.servers`,
+  { omitsLogin = false } = {},
 ): Promise<KafkaConnection> {
-  const properties = config.section(prefix, /^(security\.protocol$|ssl\.|sasl\.)/)
+  const properties = config.section(
+    prefix,
+    omitsLogin ? /^(security\.protocol$|ssl\.)/ : /^(security\.protocol$|ssl\.|sasl\.)/,
+  )
+  const protocol = properties.get('security.protocol')
+  if (omitsLogin && protocol !== undefined)
+    properties.set('security.protocol', protocol.replace(/^SASL_/i, ''))
   const world = { ...createNodeClientWorld(), http: nodeHttpClient, readFile: readHostFile }
   const { ssl, sasl } =
     properties.size === 0
@@ -50,7 +57,11 @@ export async function kafkaConnection(
           throw new Error(`${prefix}*: ${error.message}`)
         })
   const configured = config.list(bootstrapConfig).map((address) => address.replace(/^\w+:\/\//, ''))
-  return { bootstrap: configured.length > 0 ? configured : connection.bootstrap, ssl, sasl }
+  return {
+    bootstrap: configured.length > 0 ? configured : connection.bootstrap,
+    ssl,
+    sasl: omitsLogin ? undefined : sasl,
+  }
 }
 
 /** Pass it to `new Client()`, and close it after that client. */

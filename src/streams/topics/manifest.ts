@@ -47,9 +47,10 @@ export async function readManifest(client: Client, applicationId: string): Promi
   const partition = { topic: manifestTopicOf(applicationId), partition: 0 }
   const [end] = await client.admin.listOffsets([partition], 'latest')
   if (!end?.offset) return null
-  await using consumer = client.consumer({ fetchMaxWaitMs: 10 })
+  const consumer = client.consumer({ fetchMaxWaitMs: 10 })
   consumer.assign([{ ...partition, offset: end.offset - 1 }])
-  const value = (await consumer.poll({ timeoutMs: READ_TIMEOUT_MS }))[0]?.records.at(-1)?.value
+  const batches = await consumer.poll({ timeoutMs: READ_TIMEOUT_MS }).finally(() => consumer.close())
+  const value = batches[0]?.records.at(-1)?.value
   if (!value) throw new TopologyError(`Cannot read the last record of ${partition.topic}`)
   const manifest = JSON.parse(value.toString()) as Manifest
   if (manifest.version !== STATE_FORMAT_VERSION)
@@ -64,12 +65,12 @@ export async function writeManifest(
   applicationId: string,
   manifest: Manifest,
 ): Promise<void> {
-  await using producer = client.producer()
+  const producer = client.producer()
   await producer.send(manifestTopicOf(applicationId), {
     key: KEY,
     value: JSON.stringify(manifest),
     partition: 0,
-  })
+  }).finally(() => producer.close())
 }
 
 /** Returns the topics that `next` has no use for as they are. Throws unless the user has agreed to lose them. */

@@ -16,10 +16,16 @@ function startWith(services: string, environment) {
 }
 
 it('starts the services beside a broker, and stops them with it', async () => {
-  await using sluice = startWith('registry', FREE_PORTS)
+  await using sluice = startWith('registry,rest', FREE_PORTS)
   const [, address] = await sluice.line(/^registry listening on (.+)/)
   const call = httpClient(`http://${address}`)
   expect((await call('POST /subjects/a/versions', avro())).body.id).toBe(1)
+  const [, proxy] = await sluice.line(/^rest listening on (.+)/)
+  const batch = { value_schema_id: 1, records: [{ value: {} }] }
+  const produced = await httpClient(`http://${proxy}`)('POST /topics/a', batch, {
+    'content-type': 'application/vnd.kafka.avro.v2+json',
+  })
+  expect(produced.body.offsets).toMatchObject([{ offset: 0 }])
   sluice.child.kill('SIGTERM')
   const { code, errors } = await sluice.exited
   expect([code, errors.match(/"level":[456]0.*/g)]).toEqual([0, null])

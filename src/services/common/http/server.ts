@@ -17,10 +17,10 @@ export interface HttpServerOptions {
   readonly defaultPort: number
   /** The default of `max.request.body.size`. */
   readonly bodyBytesMax: number
-  /** Replaces `authentication.method`, for a service that passes credentials on to the broker. */
-  readonly authenticator?: Authenticator | undefined
   /** The service authenticates in its own routes. */
   readonly hasOwnLogin?: boolean
+  /** A request may last as long as it sends something. */
+  readonly hasStreamedRequests?: boolean
   readonly rewriteUrl?: (url: string) => string
   /** Translates the service's own errors. */
   readonly mapError?: (error: unknown) => HttpError | null
@@ -46,6 +46,7 @@ export interface HttpServer {
 const PATH_PARAMETER_LENGTH_MAX = 4_096
 /** For receiving a whole request, so that slow senders cannot hold connections. */
 const REQUEST_TIMEOUT_MS = 60_000
+const SILENCE_TIMEOUT_MS = 300_000
 const CONNECTIONS_MAX = 10_000
 /** After this time, a shutdown closes the connections that are still busy. */
 const DRAIN_TIMEOUT_MS = 5_000
@@ -74,7 +75,9 @@ function createApp(
     ...(tls !== null && { https }),
     ...(rewriteUrl && { rewriteUrl: (request) => rewriteUrl(request.url ?? '/') }),
     bodyLimit: config.integer('max.request.body.size', options.bodyBytesMax),
-    requestTimeout: REQUEST_TIMEOUT_MS,
+    ...(options.hasStreamedRequests
+      ? { connectionTimeout: SILENCE_TIMEOUT_MS }
+      : { requestTimeout: REQUEST_TIMEOUT_MS }),
     routerOptions: {
       ignoreTrailingSlash: true,
       ignoreDuplicateSlashes: true,
@@ -127,7 +130,7 @@ export async function createHttpServer(
   const listener = await listenerOf(config, options.defaultPort)
   const app = createApp(context, listener, options)
   const guard = new BrowserGuard(config, listener)
-  const authenticator = options.authenticator ?? (await openAuthenticator(config, log))
+  const authenticator = await openAuthenticator(config, log)
   handleErrors(app, log, options)
   guardRequests(app, guard, authenticator)
   const metrics = await addOperationsRoutes(app, options.title)

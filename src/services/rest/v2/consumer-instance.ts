@@ -1,0 +1,179 @@
+/** One consumer instance of the v2 API. Its requests run one at a time. */
+import { Client } from '../../../client/client.ts'
+import type { Cluster } from '../../../client/cluster.ts'
+import type { Consumer } from '../../../client/consumer/consumer.ts'
+import type { ConsumerOptions } from '../../../client/consumer/consumer-options.ts'
+import type { ConsumerBatch } from '../../../client/consumer/consumer-record.ts'
+import { without } from '../../../client/group/partitions.ts'
+import type { TopicPartition } from '../../../client/types.ts'
+import { connectCluster } from '../../common/service.ts'
+import type { Caller } from '../callers.ts'
+import { mapRestError, restError } from '../errors.ts'
+import { restLimits } from '../limits.ts'
+import { type RecordFormat, recordText } from '../records/formats.ts'
+
+export interface InstanceOptions {
+  readonly format: RecordFormat
+  readonly consumer: ConsumerOptions
+  /** How long a poll waits unless it says otherwise. */
+  readonly timeoutMs: number
+}
+
+const ASSIGNMENT_POLL_MS = 50
+
+export class ConsumerInstance {
+  readonly options: InstanceOptions
+  readonly owner: string
+  /** Null while a request is in progress. */
+  idleSinceMs: number | null = Date.now()
+  readonly #cluster: Cluster
+  readonly #client: Client
+  #caller: Caller
+  #consumer: Consumer | null = null
+  #topics: readonly string[] | RegExp | null = null
+  #hasJoined = false
+  #queue: Promise<unknown> = Promise.resolve()
+
+  /** It has its own connections, which log in with the owner's latest token. */
+  constructor(caller: Caller, options: InstanceOptions) {
+    const { sasl } = caller.connection
+    const latestToken = async () => {
+      const latest = this.#caller.connection.sasl
+      if (latest?.mechanism !== 'oauthbearer')
+        throw new Error('the owner of the instance no longer sends a token')
+      return await latest.oauthBearerProvider()
+    }
+    const login = sasl?.mechanism === 'oauthbearer' ? { ...sasl, oauthBearerProvider: latestToken } : sasl
+    this.options = options
+    this.owner = caller.identity
+    this.#caller = caller
+    this.#cluster = connectCluster({ ...caller.connection, sasl: login, clientId: 'sluice-rest' })
+    this.#client = new Client(this.#cluster)
+  }
+
+  get subscription(): string[] {
+    if (!(this.#topics instanceof RegExp)) return [...(this.#topics ?? [])]
+    return [...new Set(this.assignment.map(({ topic }) => topic))]
+  }
+
+  get assignment(): TopicPartition[] {
+    return this.#consumer?.assignment ?? []
+  }
+
+  /** Also one without partitions can commit and read the group's offsets. */
+  get consumer(): Consumer {
+    this.#consumer ??= this.#client.consumer(this.options.consumer)
+    return this.#consumer
+  }
+
+  run<T>(caller: Caller, work: () => Promise<T> | T): Promise<T> {
+    const done = this.#queue.then(async () => {
+      this.#caller = caller
+      this.idleSinceMs = null
+      try {
+        return await work()
+      } finally {
+        this.idleSinceMs = Date.now()
+      }
+    })
+    this.#queue = done.catch(() => {})
+    return done
+  }
+
+  /** Null ends the subscription or the assignment. */
+  async subscribe(topics: readonly string[] | RegExp | null): Promise<void> {
+    if (topics !== null && this.#topics === null && this.assignment.length > 0) throw exclusiveError()
+    const onAssigned = (): void => {
+      this.#hasJoined = true
+    }
+    const next =
+      topics && this.#client.consumer({ ...this.options.consumer, topics, waitForTopics: true, onAssigned })
+    await this.#closeConsumer()
+    this.#consumer = next
+    this.#topics = topics
+    this.#hasJoined = false
+  }
+
+  assign(partitions: readonly TopicPartition[]): void {
+    if (this.#topics !== null) throw exclusiveError()
+    this.consumer.assign(partitions)
+  }
+
+  seek(positions: readonly (TopicPartition & { readonly offset: number | 'earliest' | 'latest' })[]): void {
+    const [stranger] = without(positions, this.assignment)
+    if (stranger !== undefined)
+      throw restError(
+        'illegalState',
+        `No current assignment for partition ${stranger.topic}-${stranger.partition}.`,
+      )
+    for (const position of positions) this.consumer.seek(position)
+  }
+
+  /** Returns a JSON array. What it does not return is delivered by the next poll. */
+  async poll(timeoutMs: number, bytesMax: number, signal: AbortSignal): Promise<string> {
+    if (this.#topics === null && this.assignment.length === 0)
+      throw restError('illegalState', 'The consumer has neither a subscription nor an assignment.')
+    const batches = await this.#nextBatches(timeoutMs, signal)
+    const texts: string[] = []
+    let bytes = 0
+    try {
+      for (const record of batches.flatMap(({ records }) => records)) {
+        bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
+        if (bytes > bytesMax && texts.length > 0) break
+        const text = await recordText(this.options.format, record).catch((error: Error) => {
+          const where = `offset ${record.offset} of ${record.topic}-${record.partition}`
+          if (texts.length > 0) return null
+          if (mapRestError(error)?.status === 408) throw error
+          throw restError(
+            'kafkaFailed',
+            `Cannot decode the record at ${where}; seek past it to continue: ${error.message}`,
+          )
+        })
+        if (text === null) break
+        texts.push(text)
+      }
+      if (signal.aborted) texts.length = 0
+      return `[${texts.join()}]`
+    } finally {
+      this.#rewind(batches, texts.length)
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#closeConsumer().catch(() => {})
+    await this.#cluster.close()
+  }
+
+  /** As in Kafka's consumer, closing commits what has been returned. */
+  async #closeConsumer(): Promise<void> {
+    const consumer = this.#consumer
+    this.#consumer = null
+    if (this.options.consumer.autoCommit) await consumer?.commit().catch(() => {})
+    await consumer?.close()
+  }
+
+  /** The timeout of a subscription's first poll starts when the group has assigned its partitions. */
+  async #nextBatches(timeoutMs: number, signal: AbortSignal): Promise<ConsumerBatch[]> {
+    const deadlineMs = Date.now() + restLimits.firstAssignmentMs
+    while (this.#topics !== null && !this.#hasJoined && Date.now() < deadlineMs) {
+      const batches = await this.consumer.poll({ timeoutMs: ASSIGNMENT_POLL_MS, signal })
+      if (batches.length > 0) return batches
+    }
+    this.#hasJoined = true
+    return await this.consumer.poll({ timeoutMs, signal })
+  }
+
+  #rewind(batches: readonly ConsumerBatch[], returnedCount: number): void {
+    let skipped = returnedCount
+    for (const { topic, partition, records } of batches) {
+      const first = records[Math.max(0, skipped)]
+      skipped -= records.length
+      if (first !== undefined && without([first], this.assignment).length === 0)
+        this.consumer.seek({ topic, partition, offset: first.offset })
+    }
+  }
+}
+
+function exclusiveError(): Error {
+  return restError('illegalState', 'Subscription to topics, partitions and pattern are mutually exclusive.')
+}

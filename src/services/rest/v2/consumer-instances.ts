@@ -1,0 +1,71 @@
+/** The consumer instances of this proxy. They exist only in its memory. */
+import type { Caller } from '../callers.ts'
+import { restError } from '../errors.ts'
+import { ConsumerInstance, type InstanceOptions } from './consumer-instance.ts'
+
+export interface InstanceLimits {
+  readonly countMax: number
+  readonly idleTimeoutMs: number
+}
+
+const SWEEP_INTERVAL_MS_MAX = 10_000
+
+export class ConsumerInstances {
+  readonly #instances = new Map<string, ConsumerInstance>()
+  readonly #limits: InstanceLimits
+  readonly #timer: NodeJS.Timeout
+
+  constructor(limits: InstanceLimits) {
+    this.#limits = limits
+    this.#timer = setInterval(() => this.#closeIdle(), Math.min(SWEEP_INTERVAL_MS_MAX, limits.idleTimeoutMs))
+  }
+
+  create(caller: Caller, group: string, name: string, options: InstanceOptions): void {
+    const key = keyOf(caller, group, name)
+    if (this.#instances.has(key))
+      throw restError(
+        'nameTaken',
+        'Consumer with specified consumer ID already exists in the specified consumer group.',
+      )
+    if (this.#instances.size >= this.#limits.countMax)
+      throw restError(
+        'tooMany',
+        `The proxy has ${this.#limits.countMax} consumer instances. Delete some, or raise consumer.instances.max.`,
+      )
+    this.#instances.set(key, new ConsumerInstance(caller, options))
+  }
+
+  get(caller: Caller, group: string, name: string): ConsumerInstance {
+    const instance = this.#instances.get(keyOf(caller, group, name))
+    if (instance !== undefined) return instance
+    throw restError(
+      'topicNotFound',
+      `Consumer instance not found. It ends after ${this.#limits.idleTimeoutMs} ms without a request, and exists on one proxy only.`,
+    )
+  }
+
+  async delete(caller: Caller, group: string, name: string): Promise<void> {
+    const instance = this.get(caller, group, name)
+    this.#instances.delete(keyOf(caller, group, name))
+    await instance.run(caller, () => instance.close())
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer)
+    await Promise.all([...this.#instances.values()].map((instance) => instance.close()))
+  }
+
+  #closeIdle(): void {
+    for (const [key, instance] of this.#instances) {
+      if (Date.now() - (instance.idleSinceMs ?? Number.POSITIVE_INFINITY) < this.#limits.idleTimeoutMs)
+        continue
+      this.#instances.delete(key)
+      void instance.close()
+    }
+  }
+}
+
+/** Includes the caller, so that an instance is invisible to other users. */
+function keyOf({ identity }: Caller, group: string, name: string): string {
+  return JSON.stringify([identity, group, name])
+}
