@@ -109,12 +109,15 @@ export class RealWorld implements ClusterWorld {
       ...virtual,
       connect: (host, port, timeoutMs) => virtual.connect(this.#hostAt(port) ?? host, port, timeoutMs),
     }
+    const { ssl, sasl } = this.security.clientOptions(undefined, 'plain')
     const client = new Cluster(
       { clock: clocks.clock, network, random: nodeRandom, tls: nodeTls },
       {
         bootstrap: this.bootstrap,
         clientId: endpoint.host,
-        ...this.security.clientOptions(undefined, 'plain'),
+        // On this network the nodes advertise virtual names, which their certificate does not have.
+        ssl: ssl && { ...ssl, verifyHostName: false },
+        sasl,
       },
     )
     try {

@@ -14,7 +14,7 @@ function producerOptionsOf(config: ServiceConfig): ProducerOptions {
     acks: acks === 'all' ? acks : (Number(acks) as -1 | 0 | 1),
     compression: config.choice(
       ['producer.compression.type'],
-      ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
+      ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const,
       'none',
     ),
     lingerMs: config.integer('producer.linger.ms', 0, 0),

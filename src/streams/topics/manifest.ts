@@ -66,11 +66,13 @@ export async function writeManifest(
   manifest: Manifest,
 ): Promise<void> {
   const producer = client.producer()
-  await producer.send(manifestTopicOf(applicationId), {
-    key: KEY,
-    value: JSON.stringify(manifest),
-    partition: 0,
-  }).finally(() => producer.close())
+  await producer
+    .send(manifestTopicOf(applicationId), {
+      key: KEY,
+      value: JSON.stringify(manifest),
+      partition: 0,
+    })
+    .finally(() => producer.close())
 }
 
 /** Returns the topics that `next` has no use for as they are. Throws unless the user has agreed to lose them. */

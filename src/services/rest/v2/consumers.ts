@@ -90,13 +90,11 @@ function topicPartitionOf(item: Fields): TopicPartition {
 }
 
 function offsetsOf(body: Fields) {
-  return body
-    .objects('offsets')
-    .map((item) => ({
-      ...topicPartitionOf(item),
-      offset: item.requiredInteger('offset'),
-      metadata: item.text('metadata') ?? '',
-    }))
+  return body.objects('offsets').map((item) => ({
+    ...topicPartitionOf(item),
+    offset: item.requiredInteger('offset'),
+    metadata: item.text('metadata') ?? '',
+  }))
 }
 
 /** The original takes a body with this GET, which the server does not parse. */
