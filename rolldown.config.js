@@ -5,6 +5,7 @@ const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', impor
 /** They share chunks, so that a simulated cluster's errors are instances of the classes that the client exports. */
 const EXPORTS = {
   client: 'src/client/index.ts',
+  connect: 'src/services/connect/api/index.ts',
   serde: 'src/serde/index.ts',
   streams: 'src/streams/index.ts',
   testing: 'src/embedded/testing.ts',

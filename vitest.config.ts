@@ -8,6 +8,7 @@ export default defineConfig({
   resolve: {
     alias: {
       'sluice/client': new URL('./src/client/index.ts', import.meta.url).pathname,
+      'sluice/connect': new URL('./src/services/connect/api/index.ts', import.meta.url).pathname,
       'sluice/serde': new URL('./src/serde/index.ts', import.meta.url).pathname,
       'sluice/streams': new URL('./src/streams/index.ts', import.meta.url).pathname,
       'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname,

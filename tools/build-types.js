@@ -22,6 +22,7 @@ const need = (file) => {
     need(resolve(dirname(file), `${path}.d.ts`))
 }
 need(join(TYPES, 'client/index.d.ts'))
+need(join(TYPES, 'services/connect/api/index.d.ts'))
 need(join(TYPES, 'serde/index.d.ts'))
 need(join(TYPES, 'streams/index.d.ts'))
 need(join(TYPES, 'embedded/testing.d.ts'))

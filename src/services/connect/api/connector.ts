@@ -1,0 +1,153 @@
+/**
+ * Connectors and their tasks.
+ *
+ * Tasks share the worker's event loop, so they must not block it. The worker never overlaps two calls to one sink task.
+ */
+import type { Client } from '../../../client/client.ts'
+import type { RecordMetadata } from '../../../client/producer/records.ts'
+import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import type { Log } from '../../../runtime/log.ts'
+import type { ConfigDefinition, ConfigProblems, Properties } from './config.ts'
+import type { SinkRecord, SourceOffset, SourcePartition, SourceRecord } from './records.ts'
+
+export type Awaitable<T> = T | Promise<T>
+
+export interface PluginContext {
+  readonly connectorName: string
+  /** Every config as text, with the placeholders of config providers resolved. A task's include those from `taskConfigs`. */
+  readonly properties: Properties
+  readonly log: Log
+  /** Aborts when the worker wants the connector or task to stop, or gives up on a validation. */
+  readonly signal: AbortSignal
+  /** For the worker's own cluster. The worker closes it, with its producers and consumers, after `stop`. */
+  readonly client: Client
+  /** Returns the real path of a file that a config names. Rejects if it is outside the worker's allowed directories. */
+  resolvePath(path: string): Promise<string>
+}
+
+export interface OffsetReader {
+  /** The last committed offset, whichever worker committed it. */
+  readOffset(partition: SourcePartition): Promise<SourceOffset | null>
+}
+
+export interface ConnectorContext extends PluginContext, OffsetReader {
+  /** Makes the worker call `taskConfigs` again. The tasks restart if the result differs. */
+  requestTaskReconfiguration(): void
+  /** Fails the connector, for an error in its background work. */
+  fail(error: Error): void
+}
+
+/** Runs on one worker, and divides the work. */
+export interface ConnectorInstance {
+  /** For each task, the properties to add to the connector's. They are stored, so they must not contain secrets. */
+  taskConfigs(maxTasks: number): Awaitable<readonly Properties[]>
+  stop?(): Awaitable<void>
+}
+
+export interface TaskContext extends PluginContext {
+  readonly taskId: number
+  /** Exports `sluice_connect_NAME` with the labels `connector` and `task`, until the task stops. */
+  setGauge(name: string, help: string, value: number, labels?: Properties): void
+}
+
+export interface SourceTaskContext extends TaskContext, OffsetReader {
+  /** Records and their offsets commit in one transaction. */
+  readonly isExactlyOnce: boolean
+}
+
+export interface SourceTask {
+  /**
+   * Returns the next batch. Without data it should wait, until `context.signal` aborts at the latest, and may return none. It is
+   * not called while the task is paused or too many records are unacknowledged. After a RetriableError it is called again.
+   */
+  poll(): Promise<readonly SourceRecord[]>
+  /**
+   * Called once for each batch, in order, when Kafka has it; with exactly-once, when its transaction has committed. `results[i]`
+   * locates `records[i]`, and is null if that was filtered out or skipped. It may run while `poll` is pending.
+   */
+  onAcknowledged?(
+    records: readonly SourceRecord[],
+    results: readonly (RecordMetadata | null)[],
+  ): Awaitable<void>
+  /** Called when the offsets of all acknowledged batches are stored. It may run while `poll` is pending. */
+  onOffsetsCommitted?(): Awaitable<void>
+  /** Called last, also after a failure. */
+  stop?(): Awaitable<void>
+}
+
+export interface SinkTaskContext extends TaskContext {
+  /** `errors.tolerance` is `all`, so `reportError` skips records. */
+  readonly toleratesErrors: boolean
+  /**
+   * Logs a record that cannot be written, and sends it to the dead letter topic. Offsets are committed only after that has
+   * succeeded. Unless errors are tolerated, it throws, which fails the task.
+   */
+  reportError(record: SinkRecord, error: Error): void
+  /** Consumes an assigned partition from `offset`, for a sink that keeps its own offsets. Usually called in `open`. */
+  seek(position: PartitionOffset): void
+  pause(partitions: readonly TopicPartition[]): void
+  resume(partitions: readonly TopicPartition[]): void
+  /** Commits after the current `put`, without waiting for `offset.flush.interval.ms`. */
+  requestCommit(): void
+}
+
+export interface SinkTask {
+  /** Called before the first records of newly assigned partitions. */
+  open?(partitions: readonly TopicPartition[]): Awaitable<void>
+  /**
+   * Writes or buffers records. Nothing more is delivered until it resolves, which is the backpressure. An idle task receives an
+   * empty batch about every 500 ms. After a RetriableError, the same batch is delivered again.
+   */
+  put(records: readonly SinkRecord[]): Awaitable<void>
+  /** Makes all records so far durable. Called before each commit, unless the task has `preCommit`. */
+  flush?(): Awaitable<void>
+  /**
+   * Receives the offsets after the records delivered so far, and returns those that are safe to commit. `isClosing` says that
+   * these partitions are about to be closed.
+   */
+  preCommit?(current: readonly PartitionOffset[], isClosing: boolean): Awaitable<readonly PartitionOffset[]>
+  /** The partitions are gone, after a last commit if one was possible. Discard what is still buffered for them. */
+  close?(partitions: readonly TopicPartition[]): Awaitable<void>
+  /** Called last, also after a failure. */
+  stop?(): Awaitable<void>
+}
+
+export interface Plugin<Config = unknown> {
+  /** What configs select it by. The part after the last dot works too, and for a connector also without `Connector`. */
+  readonly name: string
+  readonly version?: string
+  readonly config: ConfigDefinition<Config>
+}
+
+interface ConnectorBase<Config> extends Plugin<Config> {
+  /** Checks that need I/O, such as a login. Called with a valid config, before it is stored. */
+  validate?(config: Config, context: PluginContext): Awaitable<ConfigProblems>
+  /** Without it, a source has one task and a sink has `tasks.max`. */
+  start?(config: Config, context: ConnectorContext): Awaitable<ConnectorInstance>
+  /** Keys, values and headers are Buffers or null, and bypass the converters. */
+  readonly usesRawBytes?: boolean
+}
+
+export interface SourceConnector<Config = unknown> extends ConnectorBase<Config> {
+  readonly type: 'source'
+  startTask(config: Config, context: SourceTaskContext): Awaitable<SourceTask>
+  /** True if a task resumes exactly after a stored offset. */
+  supportsExactlyOnce?(config: Config): boolean
+  /** Throws to refuse an offset that a user wants to store. Null removes the offset. */
+  checkOffset?(config: Config, partition: SourcePartition, offset: SourceOffset | null): void
+}
+
+export interface SinkConnector<Config = unknown> extends ConnectorBase<Config> {
+  readonly type: 'sink'
+  startTask(config: Config, context: SinkTaskContext): Awaitable<SinkTask>
+}
+
+export type Connector<Config = unknown> = SourceConnector<Config> | SinkConnector<Config>
+
+export function defineSource<Config>(source: Omit<SourceConnector<Config>, 'type'>): SourceConnector<Config> {
+  return { ...source, type: 'source' }
+}
+
+export function defineSink<Config>(sink: Omit<SinkConnector<Config>, 'type'>): SinkConnector<Config> {
+  return { ...sink, type: 'sink' }
+}

@@ -1,0 +1,54 @@
+/** The records that tasks, transforms and converters exchange. */
+import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { Data, Schema } from './schema.ts'
+
+export interface Header {
+  readonly key: string
+  readonly value: Data
+  readonly schema?: Schema | null | undefined
+}
+
+export interface ConnectRecord {
+  readonly topic: string
+  readonly partition?: number | undefined
+  readonly timestampMs?: number | undefined
+  readonly key?: Data | undefined
+  readonly keySchema?: Schema | null | undefined
+  /** Null is a tombstone. */
+  readonly value: Data
+  readonly valueSchema?: Schema | null | undefined
+  readonly headers?: readonly Header[] | undefined
+}
+
+/** Stored as JSON. An integer is read back as a number if it is safe, and otherwise as a bigint. */
+export type SourceOffset = Readonly<Record<string, string | number | bigint | boolean | null>>
+
+/** What an offset belongs to, such as `{ table: 'orders' }`. Reuse the object: the worker compares by identity first. */
+export type SourcePartition = SourceOffset
+
+export interface SourceRecord extends ConnectRecord {
+  readonly sourcePartition?: SourcePartition | undefined
+  /**
+   * Where to resume after this record. It is stored once all records of its poll and of earlier polls are acknowledged, so only
+   * the last record of each source partition in a poll needs one.
+   */
+  readonly sourceOffset?: SourceOffset | undefined
+}
+
+export interface SinkRecord extends ConnectRecord {
+  readonly partition: number
+  readonly offset: number
+  readonly key: Data
+  readonly keySchema: Schema | null
+  readonly valueSchema: Schema | null
+  readonly headers: readonly Header[]
+  /** As it was consumed. A transform may change `topic`, so track offsets by `original.topic`. It retains its whole fetch. */
+  readonly original: ConsumerRecord
+}
+
+/** Equal for partitions with the same fields in any order. */
+export function sourcePartitionKey(partition: SourcePartition): string {
+  const fields = Object.entries(partition).sort(([a], [b]) => (a < b ? -1 : 1))
+  const text = (value: unknown): string => (typeof value === 'bigint' ? String(value) : JSON.stringify(value))
+  return `{${fields.map(([name, value]) => `${text(name)}:${text(value)}`).join(',')}}`
+}

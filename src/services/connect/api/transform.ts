@@ -1,0 +1,52 @@
+/** The plugins that work on single records: transforms, predicates and converters. */
+import type { Properties } from './config.ts'
+import type { Awaitable, Plugin } from './connector.ts'
+import type { ConnectRecord } from './records.ts'
+import type { Data, Schema, SchemaAndValue } from './schema.ts'
+
+/** Returns the record, a changed copy (`{ ...record, value }`), or null to drop it. It must not modify the record. */
+export type Transform = (record: ConnectRecord) => ConnectRecord | null
+
+export interface TransformPlugin<Config = unknown> extends Plugin<Config> {
+  readonly type: 'transformation'
+  create(config: Config): Transform
+}
+
+export interface PredicatePlugin<Config = unknown> extends Plugin<Config> {
+  readonly type: 'predicate'
+  create(config: Config): (record: ConnectRecord) => boolean
+}
+
+/** Return a promise only when there is something to wait for, such as a schema that is not cached. */
+export interface Converter {
+  /** A string stands for its UTF-8 bytes. */
+  serialize(topic: string, schema: Schema | null, value: Data): Awaitable<Buffer | string | null>
+  deserialize(topic: string, bytes: Buffer | null): Awaitable<SchemaAndValue>
+  close?(): void
+}
+
+export interface ConverterPlugin<Config = unknown> extends Plugin<Config> {
+  readonly type: 'converter'
+  create(
+    config: Config,
+    context: { readonly isKey: boolean; readonly properties: Properties },
+  ): Awaitable<Converter>
+}
+
+export function defineTransform<Config>(
+  plugin: Omit<TransformPlugin<Config>, 'type'>,
+): TransformPlugin<Config> {
+  return { ...plugin, type: 'transformation' }
+}
+
+export function definePredicate<Config>(
+  plugin: Omit<PredicatePlugin<Config>, 'type'>,
+): PredicatePlugin<Config> {
+  return { ...plugin, type: 'predicate' }
+}
+
+export function defineConverter<Config>(
+  plugin: Omit<ConverterPlugin<Config>, 'type'>,
+): ConverterPlugin<Config> {
+  return { ...plugin, type: 'converter' }
+}

@@ -1,0 +1,22 @@
+/** The connectors that every worker has. Each is loaded on first use. */
+import type { Connector } from '../api/connector.ts'
+
+export interface BuiltInConnector {
+  readonly type: Connector['type']
+  /** The Java classes that it replaces. The first is the connector's `name`. */
+  readonly names: readonly [string, ...string[]]
+  load(): Promise<Connector>
+}
+
+export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
+  {
+    type: 'source',
+    names: ['org.apache.kafka.connect.file.FileStreamSourceConnector'],
+    load: async () => (await import('./file/source.ts')).fileSource,
+  },
+  {
+    type: 'sink',
+    names: ['org.apache.kafka.connect.file.FileStreamSinkConnector'],
+    load: async () => (await import('./file/sink.ts')).fileSink,
+  },
+]
