@@ -1,0 +1,222 @@
+/** Starts the real servers that the connectors talk to, on loopback, from the environment of `.ci/connector-servers`. */
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import { freePort } from '../../cluster/support/free-port.ts'
+
+export const PASSWORD = 'hunter2-secret'
+const START_TIMEOUT_MS = 180_000
+const run = promisify(execFile)
+
+/** PostgreSQL and OpenSearch refuse to run as root. */
+const UNPRIVILEGED = process.getuid() === 0 ? { uid: 65534, gid: 65534 } : {}
+
+function installed(path: string): string {
+  if (!process.env.CONNECTOR_SERVERS)
+    throw new Error('The servers are missing. Run: export CONNECTOR_SERVERS=$(.ci/connector-servers)')
+  return join(process.env.CONNECTOR_SERVERS, path)
+}
+
+const newDirectory = (name: string) => mkdtempSync(join(tmpdir(), `sluice-${name}-`))
+
+async function handOver(directory: string): Promise<void> {
+  if (UNPRIVILEGED.uid) await run('chown', ['-R', `${UNPRIVILEGED.uid}:${UNPRIVILEGED.gid}`, directory])
+}
+
+/** A server that can be killed and started again on the same data. `probe` rejects until it is ready. */
+async function supervise(directory: string, [program, ...words]: string[], options, probe) {
+  const log = join(directory, 'server.log')
+  let child = null
+  const server = {
+    async start() {
+      const output = openSync(log, 'a')
+      child = spawn(program, words, { ...options, cwd: directory, stdio: ['ignore', output, output] })
+      closeSync(output)
+      await once(child, 'spawn')
+      for (const deadline = Date.now() + START_TIMEOUT_MS; ; await sleep(200)) {
+        try {
+          return void (await probe())
+        } catch (cause) {
+          if (child.exitCode === null && Date.now() < deadline) continue
+          child.kill('SIGKILL')
+          throw new Error(`${program} did not start: ${readFileSync(log, 'utf8').slice(-3000)}`, { cause })
+        }
+      }
+    },
+    async kill() {
+      if (child.exitCode !== null || child.signalCode !== null) return
+      child.kill(options.crashSignal ?? 'SIGKILL')
+      await once(child, 'exit')
+    },
+    async close() {
+      await server.kill()
+      rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
+    },
+  }
+  await server.start()
+  return server
+}
+
+const login = (url: string) => ({
+  'connection.url': url,
+  'connection.user': 'app',
+  'connection.password': PASSWORD,
+})
+
+/** `tls` holds the paths of the server's `cert` and `key`. `sql` returns rows as arrays, with numbers and times as text. */
+export async function startMysql(tls?) {
+  const [directory, port] = [newDirectory('mysql'), await freePort()]
+  const mysqld = [installed('bin/mysqld'), '--no-defaults', `--datadir=${directory}/data`, '--skip-log-bin']
+  if (process.getuid() === 0) mysqld.push('--user=root')
+  await run(mysqld[0], [...mysqld.slice(1), '--initialize-insecure'])
+  const address = { host: '127.0.0.1', port, multipleStatements: true, rowsAsArray: true }
+  const exact = { supportBigNumbers: true, bigNumberStrings: true, dateStrings: true, jsonStrings: true }
+  const connect = async (options = { user: 'app', password: PASSWORD, database: 'shop' }) => {
+    const connection = await mysql.createConnection({ ...address, ...exact, ...options })
+    connection.on('error', () => {})
+    return { sql: async (...query) => (await connection.query(...query))[0], end: () => connection.end() }
+  }
+  const asRoot = (text: string) => runOnce(connect({ user: 'root' }), text)
+  const words = [`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${directory}/socket`, '--mysqlx=OFF']
+  // Not UTC, so that a session that relies on the server's zone reads wrong times.
+  words.push('--default-time-zone=+03:00', '--performance-schema=OFF')
+  if (tls) words.push(`--ssl-cert=${tls.cert}`, `--ssl-key=${tls.key}`)
+  const server = await supervise(directory, [...mysqld, ...words], {}, () => asRoot('SELECT 1'))
+  await asRoot(`CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '${PASSWORD}'; GRANT ALL ON *.* TO app`)
+  const sql = (...query) => runOnce(connect(), ...query)
+  return { ...server, port, connect, sql, config: login(`jdbc:mysql://127.0.0.1:${port}/shop`) }
+}
+
+export async function startPostgres(tls?) {
+  const [directory, port] = [newDirectory('postgres'), await freePort()]
+  if (tls) for (const name of ['cert', 'key']) cpSync(tls[name], join(directory, name))
+  await run('sh', ['-c', `echo ${PASSWORD} > password; chmod 600 *`], { cwd: directory })
+  await handOver(directory)
+  const initialize = '-D data -N -E UTF8 --no-locale -U app -A scram-sha-256 --pwfile=password'.split(' ')
+  await run(installed('bin/initdb'), initialize, { ...UNPRIVILEGED, cwd: directory })
+  const connect = async () => {
+    const types = { getTypeParser: () => (text) => text }
+    const address = { host: '127.0.0.1', port, user: 'app', password: PASSWORD, database: 'postgres' }
+    const client = new pg.Client({ ...address, types, options: '-c TimeZone=UTC' }).on('error', () => {})
+    await client.connect()
+    const sql = async (text, values?) =>
+      [await client.query({ text, values, rowMode: 'array' })].flat().at(-1).rows
+    return { sql, end: () => client.end() }
+  }
+  const sql = (...query) => runOnce(connect(), ...query)
+  const words = `-D data -h 127.0.0.1 -p ${port} -k ${directory} -c TimeZone=Asia/Tokyo`.split(' ')
+  if (tls) words.push('--ssl=on', `--ssl_cert_file=${directory}/cert`, `--ssl_key_file=${directory}/key`)
+  // SIGQUIT is PostgreSQL's own crash: every backend exits at once, and the next start replays the WAL.
+  const options = { ...UNPRIVILEGED, crashSignal: 'SIGQUIT' }
+  const server = await supervise(directory, [installed('bin/postgres'), ...words], options, () =>
+    sql('SELECT 1'),
+  )
+  return { ...server, port, connect, sql, config: login(`jdbc:postgresql://127.0.0.1:${port}/postgres`) }
+}
+
+async function runOnce(connecting, ...query) {
+  const connection = await connecting
+  try {
+    return await connection.sql(...query)
+  } finally {
+    await connection.end()
+  }
+}
+
+/** A short run is faster without the optimizing compiler. */
+const JAVA_OPTIONS = '-Xms512m -Xmx512m -XX:TieredStopAtLevel=1 -XX:-AlwaysPreTouch'
+
+/** With ELASTICSEARCH_HOME and ES_JAVA_HOME set, this starts that Elasticsearch instead of OpenSearch. */
+export async function startSearch() {
+  const [directory, port] = [newDirectory('search'), await freePort()]
+  const elasticsearch = process.env.ELASTICSEARCH_HOME
+  cpSync(elasticsearch ?? installed('libexec/opensearch'), directory, { recursive: true, dereference: true })
+  if (!elasticsearch) {
+    const unused = 'find modules -mindepth 1 -maxdepth 1 ! -name transport-netty4 -exec rm -r {} +'
+    await run('sh', ['-c', unused], { cwd: directory })
+  }
+  mkdirSync(join(directory, 'plugins'), { recursive: true })
+  await handOver(directory)
+  const words = [
+    ...(elasticsearch ? ['bin/elasticsearch', '-Expack.security.enabled=false'] : ['bin/opensearch']),
+    '-Ediscovery.type=single-node',
+    '-Enetwork.host=127.0.0.1',
+    `-Ehttp.port=${port}`,
+    `-Etransport.port=${await freePort()}`,
+    '-Ecluster.routing.allocation.disk.threshold_enabled=false',
+  ]
+  const env = {
+    ...process.env,
+    OPENSEARCH_JAVA_HOME: installed('lib/jvm'),
+    OPENSEARCH_JAVA_OPTS: JAVA_OPTIONS,
+    ES_JAVA_OPTS: JAVA_OPTIONS,
+  }
+  const url = `http://127.0.0.1:${port}`
+  /** Returns text, because JSON.parse would round the numbers. */
+  const call = async (request: string, body?: object) => {
+    const [method, path] = request.split(' ')
+    const headers = { 'content-type': 'application/json' }
+    const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) })
+    if (!response.ok) throw new Error(`${request}: ${await response.text()}`)
+    return response.text()
+  }
+  // Elasticsearch's launcher is the parent of the server, which SIGKILL would leave behind.
+  const options = { ...UNPRIVILEGED, env, crashSignal: elasticsearch ? 'SIGTERM' : 'SIGKILL' }
+  const probe = () => call('GET /_cluster/health?wait_for_status=yellow')
+  return { ...(await supervise(directory, words, options, probe)), url, call }
+}
+
+/** SeaweedFS checks signatures and part sizes, as S3 does. */
+export async function startS3() {
+  const directory = newDirectory('s3')
+  const words = ['server', `-dir=${directory}`, '-ip=127.0.0.1', '-s3', '-s3.port.iceberg=0']
+  words.push('-master.telemetry=false', '-master.volumeSizeLimitMB=64', '-volume.max=100')
+  const port = await freePort()
+  for (const part of ['master', 'volume', 'filer', 's3'])
+    words.push(
+      `-${part}.port=${part === 's3' ? port : await freePort()}`,
+      `-${part}.port.grpc=${await freePort()}`,
+    )
+  const keys = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: PASSWORD }
+  const env = { ...process.env, ...keys, AWS_EC2_METADATA_DISABLED: 'true' }
+  const { AwsClient } = await import('aws4fetch')
+  const signer = new AwsClient({
+    accessKeyId: 'test',
+    secretAccessKey: PASSWORD,
+    service: 's3',
+    region: 'us-east-1',
+    retries: 0,
+  })
+  const url = `http://127.0.0.1:${port}`
+  const call = async (method: string, path: string, body?: string) => {
+    const response = await signer.fetch(`${url}/lake${path}`, { method, body })
+    if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
+    return Buffer.from(await response.arrayBuffer())
+  }
+  const server = await supervise(directory, [installed('bin/weed'), ...words], { env }, async () => {
+    await call('HEAD', '').catch(() => call('PUT', ''))
+    await call('PUT', '/ready', 'x'.repeat(10_000))
+  })
+  return {
+    ...server,
+    url,
+    read: (key: string) => call('GET', `/${key.split('/').map(encodeURIComponent).join('/')}`),
+    async list(prefix: string) {
+      const listing = await call('GET', `?list-type=2&prefix=${encodeURIComponent(prefix)}`)
+      return [...String(listing).matchAll(/<Key>(.*?)<\/Key>/g)].map(([, key]) => key).sort()
+    },
+    config: {
+      'store.url': url,
+      's3.bucket.name': 'lake',
+      's3.region': 'us-east-1',
+      'aws.access.key.id': 'test',
+      'aws.secret.access.key': PASSWORD,
+    },
+  }
+}
