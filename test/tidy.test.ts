@@ -35,8 +35,9 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   serde: ['runtime'],
   streams: ['serde', 'client', 'protocol', 'runtime'],
-  services: ['streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
-  cli: ['streams', 'serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
+  formats: ['client', 'runtime'],
+  services: ['formats', 'streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
+  cli: ['formats', 'streams', 'serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
   main: ['services', 'broker', 'cli', 'security', 'runtime'],
 }
 
@@ -112,6 +113,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   broker: ['protobufjs/light.js', 're2js'],
   serde: ['avsc', 'ajv', 'ajv-formats', 'lossless-json', 'protobufjs', '@bufbuild/protobuf', 're2js'],
   services: ['*'],
+  formats: ['csv-parse', 'lossless-json'],
   cli: ['commander', 'csv-parse', 'lossless-json'],
   main: [],
 }
@@ -136,7 +138,7 @@ const FORBIDDEN_EVERYWHERE: readonly { readonly what: string; readonly pattern: 
 
 function filesUnder(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
+    .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name))
 }
 
@@ -294,7 +296,7 @@ describe('tidy', () => {
   })
 
   it('names files in kebab-case', () => {
-    const misnamed = sources.map((source) => source.name).filter((name) => !/^[a-z0-9/-]+\.ts$/.test(name))
+    const misnamed = sources.map((source) => source.name).filter((name) => !/^[a-z0-9/-]+\.tsx?$/.test(name))
     expect(misnamed).toEqual([])
   })
 })

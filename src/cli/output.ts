@@ -1,5 +1,8 @@
 /** Prints rows as a table, one JSON document, or JSON lines. Offsets are JSON numbers. */
+import { escapeControls } from '../formats/escape-controls.ts'
 import type { Terminal } from '../runtime/terminal.ts'
+
+export { escapeControls }
 
 export type OutputFormat = 'table' | 'json' | 'jsonl'
 
@@ -9,17 +12,6 @@ export type Row = Readonly<Record<string, Cell | object>>
 
 export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
-}
-
-/**
- * Clients choose names such as group and transactional ids. Control characters in them could forge table rows or
- * send commands to the operator's terminal.
- */
-export function escapeControls(name: string): string {
-  return name.replace(
-    /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
 }
 
 /** JSON leaves DEL, C1 and bidirectional controls raw. Their escapes parse to the same strings. */

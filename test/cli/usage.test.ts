@@ -1,8 +1,8 @@
 /** The input and output formats of `sluice usage`. */
 import { describe, expect, it } from 'vitest'
-import { csv } from '../../src/cli/usage/csv.ts'
 import { parsePeriod } from '../../src/cli/usage/period.ts'
-import { costOf, parsePriceList, unusedLines } from '../../src/cli/usage/price-list.ts'
+import { csv } from '../../src/formats/csv.ts'
+import { costOf, parsePriceList, unusedLines } from '../../src/formats/price-list.ts'
 
 const HEADER = 'topic,per_gib_in,per_gib_out,per_gib_month'
 const PLAIN = `${HEADER}\n*,0.05,0.1,2\n`

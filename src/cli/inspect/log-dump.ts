@@ -4,6 +4,7 @@
  * It never modifies a file. For a corrupt file it prints the valid prefix and reports where that ends.
  */
 import type { Command } from 'commander'
+import { headersJson, keyAndValueJson } from '../../formats/record-json.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, CONTROL_BIT } from '../../protocol/records/batch.ts'
 import { type ReadBatch, readRecordSet } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -12,7 +13,6 @@ import { type CliContext, fail, outputOption, readSource } from '../context.ts'
 import { type OutputFormat, printPages, type Row, sizeText } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import { printable } from '../records/bytes.ts'
-import { headersJson, keyAndValueJson } from '../records/record-json.ts'
 import { internalDecoderOf } from './internal-records.ts'
 import { addLogDirsCommand } from './log-dirs.ts'
 

@@ -1,7 +1,7 @@
 /** Sends the records of `produce` in batches, and tracks which of them failed, so that the user can resume. */
 import { DeliveryError } from '../../client/producer/producer.ts'
+import type { InputRecord } from '../../formats/record-json.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
-import type { InputRecord } from './record-json.ts'
 
 const BATCH_RECORDS_MAX = 1_000
 const BATCHES_IN_FLIGHT_MAX = 4

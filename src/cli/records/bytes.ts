@@ -1,13 +1,8 @@
 /** Shows bytes as text without losing any, and reads the escapes in delimiters and formats. */
+import { utf8Of } from '../../formats/bytes.ts'
 import { escapeControls } from '../output.ts'
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', '\\': '\\' }
-
-/** Null if the bytes are not valid UTF-8. */
-export function utf8Of(bytes: Buffer): string | null {
-  const text = bytes.toString()
-  return !text.includes('\ufffd') || Buffer.from(text).equals(bytes) ? text : null
-}
 
 /** Safe for a terminal. Binary data shows as ASCII with `\xNN` escapes. */
 export function printable(bytes: Buffer): string {

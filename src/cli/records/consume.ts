@@ -6,6 +6,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import { headersJson, keyAndValueJson, type RecordCodecs } from '../../formats/record-json.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import {
   type CliContext,
@@ -21,10 +22,9 @@ import {
 import { jsonText, type OutputFormat, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { perSecond, withProgress } from '../progress.ts'
-import { type CodecFlags, codecsOf, type RecordCodecs, withCodecFlags } from './field-codec.ts'
+import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
 import { EARLIEST, LATEST, POSITION_HELP, type Position, parsePosition, timePosition } from './positions.ts'
 import { compileFormat, FORMAT_HELP } from './record-format.ts'
-import { headersJson, keyAndValueJson } from './record-json.ts'
 import { readRecords } from './record-reader.ts'
 
 interface ConsumeFlags extends ConnectionFlags, CodecFlags {

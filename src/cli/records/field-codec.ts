@@ -1,24 +1,11 @@
 /** Converts keys and values between the text that users read and write, and the bytes of a record. */
 import { type Command, Option } from 'commander'
+import { type BinaryEncoding, decodeBinary } from '../../formats/bytes.ts'
+import type { FieldCodec, RecordCodecs } from '../../formats/record-json.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
 import { type RegistryFlags, registryOf, withRegistryFlags } from '../schema/registry-flags.ts'
 import { schemaCodec } from '../schema/schema-codec.ts'
-
-/** Text is held in a Buffer, so that the `raw` codec passes any bytes through. Nulls never reach a codec. */
-export interface FieldCodec {
-  /** If set, JSON output marks the field with this encoding, and JSON input reverses it without a flag. */
-  readonly encoding?: BinaryEncoding
-  toBytes(text: Buffer, topic: string): Buffer | Promise<Buffer>
-  toText(bytes: Buffer, topic: string): Buffer | Promise<Buffer>
-}
-
-export interface RecordCodecs {
-  readonly key: FieldCodec
-  readonly value: FieldCodec
-}
-
-export type BinaryEncoding = 'hex' | 'base64'
 
 export interface CodecFlags extends RegistryFlags {
   readonly keyEncoding: 'raw' | 'schema' | BinaryEncoding
@@ -27,17 +14,6 @@ export interface CodecFlags extends RegistryFlags {
   readonly valueSchema?: string
   readonly keyMessage?: string
   readonly valueMessage?: string
-}
-
-/** Buffer.from skips or stops at what it cannot decode, so compare with the text that the result encodes to. */
-export function decodeBinary(text: string, encoding: BinaryEncoding): Buffer {
-  const bytes = Buffer.from(text, encoding)
-  const isValid =
-    encoding === 'hex'
-      ? bytes.toString('hex') === text.toLowerCase()
-      : bytes.toString('base64url') === text.replace(/==?$/, '').replaceAll('+', '-').replaceAll('/', '_')
-  if (!isValid) throw new Error(`not valid ${encoding}: ${text.slice(0, 60)}`)
-  return bytes
 }
 
 function builtInCodec(encoding: 'raw' | BinaryEncoding): FieldCodec {

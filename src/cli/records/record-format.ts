@@ -1,7 +1,7 @@
 /** The `--format` of `consume`, with the placeholders of kcat and rpk. */
 import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { BinaryEncoding } from '../../formats/bytes.ts'
 import { printable, unescaped } from './bytes.ts'
-import type { BinaryEncoding } from './field-codec.ts'
 
 export const FORMAT_HELP = `
 Placeholders of --format:

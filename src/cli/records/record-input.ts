@@ -1,8 +1,13 @@
 /** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
 import type { RecordHeaders } from '../../client/types.ts'
-import { printable, utf8Of } from './bytes.ts'
-import type { RecordCodecs } from './field-codec.ts'
-import { type InputRecord, parseRecord } from './record-json.ts'
+import { utf8Of } from '../../formats/bytes.ts'
+import {
+  type InputRecord,
+  NotARecordError,
+  parseRecord,
+  type RecordCodecs,
+} from '../../formats/record-json.ts'
+import { printable } from './bytes.ts'
 import { jsonObjectsOf, piecesOf, wholeOf } from './split.ts'
 import { decodedInput, peek } from './text-input.ts'
 
@@ -70,7 +75,7 @@ export class RecordInput {
       let record: InputRecord | null = null
       if (this.position > skip)
         record = await (input.startsWith('json')
-          ? parseRecord(piece, this.#codecs, this.#topic)
+          ? parseRecord(piece, this.#codecs, this.#topic).catch(withInputHint)
           : this.#parse(piece))
       if (record !== null)
         yield {
@@ -128,4 +133,9 @@ export class RecordInput {
     this.#warnings.add(suspicion)
     this.#onWarning(`line ${this.position} ${suspicion}. It is sent as it is.`)
   }
+}
+
+function withInputHint(error: unknown): never {
+  if (!(error instanceof NotARecordError)) throw error
+  throw new Error(`${error.message}. To send each line as a value, omit --input`)
 }

@@ -1,8 +1,9 @@
 /** Converts between the JSON that `produce` reads and `consume` prints, and records with a registered schema. */
+
+import { utf8Of } from '../../formats/bytes.ts'
 import { decodeRecord } from '../../serde/decode-record.ts'
 import { writeFrame } from '../../serde/framing.ts'
 import type { RegistryClient, ResolvedSchema } from '../../serde/registry/client.ts'
-import { utf8Of } from '../records/bytes.ts'
 
 export interface SchemaSelection {
   readonly field: 'key' | 'value'

@@ -1,11 +1,11 @@
 /** Reads a schema from a file, as editors and shells save it. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { utf8Of } from '../../formats/bytes.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { SCHEMA_BYTES_MAX } from '../../serde/limits.ts'
 import type { NewSchema } from '../../serde/registry/types.ts'
 import type { SchemaReference, SchemaType } from '../../serde/schema.ts'
 import { readSource } from '../context.ts'
-import { utf8Of } from '../records/bytes.ts'
 import { decodedInput, parseInputEncoding } from '../records/text-input.ts'
 
 const TYPES = { avro: 'AVRO', json: 'JSON', protobuf: 'PROTOBUF' } as const

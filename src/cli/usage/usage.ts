@@ -1,6 +1,7 @@
 /** `sluice usage`: bytes in, bytes out and stored byte-hours per topic and principal, and their cost. */
 import { type Command, Option } from 'commander'
 import { describeUsage, type UsagePeriod, type UsageRow } from '../../client/admin/usage.ts'
+import { csv } from '../../formats/csv.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -9,7 +10,6 @@ import {
   withConnectionFlags,
 } from '../context.ts'
 import { type OutputFormat, printRows, type Row, table } from '../output.ts'
-import { csv } from './csv.ts'
 import { formatHour, parsePeriod } from './period.ts'
 
 type NameColumn = 'topic' | 'principal'
@@ -31,7 +31,7 @@ const COST_DECIMALS = 6
 const withoutCost: Pricing = (rows) => rows.map((row) => ({ ...row, cost: 0 }))
 
 async function readPricing({ world, terminal }: CliContext, path: string): Promise<Pricing> {
-  const { costOf, parsePriceList, unusedLines } = await import('./price-list.ts')
+  const { costOf, parsePriceList, unusedLines } = await import('../../formats/price-list.ts')
   try {
     const bytes = world.readFile?.(path) ?? null
     if (bytes === null) throw new Error('it does not exist')

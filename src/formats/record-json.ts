@@ -1,13 +1,27 @@
 /**
- * A record as JSON, which `consume` writes and `produce` reads.
+ * A record as JSON, which `sluice consume` and the console's export write, and `sluice produce` and the import read.
  *
  * Bytes that are not UTF-8 are written in base64. `keyEncoding`, `valueEncoding`, or the third element of a header then
  * says so.
  */
-import type { RecordHeaders } from '../../client/types.ts'
-import type { Row } from '../output.ts'
-import { utf8Of } from './bytes.ts'
-import { type BinaryEncoding, decodeBinary, type FieldCodec, type RecordCodecs } from './field-codec.ts'
+import type { RecordHeaders } from '../client/types.ts'
+import { type BinaryEncoding, decodeBinary, utf8Of } from './bytes.ts'
+
+/** Text is held in a Buffer, so that the `raw` codec passes any bytes through. Nulls never reach a codec. */
+export interface FieldCodec {
+  /** If set, JSON output marks the field with this encoding, and JSON input reverses it without a flag. */
+  readonly encoding?: BinaryEncoding
+  toBytes(text: Buffer, topic: string): Buffer | Promise<Buffer>
+  toText(bytes: Buffer, topic: string): Buffer | Promise<Buffer>
+}
+
+export interface RecordCodecs {
+  readonly key: FieldCodec
+  readonly value: FieldCodec
+}
+
+/** A line is JSON, but not a record. */
+export class NotARecordError extends Error {}
 
 export interface InputRecord {
   readonly key: Buffer | null
@@ -41,7 +55,10 @@ export function headersJson(headers: RecordHeaders): unknown[] {
 }
 
 /** `record` holds the text of `codecs`, or its stored bytes if there are none. */
-export function keyAndValueJson(record: Pick<InputRecord, 'key' | 'value'>, codecs?: RecordCodecs): Row {
+export function keyAndValueJson(
+  record: Pick<InputRecord, 'key' | 'value'>,
+  codecs?: RecordCodecs,
+): Readonly<Record<string, string | null>> {
   const [key, keyEncoding] = jsonField(record.key, codecs?.key.encoding)
   const [value, valueEncoding] = jsonField(record.value, codecs?.value.encoding)
   return { key, ...(keyEncoding && { keyEncoding }), value, ...(valueEncoding && { valueEncoding }) }
@@ -87,8 +104,8 @@ export async function parseRecord(bytes: Buffer, codecs: RecordCodecs, topic: st
   const json: Record<string, unknown> = JSON.parse(text)
   const unknown = Object.keys(json).find((name) => !FIELDS.includes(name))
   if (unknown !== undefined || json.value === undefined)
-    throw new Error(
-      `${unknown === undefined ? 'no "value"' : `unknown field "${unknown}"`}; expected {"key": …, "value": …}. To send each line as a value, omit --input`,
+    throw new NotARecordError(
+      `${unknown === undefined ? 'no "value"' : `unknown field "${unknown}"`}; expected {"key": …, "value": …}`,
     )
   const fieldOf = async (name: 'key' | 'value', codec: FieldCodec): Promise<Buffer | null> => {
     let content = json[name] ?? null

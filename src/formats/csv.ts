@@ -1,11 +1,11 @@
 /** Writes CSV (RFC 4180) in which a spreadsheet takes every name as text. */
-import { escapeControls, type Row } from '../output.ts'
+import { escapeControls } from './escape-controls.ts'
 
 /** Quotes do not keep a spreadsheet from running a formula, or from converting a number, date or boolean. */
 const NOT_TEXT =
   /^\s*[=+\-@']|^[\d.][\d.e-]*$|^(true|false)$|^(\d+-)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*-?\d+$/i
 
-function field(cell: Row[string] | undefined): string {
+function field(cell: unknown): string {
   if (typeof cell === 'number')
     return cell.toLocaleString('en-US', { useGrouping: false, maximumFractionDigits: 6 })
   if (cell === null || cell === undefined) return ''
@@ -13,7 +13,10 @@ function field(cell: Row[string] | undefined): string {
   return `"${NOT_TEXT.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`
 }
 
-export function csv(rows: readonly Row[], columns: readonly string[]): string {
-  const lines = rows.map((row) => columns.map((column) => field(row[column])))
-  return [columns, ...lines].map((cells) => `${cells.join()}\n`).join('')
+export function csvLine(cells: readonly unknown[]): string {
+  return `${cells.map(field).join()}\n`
+}
+
+export function csv(rows: readonly Readonly<Record<string, unknown>>[], columns: readonly string[]): string {
+  return `${columns.join()}\n${rows.map((row) => csvLine(columns.map((column) => row[column]))).join('')}`
 }

@@ -1,12 +1,12 @@
 /**
- * Reads the price file of `sluice usage`: CSV as editors and spreadsheets save it.
+ * Reads the price file of `sluice usage` and the console: CSV as editors and spreadsheets save it.
  *
  * A misread price becomes a wrong invoice, so anything ambiguous is an error that names the line.
  */
 import { parse } from 'csv-parse/sync'
-import type { UsageRow } from '../../client/admin/usage.ts'
-import { decodeProperties } from '../../runtime/properties.ts'
-import { escapeControls } from '../output.ts'
+import type { UsageRow } from '../client/admin/usage.ts'
+import { decodeProperties } from '../runtime/properties.ts'
+import { escapeControls } from './escape-controls.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const
 const COLUMNS: readonly string[] = ['topic', ...PRICE_COLUMNS]
@@ -135,7 +135,7 @@ export function parsePriceList(bytes: Buffer): PriceList {
 }
 
 /** The line that names the topic, or else the one with its longest prefix. */
-function lineFor(list: PriceList, topic: string): string | null {
+export function lineFor(list: PriceList, topic: string): string | null {
   if (list.has(topic)) return topic
   for (let length = topic.length; length >= 0; length--) {
     const pattern = `${topic.slice(0, length)}*`
