@@ -1,6 +1,7 @@
 # A cluster of three nodes: `docker compose up`.
 # Clients on this machine: localhost:9092,localhost:9093,localhost:9094
 # Clients in other containers of the network: sluice-1:29092,sluice-2:29092,sluice-3:29092
+# The web console: http://localhost:8080
 # `docker compose --profile platform up` adds the Schema Registry at localhost:8081 and the REST Proxy at 8082.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 x-node: &node
@@ -22,7 +23,6 @@ x-service: &service
   # The nodes build the image.
   pull_policy: never
   restart: unless-stopped
-  profiles: [platform]
   depends_on:
     sluice-1: { condition: service_healthy }
     sluice-2: { condition: service_healthy }
@@ -64,6 +64,7 @@ services:
 
   registry:
     <<: *service
+    profiles: [platform]
     command: registry start --listen 0.0.0.0:8081 --set host.name=registry --set allowed.hosts=registry
     environment: &service-settings
       SLUICE_BOOTSTRAP: sluice-1:29092,sluice-2:29092,sluice-3:29092
@@ -73,11 +74,21 @@ services:
 
   rest:
     <<: *service
+    profiles: [platform]
     command: rest start --listen 0.0.0.0:8082 --registry http://registry:8081 --set allowed.hosts=rest
     environment: *service-settings
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8082', /readyz]
     ports: ['127.0.0.1:8082:8082']
+
+  console:
+    <<: *service
+    # Without the registry, only the pages and records that need it report an error.
+    command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --set allowed.hosts=console
+    environment: *service-settings
+    healthcheck:
+      test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]
+    ports: ['127.0.0.1:8080:8080']
 
 volumes:
   sluice-1:

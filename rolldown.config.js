@@ -29,7 +29,11 @@ const shared = {
 export default defineConfig([
   {
     ...shared,
-    input: { main: 'src/main.ts', ...EXPORTS },
+    input: {
+      main: 'src/main.ts',
+      'filter-process': 'src/services/console/records/filter-process.ts',
+      ...EXPORTS,
+    },
     output: {
       dir: 'dist',
       format: 'esm',

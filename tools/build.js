@@ -1,6 +1,8 @@
 /** Bundles src/ into dist/. Unlike rolldown's command line, it prints only warnings and errors. */
 import { build } from 'rolldown'
 import configs from '../rolldown.config.js'
+import { buildWeb } from './build-web.js'
 
 // In order, because the first build empties dist/.
 for (const config of configs) await build(config)
+await buildWeb()

@@ -1,24 +1,12 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
-import { clusterHealth } from '../../client/admin/health.ts'
+import { clusterHealth, healthProblems } from '../../client/admin/health.ts'
 import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
 
 /** With the start of the process, the verdict comes within 5 s. */
 const TIMEOUT_MS = 4_000
-
-function problemsOf(health: DescribeHealthResponse): string[] {
-  const partitions = (count: number, text: string): string[] =>
-    count === 0 ? [] : [`${countOf(count, 'partition')} ${count === 1 ? 'is' : 'are'} ${text}.`]
-  return [
-    ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
-    ...health.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => `Node ${nodeId} is down.`),
-    ...partitions(health.offlineCount, 'offline'),
-    ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
-    ...partitions(health.underReplicatedCount, 'under-replicated'),
-  ]
-}
 
 function healthText(health: DescribeHealthResponse, problems: readonly string[]): string {
   const nodes = health.nodes.map((node) => ({
@@ -60,7 +48,7 @@ export function addHealthCommand(parent: Command, context: CliContext): void {
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
       const health = await clusterHealth(cluster, TIMEOUT_MS)
-      const problems = problemsOf(health)
+      const problems = healthProblems(health)
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const json = { isHealthy: problems.length === 0, problems, ...fields }
       await terminal.write(

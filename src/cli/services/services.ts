@@ -8,6 +8,7 @@ import { type ConnectionFlags, connectionOptions } from '../profile.ts'
 const SERVICES = {
   registry: { title: 'the Schema Registry', port: 8081, usesRegistry: false },
   rest: { title: 'the REST Proxy', port: 8082, usesRegistry: true },
+  console: { title: 'the web console', port: 8080, usesRegistry: true },
 } as const
 
 export type ServiceName = keyof typeof SERVICES

@@ -17,3 +17,24 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     timer.cancel()
   }
 }
+
+export interface HealthFacts
+  extends Pick<
+    DescribeHealthResponse,
+    'quorumProblem' | 'offlineCount' | 'underMinIsrCount' | 'underReplicatedCount'
+  > {
+  readonly nodes: readonly { readonly nodeId: number; readonly isUp: boolean }[]
+}
+
+/** One sentence per problem. Empty if the cluster is healthy. */
+export function healthProblems(health: HealthFacts): string[] {
+  const partitions = (count: number, text: string): string[] =>
+    count === 0 ? [] : [`${count} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`]
+  return [
+    ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
+    ...health.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => `Node ${nodeId} is down.`),
+    ...partitions(health.offlineCount, 'offline'),
+    ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
+    ...partitions(health.underReplicatedCount, 'under-replicated'),
+  ]
+}

@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, DecodeError, PartitionError } from '../consumer/consumer-record.ts'
 import type { ProducerRecord } from '../producer/records.ts'
 
-const HEADERS = {
+export const FAILURE_HEADERS = {
   topic: 'sluice.source.topic',
   partition: 'sluice.source.partition',
   offset: 'sluice.source.offset',
@@ -15,7 +15,7 @@ const HEADERS = {
   errorName: 'sluice.error.name',
   errorMessage: 'sluice.error.message',
 } as const
-const HEADER_NAMES = new Set<string>(Object.values(HEADERS))
+const HEADER_NAMES = new Set<string>(Object.values(FAILURE_HEADERS))
 const ERROR_LENGTH_MAX = 1_000
 
 /** A record could not be decoded or handled, and there is no dead letter topic. `cause` is the original error. */
@@ -57,9 +57,9 @@ export function failedRecord(
     errorName: textOf(error, 'name'),
     errorMessage: textOf(originalError(error), 'message'),
   }
-  const added = Object.entries(HEADERS).map(([field, key]) => ({
+  const added = Object.entries(FAILURE_HEADERS).map(([field, key]) => ({
     key,
-    value: String(values[field as keyof typeof HEADERS]),
+    value: String(values[field as keyof typeof FAILURE_HEADERS]),
   }))
   return { key: source.key, value: source.value, headers: [...ownHeaders(source), ...added] }
 }
@@ -78,11 +78,11 @@ export function sourceRecord(record: ConsumerRecord): ConsumerRecord {
   const number = (key: string): number => Number(read(key, /^-?\d{1,16}$/))
   return {
     ...record,
-    topic: read(HEADERS.topic, /^[\w.-]+$/),
-    partition: number(HEADERS.partition),
-    offset: number(HEADERS.offset),
+    topic: read(FAILURE_HEADERS.topic, /^[\w.-]+$/),
+    partition: number(FAILURE_HEADERS.partition),
+    offset: number(FAILURE_HEADERS.offset),
     leaderEpoch: -1,
-    timestampMs: number(HEADERS.timestampMs),
+    timestampMs: number(FAILURE_HEADERS.timestampMs),
     headers: ownHeaders(record),
   }
 }

@@ -1,0 +1,93 @@
+/** Assembles the web console. It keeps no state in Kafka, and starts also while the cluster is unreachable. */
+import { Gauge } from 'prom-client'
+import { type PriceList, parsePriceList } from '../../formats/price-list.ts'
+import { readConfigFile, type ServiceConfig } from '../common/config.ts'
+import { acceptJson } from '../common/http/json-body.ts'
+import { createHttpServer, type HttpServer } from '../common/http/server.ts'
+import { registryClientOf } from '../common/registry-client.ts'
+import {
+  type RunningService,
+  runService,
+  type ServiceContext,
+  type ServiceDefinition,
+} from '../common/service.ts'
+import { addAssetRoutes } from './assets.ts'
+import { mapConsoleError } from './errors.ts'
+import { consoleLimits } from './limits.ts'
+import { ScanSlots } from './records/scan-slots.ts'
+import { addAdministrationRoutes } from './routes/administration.ts'
+import { addClusterRoutes } from './routes/cluster.ts'
+import { addGroupRoutes } from './routes/groups.ts'
+import { addLoginRoutes } from './routes/login.ts'
+import { addRecordRoutes } from './routes/records.ts'
+import { Router } from './routes/router.ts'
+import { addScanRoutes } from './routes/scans.ts'
+import { addSchemaRoutes } from './routes/schemas.ts'
+import { addTopicRoutes } from './routes/topics.ts'
+import { addUsageRoutes } from './routes/usage.ts'
+import { kafkaAccess } from './sessions/kafka-access.ts'
+import { SessionStore } from './sessions/session-store.ts'
+
+const PRICE_FILE = 'usage.price.file'
+
+function readPrices(config: ServiceConfig): PriceList | null {
+  const path = config.text(PRICE_FILE)
+  try {
+    return path ? parsePriceList(readConfigFile(path)) : null
+  } catch (error) {
+    throw new Error(`${PRICE_FILE}: ${path}: ${(error as Error).message}`)
+  }
+}
+
+function addGauge({ metrics }: HttpServer, name: string, help: string, read: () => number): void {
+  const gauge: Gauge = new Gauge({ name, help, registers: [metrics], collect: () => gauge.set(read()) })
+}
+
+export function startConsole(context: ServiceContext): Promise<RunningService> {
+  return runService(async (resources) => {
+    const { config, log } = context
+    const access = await kafkaAccess(context)
+    const registry = await registryClientOf(config)
+    const prices = readPrices(config)
+    const isReadOnly = config.boolean('read.only', false)
+    const server = resources.add(
+      await createHttpServer(context, {
+        title: 'Sluice Console',
+        defaultPort: 8080,
+        bodyBytesMax: consoleLimits.bodyBytesMax,
+        hasOwnLogin: access.needsLogin,
+        mapError: mapConsoleError,
+      }),
+    )
+    server.checkConfigs()
+    // Closed before the server, which would otherwise wait for the live tails.
+    const sessions = resources.add(new SessionStore(access, log))
+    const scans = { registry, slots: new ScanSlots(), log }
+    acceptJson(server.app, /^application\/json\b/)
+    await addAssetRoutes(server.app)
+    const router = new Router(server.app, sessions, log, isReadOnly)
+    addLoginRoutes(router, sessions, access)
+    addClusterRoutes(router, registry !== null)
+    addTopicRoutes(router)
+    addRecordRoutes(router, scans)
+    addScanRoutes(router, scans)
+    addGroupRoutes(router)
+    addAdministrationRoutes(router)
+    addUsageRoutes(router, prices)
+    if (registry !== null) addSchemaRoutes(router, registry)
+    addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
+    addGauge(
+      server,
+      'sluice_console_scans',
+      'Running scans, live tails and exports.',
+      () => scans.slots.count,
+    )
+    return { ...(await server.listen()), failure: new Promise(() => {}) }
+  })
+}
+
+export const consoleService: ServiceDefinition = {
+  environmentPrefix: 'CONSOLE_',
+  bootstrapConfig: 'kafka.bootstrap.servers',
+  start: startConsole,
+}

@@ -1,0 +1,35 @@
+/** Translates the errors of Kafka, the registry and the schema formats to HTTP. */
+import { ClientError } from '../../client/client-error.ts'
+import { RegistryError } from '../../serde/registry/errors.ts'
+import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
+import { HttpError } from '../common/http/errors.ts'
+
+const STATUSES: readonly (readonly [RegExp, number])[] = [
+  [/^SASL_AUTHENTICATION_FAILED$/, 401],
+  [/AUTHORIZATION_FAILED$/, 403],
+  [/^UNKNOWN_TOPIC|NOT_FOUND$/, 404],
+  [/ALREADY_EXISTS$|^NON_EMPTY_GROUP$|^UNKNOWN_MEMBER_ID$/, 409],
+  [/^(UNSUPPORTED|UNSUPPORTED_VERSION|SECURITY_DISABLED)$/, 501],
+  [/^(TLS_FAILED|CLOSED|BAD_ANSWER)$/, 503],
+]
+
+export function mapConsoleError(error: unknown): HttpError | null {
+  if (error instanceof HttpError) return error
+  if (error instanceof SerdeError || error instanceof InvalidSchemaError)
+    return new HttpError(400, error.message)
+  // The registry's 401 concerns the console's credentials, not the user's session.
+  if (error instanceof RegistryError)
+    return new HttpError([404, 409, 422].find((status) => status === error.status) ?? 502, error.message)
+  if (error instanceof DOMException && error.name === 'TimeoutError')
+    return new HttpError(503, 'The cluster did not respond in time.')
+  if (!(error instanceof ClientError)) return null
+  const [, status = error.retriable ? 503 : 400] =
+    STATUSES.find(([pattern]) => pattern.test(error.code)) ?? []
+  return new HttpError(status, error.message)
+}
+
+/** For a `catch`: a part of a page that the user may not see, or that is unavailable, is left out. */
+export function orNull(error: unknown): null {
+  if (error instanceof ClientError && error.code !== 'SASL_AUTHENTICATION_FAILED') return null
+  throw error
+}

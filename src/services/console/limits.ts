@@ -1,0 +1,39 @@
+/** The console's limits. docs/console.md lists them. */
+
+const MINUTE_MS = 60_000
+
+export const consoleLimits = {
+  bodyBytesMax: 8 * 1024 * 1024,
+
+  sessionsMax: 100,
+  /** A further login ends the user's least recently used session. */
+  sessionsPerUserMax: 10,
+  sessionIdleMs: 30 * MINUTE_MS,
+  sessionLifetimeMs: 12 * 60 * MINUTE_MS,
+  /** Per address and per user name. */
+  failedLoginsMax: 10,
+  failedLoginsWindowMs: MINUTE_MS,
+
+  sampleIntervalMs: 5_000,
+  samplesMax: 360,
+  /** A sample keeps this many topics and groups: those with the highest values. */
+  seriesPerSampleMax: 100,
+  /** The list of groups has the lag of this many, because each takes a request. */
+  groupsWithLagMax: 2_000,
+
+  /** Scans, live tails and exports. */
+  scansMax: 16,
+  scansPerSessionMax: 4,
+  pageRecordsMax: 500,
+  previewLengthMax: 400,
+  /** Of the records that one request shows in full or sends back. */
+  heldRecordBytesMax: 32 * 1024 * 1024,
+  /** A response ends if the browser has read nothing for this long. */
+  stalledResponseMs: MINUTE_MS,
+
+  /** Each runs in a process of its own. */
+  filtersMax: 8,
+  filterLengthMax: 2_000,
+  filterBatchTimeoutMs: 2_000,
+  filterHeapMiB: 128,
+} as const

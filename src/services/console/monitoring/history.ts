@@ -1,0 +1,117 @@
+/** The samples behind the charts. Rates come from the growth of offsets, so they need no metrics from the brokers. */
+import type { Chart } from '../api/views.ts'
+import { consoleLimits } from '../limits.ts'
+import type { GroupSnapshot } from './groups.ts'
+import { sum, sumOrNull } from './partial.ts'
+import type { TopicsSnapshot } from './topics.ts'
+
+/** The highest of many named values. */
+class Highest {
+  readonly total: number
+  readonly #values: ReadonlyMap<string, number | null>
+  readonly #isComplete: boolean
+
+  constructor(entries: readonly (readonly [string, number | null])[]) {
+    const nonZero = entries.filter(([, value]) => value !== 0).sort(([, a], [, b]) => (b ?? 0) - (a ?? 0))
+    this.total = sum(nonZero.map(([, value]) => value))
+    this.#values = new Map(nonZero.slice(0, consoleLimits.seriesPerSampleMax))
+    this.#isComplete = this.#values.size === nonZero.length
+  }
+
+  get(name: string): number | null {
+    return this.#values.has(name) || !this.#isComplete ? (this.#values.get(name) ?? null) : 0
+  }
+}
+
+/** A field is absent if it could not be read. */
+interface Sample {
+  readonly timeMs: number
+  /** Records per second, by topic. */
+  readonly produced?: Highest | undefined
+  readonly consumed?: number | undefined
+  readonly lag?: Highest | undefined
+  readonly diskBytes?: ReadonlyMap<number, number | null>
+}
+
+/** Sums of offsets. Only sums over equally many partitions can be compared. */
+type Counters = ReadonlyMap<string, { readonly total: number | null; readonly count: number } | null>
+
+function ratesOf(before: Counters, after: Counters, seconds: number): Highest {
+  return new Highest(
+    [...after].map(([name, counter]) => {
+      const earlier = before.get(name)
+      const [from, to] = [earlier?.total ?? null, counter?.total ?? null]
+      const isComparable = from !== null && to !== null && earlier?.count === counter?.count
+      return [name, isComparable ? Math.max(0, to - from) / seconds : null]
+    }),
+  )
+}
+
+export class History {
+  readonly #samples: Sample[] = []
+  #previous: { readonly timeMs: number; readonly ends: Counters; readonly commits: Counters | null } | null =
+    null
+
+  add({ timeMs, topics, brokers }: TopicsSnapshot, groups: readonly GroupSnapshot[] | null): void {
+    const previous = this.#previous
+    if (previous !== null && timeMs <= previous.timeMs) return
+    const ends: Counters = new Map(
+      topics
+        .filter(({ isInternal }) => !isInternal)
+        .map(({ name, partitions }) => [
+          name,
+          { total: sumOrNull(partitions.map(({ endOffset }) => endOffset)), count: partitions.length },
+        ]),
+    )
+    const commits = groups && new Map(groups.map(({ groupId, committed }) => [groupId, committed]))
+    const seconds = (timeMs - (previous?.timeMs ?? 0)) / 1_000
+    this.#previous = { timeMs, ends, commits }
+    this.#append({
+      timeMs,
+      produced: previous ? ratesOf(previous.ends, ends, seconds) : undefined,
+      consumed: previous?.commits && commits ? ratesOf(previous.commits, commits, seconds).total : undefined,
+      lag: groups ? new Highest(groups.map(({ groupId, lag }) => [groupId, lag])) : undefined,
+      diskBytes: new Map(brokers.map(({ id, sizeBytes }) => [id, sizeBytes])),
+    })
+  }
+
+  addGap(timeMs: number): void {
+    this.#append({ timeMs })
+  }
+
+  throughput(): Chart {
+    return this.#chart({ Produced: ({ produced }) => produced?.total, Committed: ({ consumed }) => consumed })
+  }
+
+  topicThroughput(topic: string): Chart {
+    return this.#chart({ Produced: ({ produced }) => produced?.get(topic) })
+  }
+
+  /** Of all groups, unless one is named. */
+  lag(groupId?: string): Chart {
+    return this.#chart({ Lag: ({ lag }) => (groupId === undefined ? lag?.total : lag?.get(groupId)) })
+  }
+
+  disk(): Chart {
+    const ids = new Set(this.#samples.flatMap(({ diskBytes }) => [...(diskBytes?.keys() ?? [])]))
+    return this.#chart(
+      Object.fromEntries(
+        [...ids].map((id) => [`Broker ${id}`, ({ diskBytes }: Sample) => diskBytes?.get(id)]),
+      ),
+    )
+  }
+
+  #append(sample: Sample): void {
+    if (this.#samples.push(sample) > consoleLimits.samplesMax) this.#samples.shift()
+  }
+
+  #chart(series: Readonly<Record<string, (sample: Sample) => number | null | undefined>>): Chart {
+    return {
+      timesMs: this.#samples.map(({ timeMs }) => timeMs),
+      series: Object.entries(series).map(([label, read]) => ({
+        label,
+        values: this.#samples.map((sample) => read(sample) ?? null),
+      })),
+    }
+  }
+}

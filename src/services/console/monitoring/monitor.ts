@@ -1,0 +1,72 @@
+/** Samples the cluster through one session's connection, so that the charts show only what that user's ACLs allow. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ClientError } from '../../../client/client-error.ts'
+import type { Cluster } from '../../../client/cluster.ts'
+import type { Log } from '../../../runtime/log.ts'
+import { orNull } from '../errors.ts'
+import { consoleLimits } from '../limits.ts'
+import { Cached } from './cached.ts'
+import { type GroupSnapshot, loadGroups } from './groups.ts'
+import { History } from './history.ts'
+import { loadTopics, type TopicsSnapshot } from './topics.ts'
+
+/** The first samples follow each other quickly, so that a new session soon has a line to draw. */
+const FIRST_INTERVALS_MS = [1_500, 1_500, 2_000]
+/** On a large cluster, sampling takes at most a tenth of the time. */
+const INTERVAL_PER_LOAD_TIME = 9
+const INTERVAL_MS_MAX = 60_000
+
+export class Monitor {
+  readonly topics: Cached<TopicsSnapshot>
+  readonly groups: Cached<GroupSnapshot[]>
+  readonly history = new History()
+  readonly #log: Log
+  readonly #stop = new AbortController()
+
+  constructor(cluster: Cluster, log: Log) {
+    this.topics = new Cached(() => loadTopics(cluster, null))
+    this.groups = new Cached(() => loadGroups(cluster))
+    this.#log = log
+  }
+
+  start(): void {
+    void this.#run(this.#stop.signal)
+  }
+
+  /** Call after a change, so that the next page shows it. */
+  invalidate(): void {
+    this.topics.invalidate()
+    this.groups.invalidate()
+  }
+
+  close(): void {
+    this.#stop.abort()
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    for (let count = 0; !signal.aborted; count++) {
+      const loadMs = await this.#sample()
+      const intervalMs = Math.max(
+        FIRST_INTERVALS_MS[count] ?? consoleLimits.sampleIntervalMs,
+        Math.min(INTERVAL_MS_MAX, loadMs * INTERVAL_PER_LOAD_TIME),
+      )
+      await sleep(intervalMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  /** Resolves to the time that the topics took. Time spent waiting for a dead broker is no sign of a large cluster. */
+  async #sample(): Promise<number> {
+    const startMs = performance.now()
+    try {
+      const topics = await this.topics.get()
+      const loadMs = performance.now() - startMs
+      this.history.add(topics, await this.groups.get().catch(orNull))
+      return topics.topics.some(({ recordCount }) => recordCount === null) ? 0 : loadMs
+    } catch (error) {
+      if (!(error instanceof ClientError))
+        this.#log.error('Failed to sample the cluster', { error: (error as Error).stack })
+      this.history.addGap(Date.now())
+      return 0
+    }
+  }
+}

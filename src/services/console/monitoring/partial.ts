@@ -1,0 +1,39 @@
+/** Admin calls whose pages show what is available, also while a broker is down. */
+import type { Admin } from '../../../client/admin/admin.ts'
+import { AdminError, ONCE } from '../../../client/admin/batch.ts'
+import type { ListOffsetsOptions, OffsetSpec } from '../../../client/admin/offsets.ts'
+import { partitionName } from '../../../client/group/partitions.ts'
+import type { TopicPartition } from '../../../client/types.ts'
+
+/** The results of the items that succeeded. */
+export async function succeeded<Value>(call: Promise<Value[]>): Promise<Value[]> {
+  try {
+    return await call
+  } catch (error) {
+    if (!(error instanceof AdminError)) throw error
+    return error.succeeded.flatMap(({ value }) => value as Value | Value[])
+  }
+}
+
+/** By partition name. A partition without a reachable leader is absent. */
+export async function availableOffsets(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+  at: OffsetSpec,
+  options: ListOffsetsOptions = ONCE,
+): Promise<Map<string, number>> {
+  const ids = partitions.map(({ topic, partition }) => ({ topic, partition }))
+  const found = await succeeded(admin.listOffsets(ids, at, options))
+  return new Map(found.map((one) => [partitionName(one), one.offset]))
+}
+
+/** Null if a value is unknown. */
+export function sumOrNull(values: readonly (number | null)[]): number | null {
+  return values.includes(null) ? null : sum(values)
+}
+
+export function sum(values: Iterable<number | null>): number {
+  let total = 0
+  for (const value of values) total += value ?? 0
+  return total
+}

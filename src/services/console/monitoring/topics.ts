@@ -1,0 +1,119 @@
+/** Reads the brokers and the topics that a user may describe, with their offsets and sizes. */
+import { Admin } from '../../../client/admin/admin.ts'
+import { numberOrNull, ONCE } from '../../../client/admin/batch.ts'
+import type { LogDir } from '../../../client/admin/log-dirs.ts'
+import type { Cluster, TopicMetadata } from '../../../client/cluster.ts'
+import { partitionName } from '../../../client/group/partitions.ts'
+import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
+import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
+
+export interface TopicsSnapshot {
+  readonly timeMs: number
+  readonly clusterId: string | null
+  readonly brokers: readonly BrokerView[]
+  /** Sorted by name. */
+  readonly topics: readonly TopicView[]
+}
+
+const REGISTRY_TOPIC = '_schemas'
+
+/** By partition name. */
+type Amounts = Readonly<Record<'starts' | 'ends' | 'sizes', ReadonlyMap<string, number>>>
+
+function sizesOf(directories: readonly LogDir[]): Map<string, number> {
+  const sizes = new Map<string, number>()
+  for (const replica of directories.flatMap(({ replicas }) => replicas)) {
+    const name = partitionName(replica)
+    sizes.set(name, Math.max(sizes.get(name) ?? 0, replica.sizeBytes))
+  }
+  return sizes
+}
+
+function topicView(metadata: TopicMetadata, { starts, ends, sizes }: Amounts): TopicView {
+  const topic = metadata.name ?? ''
+  const partitions = metadata.partitions
+    .map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }): PartitionView => {
+      const name = partitionName({ topic, partition })
+      return {
+        partition,
+        leader: numberOrNull(leaderId),
+        replicas: replicaNodes,
+        isr: isrNodes,
+        startOffset: starts.get(name) ?? null,
+        endOffset: ends.get(name) ?? null,
+        sizeBytes: sizes.get(name) ?? null,
+      }
+    })
+    .sort((a, b) => a.partition - b.partition)
+  const online = partitions.filter(({ leader }) => leader !== null)
+  return {
+    name: topic,
+    isInternal: metadata.isInternal || topic === REGISTRY_TOPIC,
+    partitionCount: partitions.length,
+    replicationFactor: partitions[0]?.replicas.length ?? 0,
+    offlineCount: partitions.length - online.length,
+    underReplicatedCount: online.filter(({ isr, replicas }) => isr.length < replicas.length).length,
+    recordCount: sumOrNull(
+      partitions.map(({ startOffset, endOffset }) =>
+        startOffset === null || endOffset === null ? null : endOffset - startOffset,
+      ),
+    ),
+    sizeBytes: sumOrNull(partitions.map(({ sizeBytes }) => sizeBytes)),
+    partitions,
+  }
+}
+
+function brokerViews(
+  { nodes }: Cluster,
+  topics: readonly TopicView[],
+  directories: readonly LogDir[],
+): BrokerView[] {
+  const counts = new Map(nodes.map(({ nodeId }) => [nodeId, { replicaCount: 0, leaderCount: 0 }]))
+  for (const { replicas, leader } of topics.flatMap(({ partitions }) => partitions))
+    for (const id of replicas) {
+      const count = counts.get(id) ?? { replicaCount: 0, leaderCount: 0 }
+      counts.set(id, count)
+      count.replicaCount++
+      if (id === leader) count.leaderCount++
+    }
+  return [...counts]
+    .sort(([a], [b]) => a - b)
+    .map(([id, count]) => {
+      const node = nodes.find(({ nodeId }) => nodeId === id)
+      const own = directories.filter(({ brokerId }) => brokerId === id)
+      const total = (of: (directory: LogDir) => number | null) =>
+        own.length === 0 ? null : sumOrNull(own.map(of))
+      return {
+        id,
+        address: node === undefined ? null : `${node.host}:${node.port}`,
+        rack: node?.rack ?? null,
+        isUp: node !== undefined,
+        ...count,
+        sizeBytes: total(({ replicas }) => sum(replicas.map(({ sizeBytes }) => sizeBytes))),
+        totalBytes: total(({ totalBytes }) => totalBytes),
+        usableBytes: total(({ usableBytes }) => usableBytes),
+      }
+    })
+}
+
+/** Null names all topics. */
+export async function loadTopics(cluster: Cluster, names: readonly string[] | null): Promise<TopicsSnapshot> {
+  const admin = new Admin(cluster)
+  const response = await cluster.retrying(() => cluster.refresh(names))
+  const found = response.topics.filter(({ errorCode }) => errorCode === 0)
+  const led = found.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leaderId }) => leaderId >= 0)
+      .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
+  )
+  const brokerIds = response.brokers.map(({ nodeId }) => nodeId)
+  const timeMs = Date.now()
+  const [ends, starts, directories] = await Promise.all([
+    availableOffsets(admin, led, 'latest'),
+    availableOffsets(admin, led, 'earliest'),
+    succeeded(admin.describeLogDirs(brokerIds, ONCE)),
+  ])
+  const amounts = { starts, ends, sizes: sizesOf(directories) }
+  const topics = found.map((topic) => topicView(topic, amounts)).sort((a, b) => (a.name < b.name ? -1 : 1))
+  return { timeMs, clusterId: response.clusterId, brokers: brokerViews(cluster, topics, directories), topics }
+}

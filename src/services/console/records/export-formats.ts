@@ -1,0 +1,48 @@
+/** The files that an export writes. */
+import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import { csvLine } from '../../../formats/csv.ts'
+import { headersJson, keyAndValueJson } from '../../../formats/record-json.ts'
+import type { Payloads } from './payloads.ts'
+
+interface ExportFormat {
+  readonly type: string
+  readonly header: string
+  linesOf(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string>
+}
+
+/** The stored bytes, as `sluice consume -o jsonl` prints them. */
+function jsonLine(record: ConsumerRecord): string {
+  const { topic, partition, offset, timestampMs: timestamp } = record
+  const headers = headersJson(record.headers)
+  return `${JSON.stringify({ topic, partition, offset, timestamp, ...keyAndValueJson(record), headers })}\n`
+}
+
+/** The contents as the page shows them. */
+async function csvLines(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string> {
+  const keys = await payloads.texts(records.map(({ key }) => key))
+  const values = await payloads.texts(records.map(({ value }) => value))
+  const lines = records.map(({ partition, offset, timestampMs, headers }, index) =>
+    csvLine([
+      partition,
+      offset,
+      new Date(timestampMs).toJSON(),
+      keys[index],
+      values[index],
+      JSON.stringify(headersJson(headers)),
+    ]),
+  )
+  return lines.join('')
+}
+
+export const EXPORT_FORMATS: Readonly<Record<'jsonl' | 'csv', ExportFormat>> = {
+  jsonl: {
+    type: 'application/x-ndjson',
+    header: '',
+    linesOf: async (records) => records.map(jsonLine).join(''),
+  },
+  csv: {
+    type: 'text/csv; charset=utf-8',
+    header: 'partition,offset,timestamp,key,value,headers\n',
+    linesOf: csvLines,
+  },
+}

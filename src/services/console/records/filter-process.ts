@@ -1,0 +1,130 @@
+/** The entry point of a process that evaluates one CEL filter. `filter.ts` starts it. */
+import { createContext, Script } from 'node:vm'
+import { Environment } from '@marcbachmann/cel-js'
+import { parseJsonValue } from '../../../serde/json-values.ts'
+import { Decimal } from '../../../serde/values.ts'
+import { consoleLimits } from '../limits.ts'
+import type { FilterBatch, FilterReply, FilterRequest } from './filter-messages.ts'
+
+type Predicate = (variables: object) => unknown
+
+const ARITHMETIC: Readonly<Record<string, (a: number, b: number) => number>> = {
+  '+': (a, b) => a + b,
+  '-': (a, b) => a - b,
+  '*': (a, b) => a * b,
+  '/': (a, b) => a / b,
+  '%': (a, b) => a % b,
+}
+const MAY_BE_JSON = /^\s*([[{"]|-?\d[\d.eE+-]*\s*$|(true|false|null)\s*$)/
+const MAY_EXCEED_DOUBLE = /\d{16}/
+
+function createEnvironment(): Environment {
+  const environment = new Environment({ enableOptionalTypes: true, homogeneousAggregateLiterals: false })
+    .registerVariable('key', 'dyn')
+    .registerVariable('value', 'dyn')
+    .registerVariable('text', 'string')
+    .registerVariable('headers', 'map')
+    .registerVariable('partition', 'int')
+    .registerVariable('offset', 'int')
+    .registerVariable('timestamp', 'google.protobuf.Timestamp')
+  // JSON numbers are doubles in CEL, which would refuse `value.count % 2`.
+  for (const [operator, apply] of Object.entries(ARITHMETIC))
+    environment
+      .registerOperator(`double ${operator} int`, (a: number, b: bigint) => apply(a, Number(b)))
+      .registerOperator(`int ${operator} double: double`, (a: bigint, b: number) => apply(Number(a), b))
+  return environment
+}
+
+function withoutDecimals(value: unknown): unknown {
+  if (value instanceof Decimal) return value.toNumber()
+  if (Array.isArray(value)) return value.map(withoutDecimals)
+  if (typeof value !== 'object' || value === null) return value
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutDecimals(item)]))
+}
+
+/** JSON is parsed, with exact 64-bit integers. Anything else stays a string. */
+function contentOf(text: string | null | undefined): unknown {
+  if (typeof text !== 'string' || !MAY_BE_JSON.test(text)) return text ?? null
+  try {
+    return MAY_EXCEED_DOUBLE.test(text) ? withoutDecimals(parseJsonValue(text)) : JSON.parse(text)
+  } catch {
+    return text
+  }
+}
+
+function evaluate(predicate: Predicate, batch: FilterBatch): FilterReply {
+  const result = { matches: [] as number[], failedCount: 0, firstFailure: null as string | null }
+  let index = 0
+  let value: unknown
+  // Getters, so that only what the filter reads is parsed.
+  const variables = {
+    partition: BigInt(batch.partition),
+    get offset() {
+      return BigInt(batch.offsets[index] ?? 0)
+    },
+    get timestamp() {
+      return new Date(batch.timestampsMs[index] ?? 0)
+    },
+    get key() {
+      return contentOf(batch.keys[index])
+    },
+    get value() {
+      return (value ??= contentOf(batch.values[index]))
+    },
+    get text() {
+      return batch.values[index] ?? ''
+    },
+    get headers() {
+      return new Map(batch.headers[index])
+    },
+  }
+  for (; index < batch.offsets.length; index++, value = undefined) {
+    try {
+      const verdict = predicate(variables)
+      if (typeof verdict !== 'boolean') throw new Error('the result is not true or false')
+      if (verdict) result.matches.push(index)
+    } catch (error) {
+      result.failedCount++
+      result.firstFailure ??= summaryOf(error)
+    }
+  }
+  return result
+}
+
+function summaryOf(error: unknown): string {
+  const { summary, message } = error as Error & { summary?: string }
+  return (summary ?? message).slice(0, consoleLimits.previewLengthMax)
+}
+
+function compile(source: string): Predicate {
+  const parsed = createEnvironment().parse(source)
+  const { error, type } = parsed.check()
+  if (error !== undefined) throw error
+  if (type !== 'bool' && type !== 'dyn') throw new Error(`its result is of type ${type}, not true or false`)
+  return parsed
+}
+
+let predicate: Predicate = () => false
+// The script's timeout interrupts any JavaScript, also if the console has died and cannot kill this process.
+const sandbox = createContext({ work: null })
+const runWork = new Script('work()')
+
+function respond(request: FilterRequest): FilterReply {
+  try {
+    if ('source' in request) {
+      predicate = compile(request.source)
+      return { matches: [], failedCount: 0, firstFailure: null }
+    }
+    sandbox.work = () => evaluate(predicate, request)
+    return runWork.runInContext(sandbox, { timeout: consoleLimits.filterBatchTimeoutMs }) as FilterReply
+  } catch (error) {
+    if ('source' in request) return { error: `The filter is invalid: ${summaryOf(error)}` }
+    return {
+      error: `The filter took more than ${consoleLimits.filterBatchTimeoutMs} ms for one batch. Simplify it.`,
+    }
+  }
+}
+
+// A filter may fail on every record, and stack traces would dominate its time.
+Error.stackTraceLimit = 0
+process.on('message', (request: FilterRequest) => process.send?.(respond(request)))

@@ -1,0 +1,148 @@
+/** The cluster as a whole: health, brokers, the quorum, charts, replica placement, the balancer and configs. */
+import { callBalancer } from '../../../client/admin/balancer.ts'
+import type { QuorumReplica } from '../../../client/admin/cluster-details.ts'
+import { clusterHealth, healthProblems } from '../../../client/admin/health.ts'
+import type { Cluster } from '../../../client/cluster.ts'
+import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
+import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
+import { explain } from '../../../protocol/extensions/explain.ts'
+import { usage } from '../../../protocol/extensions/usage.ts'
+import type { BalancerView, ClusterView, Feature, PlacementView, TopicView } from '../api/views.ts'
+import { orNull } from '../errors.ts'
+import { sum } from '../monitoring/partial.ts'
+import type { TopicsSnapshot } from '../monitoring/topics.ts'
+import type { Input } from './input.ts'
+import type { Call, Router } from './router.ts'
+
+const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage } as const
+const HEALTH_TIMEOUT_MS = 3_000
+const QUORUM_TIMEOUT_MS = 5_000
+const PLACEMENT_TOPICS_MAX = 40
+const PLACEMENT_PARTITIONS_MAX = 64
+
+async function extensionsOf(cluster: Cluster): Promise<Feature[]> {
+  const connection = await cluster.retrying(() => cluster.connection(null))
+  return Object.entries(EXTENSIONS).flatMap(([name, api]) =>
+    connection.versionOf(api) === null ? [] : [name as Feature],
+  )
+}
+
+/** What Metadata shows, for Apache Kafka and for a user who may not describe the cluster. */
+function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
+  return healthProblems({
+    quorumProblem: null,
+    nodes: brokers.map(({ id, isUp }) => ({ nodeId: id, isUp })),
+    offlineCount: sum(topics.map(({ offlineCount }) => offlineCount)),
+    underMinIsrCount: 0,
+    underReplicatedCount: sum(topics.map(({ underReplicatedCount }) => underReplicatedCount)),
+  })
+}
+
+async function clusterView({ session }: Call): Promise<ClusterView> {
+  const [snapshot, health] = await Promise.all([
+    session.monitor.topics.get(),
+    clusterHealth(session.cluster, HEALTH_TIMEOUT_MS).catch(orNull),
+  ])
+  const down = new Set(health?.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId))
+  const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
+  return {
+    clusterId: snapshot.clusterId,
+    problems: health === null ? visibleProblems(snapshot) : healthProblems(health),
+    isPartial: health === null && session.user !== null,
+    brokers: snapshot.brokers.map((broker) => ({ ...broker, isUp: broker.isUp && !down.has(broker.id) })),
+    topicCount: topics.length,
+    partitionCount: sum(topics.map(({ partitionCount }) => partitionCount)),
+  }
+}
+
+/** Shows the topics with problems first, then the largest. */
+function placementView({ brokers, topics }: TopicsSnapshot, search: string): PlacementView {
+  const rank = (topic: TopicView): number =>
+    topic.offlineCount > 0 ? 2 : Math.sign(topic.underReplicatedCount)
+  const matching = topics.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
+  const shown = matching
+    .sort((a, b) => rank(b) - rank(a) || (b.sizeBytes ?? 0) - (a.sizeBytes ?? 0))
+    .slice(0, PLACEMENT_TOPICS_MAX)
+    .sort(
+      (a, b) =>
+        rank(b) - rank(a) || Number(a.isInternal) - Number(b.isInternal) || (a.name < b.name ? -1 : 1),
+    )
+  return {
+    brokers,
+    topicCount: matching.length,
+    topics: shown.map(({ name, partitionCount, partitions }) => ({
+      name,
+      partitionCount,
+      partitions: partitions.slice(0, PLACEMENT_PARTITIONS_MAX),
+    })),
+  }
+}
+
+function balancerView(response: BalanceResponse): BalancerView {
+  const { isEnabled, isRequested, obstacles, runningCount, plannedCount } = response
+  const shareOf = (share: BalanceResponse['brokers'][number]['before']) => ({
+    ...share,
+    bytes: Number(share.bytes),
+  })
+  return {
+    isEnabled,
+    isRequested,
+    obstacles,
+    runningCount,
+    plannedCount,
+    remainingBytes: Number(response.remainingBytes),
+    moves: response.moves.map((move) => ({ ...move, sizeBytes: Number(move.sizeBytes) })),
+    brokers: response.brokers.map((one) => ({
+      id: one.brokerId,
+      before: shareOf(one.before),
+      after: shareOf(one.after),
+    })),
+  }
+}
+
+function configOwner(input: Input) {
+  return { type: input.choice('type', ['topic', 'broker']), name: input.name('name') }
+}
+
+export function addClusterRoutes(router: Router, hasRegistry: boolean): void {
+  router.query('features', 'List the optional features', async ({ session }) => [
+    ...(await extensionsOf(session.cluster)),
+    ...(hasRegistry ? (['registry'] as const) : []),
+  ])
+  router.query('cluster', 'Describe the health and the brokers', clusterView)
+  router.query('cluster/quorum', 'Describe the metadata quorum', async ({ admin }) => {
+    const quorum = await admin.describeQuorum({ signal: AbortSignal.timeout(QUORUM_TIMEOUT_MS) })
+    const roleOf = (replica: QuorumReplica) =>
+      replica.id === quorum.leaderId ? 'leader' : quorum.voters.includes(replica) ? 'follower' : 'observer'
+    const members = [...quorum.voters, ...quorum.observers].map((replica) => {
+      const { id, logEndOffset, lastFetchTimeMs } = replica
+      return { id, role: roleOf(replica), logEndOffset, lastFetchTimeMs } as const
+    })
+    return { leaderEpoch: quorum.leaderEpoch, highWatermark: quorum.highWatermark, members }
+  })
+  router.query('cluster/charts', 'Get the recent throughput, lag and disk use', async ({ session }) => {
+    const { history } = session.monitor
+    return { throughput: history.throughput(), lag: history.lag(), disk: history.disk() }
+  })
+  router.query('cluster/placement', 'Show the replicas by broker', async ({ session, input }) =>
+    placementView(await session.monitor.topics.get(), input.has('search') ? input.text('search') : ''),
+  )
+
+  router.query('balancer', "Describe the balancer's plan", async ({ session }) =>
+    balancerView(await callBalancer(session.cluster, 'describe')),
+  )
+  for (const action of ['run', 'stop'] as const)
+    router.command(`balancer/${action}`, `Make the balancer ${action}`, async ({ session }) => {
+      await callBalancer(session.cluster, action)
+    })
+
+  router.query('configs', 'List the configs of a topic or broker', async ({ admin, input }) => {
+    const [described] = await admin.describeConfigs([configOwner(input)])
+    return Object.entries(described?.configs ?? {}).map(([name, config]) => ({ name, ...config }))
+  })
+  router.command('configs/alter', 'Set or reset a config', ({ admin, input }) => {
+    const config = input.name('config')
+    const change = input.has('value') ? { set: { [config]: input.text('value') } } : { delete: [config] }
+    return admin.alterConfigs([{ ...configOwner(input), ...change }])
+  })
+}

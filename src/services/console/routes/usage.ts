@@ -1,0 +1,52 @@
+/** Usage and its cost. */
+import type { UsageRow } from '../../../client/admin/usage.ts'
+import { csv } from '../../../formats/csv.ts'
+import { costOf, lineFor, type PriceList } from '../../../formats/price-list.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import type { UsageView } from '../api/views.ts'
+import { sum, sumOrNull } from '../monitoring/partial.ts'
+import type { Input } from './input.ts'
+import type { Call, Router } from './router.ts'
+
+const DAY_MS = 86_400_000
+const COLUMNS = ['topic', 'principal', 'bytesIn', 'bytesOut', 'storedByteHours', 'cost'] as const
+
+function dayOf(input: Input, field: string): Date {
+  const text = input.text(field)
+  const day = new Date(`${text}T00:00:00Z`)
+  if (day.toJSON()?.slice(0, 10) !== text)
+    throw new HttpError(400, `${field}: expected a day such as 2026-03-15.`)
+  return day
+}
+
+async function usageView({ admin, input }: Call, prices: PriceList | null): Promise<UsageView> {
+  const by = input.choice('by', ['topic', 'principal', 'both'])
+  const [from, lastDay] = [dayOf(input, 'from'), dayOf(input, 'to')]
+  if (lastDay < from) throw new HttpError(400, 'The last day is before the first.')
+  const report = await admin.describeUsage({ from, to: new Date(lastDay.getTime() + DAY_MS) })
+  const namesOf = ({ topic, principal }: UsageRow) => ({
+    topic: by === 'principal' ? null : topic,
+    principal: by === 'topic' ? null : principal,
+  })
+  const costOrNull = (row: UsageRow) =>
+    prices && lineFor(prices, row.topic) !== null ? costOf(prices, row) : null
+  const rows = [...Map.groupBy(report.rows, (row) => JSON.stringify(namesOf(row))).values()].map((group) => ({
+    ...namesOf(group[0] as UsageRow),
+    bytesIn: sum(group.map(({ bytesIn }) => bytesIn)),
+    bytesOut: sum(group.map(({ bytesOut }) => bytesOut)),
+    storedByteHours: Math.round(sum(group.map(({ storedByteHours }) => storedByteHours))),
+    cost: sumOrNull(group.map(costOrNull)),
+  }))
+  return { ...report, hasPrices: prices !== null, rows }
+}
+
+export function addUsageRoutes(router: Router, prices: PriceList | null): void {
+  router.query('usage', 'Report usage and cost', (call) => usageView(call, prices))
+  router.read('GET', 'usage/export', 'Download usage and cost as CSV', async (call) => {
+    const { rows } = await usageView(call, prices)
+    call.reply
+      .type('text/csv; charset=utf-8')
+      .header('content-disposition', 'attachment; filename="usage.csv"')
+    return csv(rows, COLUMNS)
+  })
+}

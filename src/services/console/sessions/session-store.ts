@@ -1,0 +1,131 @@
+/** The sessions of the logged-in users, or the one session that all visitors share if the cluster needs no login. */
+import { randomBytes } from 'node:crypto'
+import { isLoginRefused } from '../../../client/client-error.ts'
+import type { Log } from '../../../runtime/log.ts'
+import type { SaslOptions } from '../../../security/sasl/sasl-options.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import type { LoginInput } from '../api/endpoints.ts'
+import { consoleLimits } from '../limits.ts'
+import type { KafkaAccess } from './kafka-access.ts'
+import { LoginLimiter } from './login-limiter.ts'
+import { Session } from './session.ts'
+
+export interface Visitor {
+  /** Null until the visitor has logged in. */
+  readonly session: Session | null
+  readonly csrfToken: string
+}
+
+interface Login extends Visitor {
+  readonly session: Session
+  readonly startMs: number
+  usedMs: number
+}
+
+const SWEEP_INTERVAL_MS = 10_000
+
+const newSecret = (): string => randomBytes(32).toString('base64url')
+
+function saslOf({ mechanism, username, password }: LoginInput): SaslOptions {
+  return mechanism === 'oauthbearer'
+    ? { mechanism, oauthBearerProvider: async () => ({ value: password }) }
+    : { mechanism, username, password }
+}
+
+/** Only a label. The broker validates the token. */
+function subjectOf(token: string): string {
+  try {
+    const { sub } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as {
+      sub?: unknown
+    }
+    return typeof sub === 'string' ? sub : 'token'
+  } catch {
+    return 'token'
+  }
+}
+
+export class SessionStore {
+  readonly #access: KafkaAccess
+  readonly #log: Log
+  readonly #anonymous: Visitor
+  /** By the cookie's value. */
+  readonly #logins = new Map<string, Login>()
+  readonly #limiter = new LoginLimiter()
+  readonly #sweeper = setInterval(() => this.#endExpired(), SWEEP_INTERVAL_MS).unref()
+
+  constructor(access: KafkaAccess, log: Log) {
+    this.#access = access
+    this.#log = log
+    const session = access.needsLogin ? null : new Session(access.connection, null, log)
+    session?.monitor.start()
+    this.#anonymous = { session, csrfToken: newSecret() }
+  }
+
+  get loginCount(): number {
+    return this.#logins.size
+  }
+
+  /** Counts as use of the session. */
+  visitorOf(id: string | undefined): Visitor {
+    this.#endExpired()
+    const login = this.#logins.get(id ?? '')
+    if (login === undefined) return this.#anonymous
+    login.usedMs = Date.now()
+    return login
+  }
+
+  /** Resolves to the id of the new session, once a broker has accepted the credentials. */
+  async logIn(input: LoginInput, address: string): Promise<string> {
+    if (!this.#access.needsLogin) throw new HttpError(400, 'This cluster needs no login.')
+    const forgive = this.#limiter.admit(address, input.username)
+    const user = input.mechanism === 'oauthbearer' ? subjectOf(input.password) : input.username
+    const session = new Session({ ...this.#access.connection, sasl: saslOf(input) }, user, this.#log)
+    try {
+      await session.cluster.refresh([])
+      forgive()
+      this.#makeRoomFor(user)
+    } catch (error) {
+      await session.close()
+      if (!isLoginRefused(error)) throw error
+      this.#log.warn('The cluster refused a login', { address })
+      throw new HttpError(401, 'The cluster refused these credentials. Check them, and the mechanism.')
+    }
+    const id = newSecret()
+    this.#logins.set(id, { session, csrfToken: newSecret(), startMs: Date.now(), usedMs: Date.now() })
+    session.monitor.start()
+    this.#log.info('A user logged in', { user, address })
+    return id
+  }
+
+  async logOut(id: string | undefined): Promise<void> {
+    const login = this.#logins.get(id ?? '')
+    this.#logins.delete(id ?? '')
+    await login?.session.close()
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#sweeper)
+    await Promise.all([
+      this.#anonymous.session?.close(),
+      ...[...this.#logins.keys()].map((id) => this.logOut(id)),
+    ])
+  }
+
+  #makeRoomFor(user: string): void {
+    const own = [...this.#logins].filter(([, { session }]) => session.user === user)
+    const [oldest] = own.sort(([, a], [, b]) => a.usedMs - b.usedMs)
+    if (own.length >= consoleLimits.sessionsPerUserMax) void this.logOut(oldest?.[0])
+    if (this.#logins.size >= consoleLimits.sessionsMax)
+      throw new HttpError(
+        503,
+        `The console has its maximum of ${consoleLimits.sessionsMax} sessions. Try again later.`,
+      )
+  }
+
+  #endExpired(): void {
+    const nowMs = Date.now()
+    for (const [id, { startMs, usedMs }] of this.#logins)
+      if (nowMs - usedMs > consoleLimits.sessionIdleMs || nowMs - startMs > consoleLimits.sessionLifetimeMs)
+        void this.logOut(id)
+  }
+}

@@ -1,0 +1,38 @@
+/** A Kafka connection with one user's rights, and everything that was read through it. Sessions share no data. */
+import { sharedAbortController } from '../../../client/abort.ts'
+import { Client } from '../../../client/client.ts'
+import type { Cluster } from '../../../client/cluster.ts'
+import type { Log } from '../../../runtime/log.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { connectCluster, type KafkaConnection } from '../../common/service.ts'
+import { Monitor } from '../monitoring/monitor.ts'
+
+/** A page waits for these, so they are shorter than the client's defaults. */
+const TIMING = { connectTimeoutMs: 3_000, requestTimeoutMs: 15_000, retryMs: 5_000 }
+
+export class Session {
+  /** Null if the cluster needs no login. */
+  readonly user: string | null
+  readonly cluster: Cluster
+  readonly client: Client
+  readonly monitor: Monitor
+  readonly #end = sharedAbortController()
+
+  constructor(connection: KafkaConnection, user: string | null, log: Log) {
+    this.user = user
+    this.cluster = connectCluster({ ...connection, ...TIMING, clientId: 'sluice-console' })
+    this.client = new Client(this.cluster)
+    this.monitor = new Monitor(this.cluster, log)
+  }
+
+  get ended(): AbortSignal {
+    return this.#end.signal
+  }
+
+  async close(): Promise<void> {
+    this.#end.abort(new HttpError(401, 'The session has ended.'))
+    this.monitor.close()
+    await this.client.close({ signal: AbortSignal.abort() }).catch(() => {})
+    await this.cluster.close()
+  }
+}

@@ -1,0 +1,160 @@
+/** The client quotas. */
+import { Pencil, Plus, Trash } from 'lucide-react'
+import { useState } from 'react'
+import type { Quota } from '../../../api/views.ts'
+import { command, useApi } from '../../lib/api.ts'
+import { bytes, count, UNKNOWN } from '../../lib/format.ts'
+import { type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { Action, ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
+import { Card, Page } from '../../ui/layout.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+
+const PARTS: Readonly<Record<string, string>> = { user: 'User', clientId: 'Client id', ip: 'IP address' }
+const ENTITY_TYPES: readonly Option[] = [...Object.entries(PARTS), ['user clientId', 'User and client id']]
+const perSecond = (value: number): string => `${count(value)}/s`
+const byteRate = (value: number): string => `${bytes(value)}/s`
+const QUOTAS = [
+  { key: 'producer_byte_rate', title: 'Produce', unit: 'bytes per second', format: byteRate },
+  { key: 'consumer_byte_rate', title: 'Fetch', unit: 'bytes per second', format: byteRate },
+  {
+    key: 'request_percentage',
+    title: 'Request time',
+    unit: 'percent of a thread',
+    format: (value: number) => `${value}%`,
+  },
+  { key: 'controller_mutation_rate', title: 'Mutations', unit: 'partitions per second', format: perSecond },
+  { key: 'connection_creation_rate', title: 'Connections', unit: 'per second', format: perSecond },
+]
+
+function nameOf({ entity }: Pick<Quota, 'entity'>): string {
+  return Object.entries(entity)
+    .map(([part, name]) => `${PARTS[part]} ${name ?? '(default)'}`)
+    .join(', ')
+}
+
+function SetQuota({ quota }: { readonly quota?: Quota }) {
+  const [type, setType] = useState(Object.keys(quota?.entity ?? { user: null }).join(' '))
+  const parts = type.split(' ')
+  const quotas = QUOTAS.filter(({ key }) => (key === 'connection_creation_rate') === (type === 'ip'))
+  const save = async (text: FormValues): Promise<string> => {
+    const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, text(part) || null]))
+    const changed = quotas.filter(({ key }) => text(key) !== '' || quota?.values[key] !== undefined)
+    if (changed.length === 0) throw new Error('Enter at least one limit.')
+    const values = Object.fromEntries(
+      changed.map(({ key }) => [key, text(key) === '' ? null : Number(text(key))]),
+    )
+    await command('quota/alter', { entity, values })
+    return `Set the quotas of ${nameOf({ entity })}`
+  }
+  return (
+    <FormDialog
+      title={quota ? `Quotas of ${nameOf(quota)}` : 'Set a quota'}
+      submitLabel="Save"
+      onSubmit={save}
+    >
+      {!quota && (
+        <div className="row">
+          <SelectField
+            label="Applies to"
+            options={ENTITY_TYPES}
+            value={type}
+            onChange={({ target }) => setType(target.value)}
+          />
+          {parts.map((part) => (
+            <TextField key={part} label={PARTS[part] ?? part} name={part} placeholder="Default for all" />
+          ))}
+        </div>
+      )}
+      {quotas.map(({ key, title, unit }) => (
+        <TextField
+          key={key}
+          label={`${title}, ${unit}`}
+          name={key}
+          type="number"
+          min={0}
+          step="any"
+          placeholder="No limit"
+          defaultValue={quota?.values[key] ?? ''}
+        />
+      ))}
+    </FormDialog>
+  )
+}
+
+function DeleteQuota({ quota }: { readonly quota: Quota }) {
+  const remove = async (): Promise<string> => {
+    const values = Object.fromEntries(Object.keys(quota.values).map((key) => [key, null]))
+    await command('quota/alter', { entity: quota.entity, values })
+    return `Removed the quotas of ${nameOf(quota)}`
+  }
+  return (
+    <ConfirmDialog title={`Remove the quotas of ${nameOf(quota)}?`} submitLabel="Remove" onSubmit={remove}>
+      The default quotas then apply, if there are any.
+    </ConfirmDialog>
+  )
+}
+
+const COLUMNS: readonly Column<Quota>[] = [
+  { title: 'Applies to', value: nameOf },
+  ...QUOTAS.map(
+    ({ key, title, format }, index): Column<Quota> => ({
+      title,
+      kind: 'number',
+      width: 120,
+      isOptional: index > 0,
+      value: ({ values }) => values[key] ?? null,
+      cell: ({ values }) => (typeof values[key] === 'number' ? format(values[key]) : UNKNOWN),
+    }),
+  ),
+  {
+    title: 'Actions',
+    kind: 'actions',
+    width: 88,
+    cell: (quota) => (
+      <>
+        <Action
+          label={`Change the quotas of ${nameOf(quota)}`}
+          icon={Pencil}
+          iconOnly
+          dialog={<SetQuota quota={quota} />}
+        />
+        <Action
+          label={`Remove the quotas of ${nameOf(quota)}`}
+          icon={Trash}
+          iconOnly
+          dialog={<DeleteQuota quota={quota} />}
+        />
+      </>
+    ),
+  },
+]
+
+export function QuotasPage() {
+  const query = useApi('quotas', {})
+  const empty = (
+    <Empty title="No quotas">
+      <p>A quota limits a user, a client id or an address on each broker.</p>
+    </Empty>
+  )
+  return (
+    <Page
+      title="Quotas"
+      actions={<Action label="Set a quota" icon={Plus} variant="primary" dialog={<SetQuota />} />}
+    >
+      <Card>
+        <Loaded query={query}>
+          {(quotas) => (
+            <Table
+              label="Quotas"
+              rows={quotas}
+              columns={COLUMNS}
+              keyOf={({ entity }) => JSON.stringify(entity)}
+              empty={empty}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  )
+}

@@ -1,0 +1,136 @@
+/** Usage and cost by topic and principal. */
+import { Download } from 'lucide-react'
+import type { UsageInput } from '../../../api/endpoints.ts'
+import type { UsageView } from '../../../api/views.ts'
+import { urlOf, useApi } from '../../lib/api.ts'
+import { bytes, sumOf, UNKNOWN } from '../../lib/format.ts'
+import { useParameter } from '../../lib/location.ts'
+import { type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { Card, Figures, Page } from '../../ui/layout.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+
+type Row = UsageView['rows'][number]
+
+const GROUPINGS: readonly Option[] = [
+  ['topic', 'Topic'],
+  ['principal', 'Principal'],
+  ['both', 'Topic and principal'],
+]
+const money = new Intl.NumberFormat('en-US', { minimumFractionDigits: 4, maximumFractionDigits: 4 })
+const costText = (cost: number | null): string => (cost === null ? UNKNOWN : money.format(cost))
+const storageText = (byteHours: number | null): string =>
+  byteHours === null ? UNKNOWN : `${bytes(byteHours)}·h`
+
+function columnsOf(by: string, hasPrices: boolean): Column<Row>[] {
+  const amount = (
+    title: string,
+    field: keyof Omit<Row, 'topic' | 'principal'>,
+    format: typeof bytes,
+  ): Column<Row> => ({
+    title,
+    kind: 'number',
+    width: 140,
+    isOptional: field !== (hasPrices ? 'cost' : 'bytesIn'),
+    value: (row) => row[field],
+    cell: (row) => format(row[field]),
+  })
+  return [
+    ...(by === 'principal' ? [] : [{ title: 'Topic', value: ({ topic }: Row) => topic }]),
+    ...(by === 'topic' ? [] : [{ title: 'Principal', value: ({ principal }: Row) => principal }]),
+    amount('In', 'bytesIn', bytes),
+    amount('Out', 'bytesOut', bytes),
+    amount('Storage', 'storedByteHours', storageText),
+    ...(hasPrices ? [amount('Cost', 'cost', costText)] : []),
+  ]
+}
+
+function Totals({
+  usage: { rows, isEnabled, hasPrices, incompleteBrokerIds },
+}: {
+  readonly usage: UsageView
+}) {
+  const total = (field: 'bytesIn' | 'bytesOut' | 'storedByteHours' | 'cost') =>
+    sumOf(rows, (row) => row[field])
+  return (
+    <>
+      {!isEnabled && (
+        <Notice tone="warning">
+          Metering is off. Set the broker config usage.metering.enable=true to start it.
+        </Notice>
+      )}
+      {incompleteBrokerIds.length > 0 && (
+        <Notice tone="warning">
+          The latest usage of these brokers may be missing: {incompleteBrokerIds.join(', ')}
+        </Notice>
+      )}
+      {!hasPrices && <Notice tone="info">To see costs, set the console's config usage.price.file.</Notice>}
+      {hasPrices && rows.some(({ cost }) => cost === null) && (
+        <Notice tone="warning">The price file lacks some topics, so the cost is incomplete.</Notice>
+      )}
+      <Figures
+        items={{
+          In: bytes(total('bytesIn')),
+          Out: bytes(total('bytesOut')),
+          Storage: storageText(total('storedByteHours')),
+          ...(hasPrices && { Cost: costText(total('cost')) }),
+        }}
+      />
+    </>
+  )
+}
+
+export function UsagePage() {
+  const today = new Date().toISOString().slice(0, 10)
+  const [from, setFrom] = useParameter('from', `${today.slice(0, 8)}01`)
+  const [to, setTo] = useParameter('to', today)
+  const [by, setBy] = useParameter('by', 'topic')
+  const input = { from, to, by } as UsageInput
+  const query = useApi('usage', input, { refreshMs: false, keepPrevious: true })
+  const tools = (
+    <>
+      <TextField
+        label="First day (UTC)"
+        type="date"
+        defaultValue={from}
+        onChange={({ target }) => setFrom(target.value)}
+      />
+      <TextField
+        label="Last day"
+        type="date"
+        defaultValue={to}
+        onChange={({ target }) => setTo(target.value)}
+      />
+      <SelectField
+        label="Group by"
+        options={GROUPINGS}
+        value={by}
+        onChange={({ target }) => setBy(target.value)}
+      />
+    </>
+  )
+  const download = (
+    <a className="button" href={urlOf('usage/export', input)} download>
+      <Download />
+      Export CSV
+    </a>
+  )
+  return (
+    <Page title="Usage" actions={query.data && download}>
+      {query.data && <Totals usage={query.data} />}
+      <Card tools={tools}>
+        <Loaded query={query}>
+          {({ rows, hasPrices }) => (
+            <Table
+              label="Usage"
+              rows={rows}
+              columns={columnsOf(by, hasPrices)}
+              keyOf={({ topic, principal }) => `${topic} ${principal}`}
+              empty={<Empty title="No usage in this period" />}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  )
+}

@@ -1,0 +1,147 @@
+/** The configs of a topic or a broker. */
+import { Pencil, Undo2 } from 'lucide-react'
+import type { ConfigView } from '../../api/views.ts'
+import { command, useApi } from '../lib/api.ts'
+import { bytes, duration, UNKNOWN, visible } from '../lib/format.ts'
+import { SearchBox, TextField, useSearchFilter } from '../ui/controls.tsx'
+import { Action, ConfirmDialog, FormDialog } from '../ui/dialogs.tsx'
+import { Badge, Card } from '../ui/layout.tsx'
+import { Empty, Loaded, Notice } from '../ui/states.tsx'
+import { type Column, Table } from '../ui/table.tsx'
+
+interface Owner {
+  readonly type: 'topic' | 'broker'
+  readonly name: string
+}
+
+const OWN_SOURCES = { topic: 'topic', broker: 'dynamic broker' }
+const DELETES_RECORDS = /retention|cleanup\.policy/
+
+/** The amount in a readable unit, if the config's name tells its unit. */
+function amountOf({ name, value }: ConfigView): string | null {
+  const amount = Number(value)
+  if (!(amount >= 1_000 && amount <= Number.MAX_SAFE_INTEGER)) return null
+  return name.endsWith('.ms') ? duration(amount) : name.endsWith('.bytes') ? bytes(amount) : null
+}
+
+function EditConfig({
+  owner,
+  config: { name, value, sensitive },
+}: {
+  readonly owner: Owner
+  readonly config: ConfigView
+}) {
+  return (
+    <FormDialog
+      title={`Change ${name} of ${owner.type} ${owner.name}`}
+      submitLabel="Save"
+      onSubmit={async (values) => {
+        await command('configs/alter', { ...owner, config: name, value: values('value') })
+        return `Changed ${name}`
+      }}
+    >
+      <TextField
+        label="Value"
+        name="value"
+        type={sensitive ? 'password' : 'text'}
+        isCode
+        defaultValue={value ?? ''}
+      />
+      {DELETES_RECORDS.test(name) && (
+        <Notice tone="warning">This config decides which records are deleted.</Notice>
+      )}
+    </FormDialog>
+  )
+}
+
+function ResetConfig({ owner, name }: { readonly owner: Owner; readonly name: string }) {
+  return (
+    <ConfirmDialog
+      title={`Reset ${name} of ${owner.type} ${owner.name}?`}
+      submitLabel="Reset"
+      onSubmit={async () => {
+        await command('configs/alter', { ...owner, config: name, value: null })
+        return `Reset ${name}`
+      }}
+    >
+      The default applies again. {DELETES_RECORDS.test(name) && 'If it retains less, records are deleted.'}
+    </ConfirmDialog>
+  )
+}
+
+function columnsOf(owner: Owner): Column<ConfigView>[] {
+  const isOwn = ({ source }: ConfigView): boolean => source === OWN_SOURCES[owner.type]
+  return [
+    { title: 'Name', kind: 'code', value: ({ name }) => name },
+    {
+      title: 'Value',
+      kind: 'code',
+      value: ({ value }) => value,
+      cell: (config) => (
+        <>
+          {config.sensitive ? '(hidden)' : visible(config.value || UNKNOWN)}{' '}
+          <span className="muted">{amountOf(config) && `(${amountOf(config)})`}</span>
+        </>
+      ),
+    },
+    {
+      title: 'Source',
+      width: 190,
+      isOptional: true,
+      value: ({ source }) => source,
+      cell: (config) =>
+        isOwn(config) ? (
+          <Badge tone="info">{config.source}</Badge>
+        ) : (
+          <span className="muted">{config.source}</span>
+        ),
+    },
+    {
+      title: 'Actions',
+      kind: 'actions',
+      width: 88,
+      cell: (config) => (
+        <>
+          {isOwn(config) && (
+            <Action
+              label={`Reset ${config.name}`}
+              icon={Undo2}
+              iconOnly
+              dialog={<ResetConfig owner={owner} name={config.name} />}
+            />
+          )}
+          {!config.readOnly && (
+            <Action
+              label={`Change ${config.name}`}
+              icon={Pencil}
+              iconOnly
+              dialog={<EditConfig owner={owner} config={config} />}
+            />
+          )}
+        </>
+      ),
+    },
+  ]
+}
+
+export function Configs(owner: Owner) {
+  const query = useApi('configs', owner)
+  const matches = useSearchFilter()
+  const rank = ({ source }: ConfigView): number =>
+    source === OWN_SOURCES[owner.type] ? 0 : source === 'default' ? 2 : 1
+  return (
+    <Card tools={<SearchBox label="Search configs" />}>
+      <Loaded query={query}>
+        {(configs) => (
+          <Table
+            label="Configs"
+            rows={configs.filter(({ name }) => matches(name)).sort((a, b) => rank(a) - rank(b))}
+            columns={columnsOf(owner)}
+            keyOf={({ name }) => name}
+            empty={<Empty title="No configs" />}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}

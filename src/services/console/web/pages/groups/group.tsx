@@ -1,0 +1,162 @@
+/** The page of one group. */
+import { RotateCcw, Trash } from 'lucide-react'
+import type { GroupView } from '../../../api/views.ts'
+import { command, useApi, useFeature } from '../../lib/api.ts'
+import { count, partitionName, sumOf, UNKNOWN, visible } from '../../lib/format.ts'
+import { navigate, pathOf } from '../../lib/location.ts'
+import { ChartCard } from '../../ui/chart.tsx'
+import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
+import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { Explanation } from '../explanation.tsx'
+import { NameLink } from '../links.tsx'
+import { GroupState } from './groups.tsx'
+import { ResetOffsets } from './reset-offsets.tsx'
+
+type Member = GroupView['members'][number]
+
+function assignmentText({ assignment }: Member): string {
+  const byTopic = [...Map.groupBy(assignment, ({ topic }) => topic)]
+  return byTopic
+    .map(([topic, partitions]) => `${topic}: ${partitions.map(({ partition }) => partition).join(', ')}`)
+    .join('; ')
+}
+
+const MEMBER_COLUMNS: readonly Column<Member>[] = [
+  { title: 'Client', value: ({ clientId }) => clientId },
+  {
+    title: 'Member or instance',
+    kind: 'code',
+    isOptional: true,
+    value: ({ memberId, instanceId }) => instanceId ?? memberId,
+  },
+  { title: 'Host', kind: 'code', width: 170, isOptional: true, value: ({ host }) => host.replace(/^\//, '') },
+  { title: 'Partitions', value: assignmentText },
+]
+
+function Offsets({ group: { groupId, offsets } }: { readonly group: GroupView }) {
+  const chart = useApi('group/chart', { group: groupId }).data
+  const highest = offsets.reduce((max, { lag }) => Math.max(max, lag ?? 0), 0)
+  const columns: Column<GroupView['offsets'][number]>[] = [
+    {
+      title: 'Topic',
+      value: ({ topic }) => topic,
+      cell: ({ topic }) => <NameLink page="topics" name={topic} />,
+    },
+    { title: 'Partition', kind: 'number', width: 90, value: ({ partition }) => partition },
+    { title: 'Client', isOptional: true, value: ({ clientId }) => clientId },
+    { title: 'Committed', kind: 'number', width: 140, isOptional: true, value: ({ offset }) => offset },
+    {
+      title: 'End offset',
+      kind: 'number',
+      width: 140,
+      isOptional: true,
+      value: ({ endOffset }) => endOffset,
+    },
+    {
+      title: 'Lag',
+      kind: 'number',
+      value: ({ lag }) => lag,
+      cell: ({ lag }) => <Meter share={(lag ?? 0) / highest}>{count(lag)}</Meter>,
+    },
+  ]
+  return (
+    <>
+      <ChartCard title="Lag over time" chart={chart} unit="records" />
+      <Card title="Lag by partition">
+        <Table
+          label="Offsets"
+          rows={offsets}
+          columns={columns}
+          keyOf={partitionName}
+          empty={<Empty title="No committed offsets" />}
+        />
+      </Card>
+    </>
+  )
+}
+
+function Rebalances({ group }: { readonly group: string }) {
+  const query = useApi('group/explanation', { group })
+  return (
+    <Loaded query={query}>
+      {(explanation) => <Explanation explanation={explanation} historyTitle="Rebalance history" />}
+    </Loaded>
+  )
+}
+
+function tabsOf(group: GroupView, canExplain: boolean): Tab[] {
+  const members = (
+    <Card>
+      <Table
+        label="Members"
+        rows={group.members}
+        columns={MEMBER_COLUMNS}
+        keyOf={({ memberId }) => memberId}
+        empty={<Empty title="No members" />}
+      />
+    </Card>
+  )
+  return [
+    { id: '', title: 'Lag', content: <Offsets group={group} /> },
+    { id: 'members', title: 'Members', content: members },
+    ...(canExplain
+      ? [{ id: 'rebalances', title: 'Rebalances', content: <Rebalances group={group.groupId} /> }]
+      : []),
+  ]
+}
+
+function DeleteGroup({ name }: { readonly name: string }) {
+  const remove = async (): Promise<string> => {
+    await command('group/delete', { group: name })
+    navigate('/groups')
+    return `Deleted group ${name}`
+  }
+  return (
+    <ConfirmDialog title={`Delete group ${name}?`} submitLabel="Delete" onSubmit={remove}>
+      Its committed offsets are lost, so its next consumer starts as auto.offset.reset says.
+    </ConfirmDialog>
+  )
+}
+
+export function GroupPage({ name, tab }: { readonly name: string; readonly tab: string }) {
+  const query = useApi('group', { group: name })
+  const canExplain = useFeature('explain')
+  const actions = query.data && (
+    <>
+      <Action label="Delete group" icon={Trash} dialog={<DeleteGroup name={name} />} />
+      <Action
+        label="Reset offsets"
+        icon={RotateCcw}
+        variant="primary"
+        dialog={<ResetOffsets groupId={name} />}
+      />
+    </>
+  )
+  return (
+    <Page
+      title={name}
+      parent={{ title: 'Groups', path: '/groups' }}
+      badges={query.data && <GroupState state={query.data.state} />}
+      actions={actions}
+    >
+      <Loaded query={query}>
+        {(group) => (
+          <>
+            <Figures
+              items={{
+                'Total lag': count(sumOf(group.offsets, ({ lag }) => lag)),
+                Members: count(group.members.length),
+                Protocol: group.type,
+                Assignor: visible(group.assignor) || UNKNOWN,
+                Coordinator: `Broker ${group.coordinator}`,
+              }}
+            />
+            <Tabs path={pathOf('groups', name)} current={tab} tabs={tabsOf(group, canExplain)} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}

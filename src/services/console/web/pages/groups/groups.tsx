@@ -1,0 +1,72 @@
+/** The list of groups. */
+import type { ReactNode } from 'react'
+import type { GroupSummary } from '../../../api/views.ts'
+import { useApi } from '../../lib/api.ts'
+import { countOf } from '../../lib/format.ts'
+import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
+import { Badge, Card, Page } from '../../ui/layout.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { NameLink } from '../links.tsx'
+
+export function GroupState({ state }: { readonly state: string }) {
+  return (
+    <Badge tone={state === 'Stable' ? 'good' : ['Empty', 'Dead'].includes(state) ? undefined : 'warning'}>
+      {state}
+    </Badge>
+  )
+}
+
+const COLUMNS: readonly Column<GroupSummary>[] = [
+  {
+    title: 'Name',
+    value: ({ groupId }) => groupId,
+    cell: ({ groupId }) => <NameLink page="groups" name={groupId} />,
+  },
+  {
+    title: 'State',
+    width: 180,
+    isOptional: true,
+    value: ({ state }) => state,
+    cell: ({ state }) => <GroupState state={state} />,
+  },
+  { title: 'Topics', isOptional: true, value: ({ topics }) => topics.join(', ') },
+  { title: 'Members', kind: 'number', width: 110, isOptional: true, value: ({ memberCount }) => memberCount },
+  { title: 'Total lag', kind: 'number', width: 130, value: ({ lag }) => lag },
+]
+
+export function GroupTable({
+  groups,
+  empty,
+}: {
+  readonly groups: readonly GroupSummary[]
+  readonly empty: ReactNode
+}) {
+  return (
+    <Table label="Groups" rows={groups} columns={COLUMNS} keyOf={({ groupId }) => groupId} empty={empty} />
+  )
+}
+
+export function GroupsPage() {
+  const query = useApi('groups', {})
+  const matches = useSearchFilter()
+  const rows = query.data?.filter(({ groupId, topics }) => matches(groupId, ...topics))
+  const tools = (
+    <>
+      <SearchBox label="Search groups" />
+      <span className="muted end">{rows && countOf(rows.length, 'group')}</span>
+    </>
+  )
+  const empty = (
+    <Empty title="No groups">
+      <p>A group appears when its first consumer joins.</p>
+    </Empty>
+  )
+  return (
+    <Page title="Groups">
+      <Card tools={tools}>
+        <Loaded query={query}>{() => <GroupTable groups={rows ?? []} empty={empty} />}</Loaded>
+      </Card>
+    </Page>
+  )
+}

@@ -1,0 +1,175 @@
+/** Produces a new record, or an edited copy of one. */
+import { Plus, X } from 'lucide-react'
+import { useState } from 'react'
+import type { Payload, PayloadInput, RecordView } from '../../../api/records.ts'
+import type { TopicView } from '../../../api/views.ts'
+import { command, useApi, useFeature } from '../../lib/api.ts'
+import { indentJson } from '../../lib/format.ts'
+import { navigate, urlWith } from '../../lib/location.ts'
+import { Button, type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { FormDialog, type FormValues } from '../../ui/dialogs.tsx'
+import { Editor } from '../../ui/editor.tsx'
+import { partitionOptions } from './scan-form.tsx'
+import { onRecordsWritten } from './use-scan.ts'
+
+interface Header {
+  readonly id: number
+  readonly key: string
+  readonly value: PayloadInput | null
+}
+
+const ENCODINGS: readonly Option[] = [
+  ['text', 'Text'],
+  ['json', 'JSON'],
+  ['binary', 'Binary, in hex'],
+  ['null', 'Null'],
+]
+
+/** Unless the user edits it, it encodes to the same bytes. */
+function inputOf(payload: Payload | null): PayloadInput | null {
+  if (payload === null) return null
+  const { format, text, schemaId, message } = payload
+  if (format === 'text' || format === 'json' || format === 'binary') return { encoding: format, text }
+  return { encoding: 'schema', text: indentJson(text), schemaId, message }
+}
+
+interface PayloadFieldProps {
+  readonly label: 'Key' | 'Value'
+  readonly topic: string
+  readonly value: PayloadInput | null
+  readonly onChange: (value: PayloadInput | null) => void
+}
+
+function SubjectField({ label, value, onChange }: PayloadFieldProps & { readonly value: PayloadInput }) {
+  const subjects = useApi('subjects', {}, { refreshMs: false }).data ?? []
+  const { schemaId, subject = '', encoding, text } = value
+  const current: Option = [subject, schemaId === undefined ? subject : `As the original (schema ${schemaId})`]
+  return (
+    <SelectField
+      label={`${label} subject`}
+      options={[current, ...subjects.filter((name) => name !== subject)]}
+      value={subject}
+      onChange={({ target }) => onChange({ encoding, text, subject: target.value })}
+    />
+  )
+}
+
+function PayloadField(props: PayloadFieldProps) {
+  const { label, topic, value, onChange } = props
+  const hasRegistry = useFeature('registry')
+  const choose = (encoding: PayloadInput['encoding'] | 'null'): void =>
+    onChange(
+      encoding === 'null'
+        ? null
+        : { encoding, text: value?.text ?? '', subject: `${topic}-${label.toLowerCase()}` },
+    )
+  return (
+    <section className="part" data-tall={label === 'Value' || undefined}>
+      <div className="row">
+        <SelectField
+          label={`${label} encoding`}
+          options={hasRegistry ? [...ENCODINGS, ['schema', 'Registry schema, as JSON']] : ENCODINGS}
+          value={value?.encoding ?? 'null'}
+          onChange={({ target }) => choose(target.value as PayloadInput['encoding'])}
+        />
+        {value?.encoding === 'schema' ? <SubjectField {...props} value={value} /> : <span />}
+      </div>
+      {value && (
+        <Editor
+          label={label}
+          language={['json', 'schema'].includes(value.encoding) ? 'json' : 'text'}
+          value={value.text}
+          onChange={(text) => onChange({ ...value, text })}
+        />
+      )}
+    </section>
+  )
+}
+
+function HeaderFields({
+  headers,
+  onChange,
+}: {
+  readonly headers: readonly Header[]
+  readonly onChange: (headers: Header[]) => void
+}) {
+  const change = (changed: Header): void =>
+    onChange(headers.map((one) => (one.id === changed.id ? changed : one)))
+  const add = (): void =>
+    onChange([
+      ...headers,
+      { id: (headers.at(-1)?.id ?? 0) + 1, key: '', value: { encoding: 'text', text: '' } },
+    ])
+  return (
+    <section className="part">
+      {headers.map((header, index) => {
+        const encoding = header.value?.encoding === 'binary' ? 'binary' : 'text'
+        return (
+          <div className="row" key={header.id}>
+            <TextField
+              label={`Header ${index + 1}`}
+              isCode
+              value={header.key}
+              onChange={({ target }) => change({ ...header, key: target.value })}
+            />
+            <TextField
+              label={`Value of header ${index + 1}${encoding === 'binary' ? ', in hex' : ''}`}
+              isCode
+              placeholder={header.value === null ? 'null' : ''}
+              value={header.value?.text ?? ''}
+              onChange={({ target }) => change({ ...header, value: { encoding, text: target.value } })}
+            />
+            <Button
+              label={`Remove header ${index + 1}`}
+              icon={X}
+              iconOnly
+              onClick={() => onChange(headers.filter((one) => one !== header))}
+            />
+          </div>
+        )
+      })}
+      <div>
+        <Button label="Add a header" icon={Plus} onClick={add} />
+      </div>
+    </section>
+  )
+}
+
+export function ProduceDialog({
+  topic,
+  original,
+}: {
+  readonly topic: TopicView
+  readonly original?: RecordView
+}) {
+  const [key, setKey] = useState(inputOf(original?.key ?? null))
+  const [value, setValue] = useState<PayloadInput | null>(
+    original ? inputOf(original.value) : { encoding: 'text', text: '' },
+  )
+  const [headers, setHeaders] = useState<Header[]>(
+    original?.headers.map((header, id) => ({ id, key: header.key, value: inputOf(header.value) })) ?? [],
+  )
+  const produce = async (values: FormValues): Promise<string> => {
+    const partition = values('partition') === '' ? undefined : Number(values('partition'))
+    const written = await command('records/produce', { topic: topic.name, partition, key, value, headers })
+    navigate(urlWith({ record: '' }), { replace: true })
+    onRecordsWritten()
+    return `Produced offset ${written.offset} of ${topic.name}-${written.partition}`
+  }
+  return (
+    <FormDialog title={`Produce to ${topic.name}`} shape="wide" submitLabel="Produce" onSubmit={produce}>
+      <PayloadField label="Key" topic={topic.name} value={key} onChange={setKey} />
+      <PayloadField label="Value" topic={topic.name} value={value} onChange={setValue} />
+      <HeaderFields headers={headers} onChange={setHeaders} />
+      <div className="row">
+        <SelectField
+          label="Partition"
+          name="partition"
+          options={partitionOptions(topic, 'Chosen by the key')}
+          defaultValue={original?.partition ?? ''}
+        />
+        <span />
+      </div>
+    </FormDialog>
+  )
+}

@@ -1,0 +1,161 @@
+/** Moves many records: export, import, and sending dead letters back. */
+import { useEffect, useRef, useState } from 'react'
+import type { RecordPreview, ScanInput } from '../../../api/records.ts'
+import { command, urlOf } from '../../lib/api.ts'
+import { countOf } from '../../lib/format.ts'
+import { linesOf } from '../../lib/lines.ts'
+import { navigate, urlWith } from '../../lib/location.ts'
+import { Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { closeDialog, Dialog, FormDialog } from '../../ui/dialogs.tsx'
+import { onRecordsWritten } from './use-scan.ts'
+
+const EXPORT_FORMATS: readonly Option[] = [
+  ['jsonl', 'JSON lines: the exact bytes, for import'],
+  ['csv', 'CSV: decoded, for spreadsheets'],
+]
+const IMPORT_BATCH = { lines: 5_000, characters: 1_000_000 }
+const SEND_BACK_BATCH = 500
+
+export function ExportDialog({ input }: { readonly input: ScanInput }) {
+  const [format, setFormat] = useState('jsonl')
+  const { topic, partition, from, filter } = input
+  const scope = [
+    partition === undefined ? 'all records' : `the records of partition ${partition}`,
+    (from === 'offset' || from === 'time') && `from the chosen ${from} on`,
+    filter && 'that match the filter',
+  ]
+  return (
+    <Dialog title={`Export ${topic}`}>
+      <div className="dialog-body">
+        <p>The file has {scope.filter(Boolean).join(' ')}, including those that the page does not show.</p>
+        <SelectField
+          label="Format"
+          options={EXPORT_FORMATS}
+          value={format}
+          onChange={({ target }) => setFormat(target.value)}
+        />
+      </div>
+      <footer>
+        <a
+          className="button"
+          data-variant="primary"
+          href={urlOf('records/export', { ...input, format })}
+          download
+          onClick={() => setTimeout(closeDialog)}
+        >
+          Download
+        </a>
+      </footer>
+    </Dialog>
+  )
+}
+
+async function* batchesOf(file: File): AsyncGenerator<string[]> {
+  let batch: string[] = []
+  let characters = 0
+  for await (const line of linesOf(file.stream())) {
+    batch.push(line)
+    characters += line.length
+    if (batch.length < IMPORT_BATCH.lines && characters < IMPORT_BATCH.characters) continue
+    yield batch
+    batch = []
+    characters = 0
+  }
+  if (batch.length > 0) yield batch
+}
+
+export function ImportDialog({ topic }: { readonly topic: string }) {
+  const [sentCount, setSentCount] = useState(0)
+  const isOpen = useRef(true)
+  useEffect(() => () => void (isOpen.current = false), [])
+  const run = async (_values: unknown, form: FormData): Promise<string> => {
+    let [total, firstLine] = [0, 1]
+    try {
+      for await (const lines of batchesOf(form.get('file') as File)) {
+        if (!isOpen.current) return `Stopped after ${countOf(total, 'record')}, before line ${firstLine}`
+        total += (
+          await command('records/import', {
+            topic,
+            lines,
+            firstLine,
+            keepPartition: form.has('keepPartition'),
+          })
+        ).count
+        firstLine += lines.length
+        setSentCount(total)
+      }
+    } catch (error) {
+      const reason =
+        error instanceof TypeError ? 'The file is not UTF-8' : (error as Error).message.replace(/\.$/, '')
+      throw new Error(total === 0 ? reason : `${reason}. The lines before line ${firstLine} were imported.`)
+    } finally {
+      onRecordsWritten()
+    }
+    return `Imported ${countOf(total, 'record')} into ${topic}`
+  }
+  return (
+    <FormDialog title={`Import into ${topic}`} submitLabel="Import" onSubmit={run}>
+      <TextField
+        label="File"
+        name="file"
+        type="file"
+        required
+        hint={
+          <>
+            JSON lines from an export, or from <code>sluice consume -o jsonl</code>. Records keep their
+            timestamps.
+          </>
+        }
+      />
+      <Checkbox label="Keep each record's partition" name="keepPartition" />
+      {sentCount > 0 && <p role="status">Imported {countOf(sentCount, 'record')} so far.</p>}
+    </FormDialog>
+  )
+}
+
+export function SendBackDialog({
+  topic,
+  records,
+}: {
+  readonly topic: string
+  readonly records: readonly RecordPreview[]
+}) {
+  const bySource = [...Map.groupBy(records, ({ sourceTopic }) => sourceTopic ?? '')]
+  // Trying again after a failure must not repeat the batches that succeeded.
+  const sent = useRef(new Set<RecordPreview>())
+  const sendBack = async (): Promise<string> => {
+    for (const [sourceTopic, group] of bySource) {
+      const unsent = group.filter((record) => !sent.current.has(record)).sort((a, b) => a.offset - b.offset)
+      while (unsent.length > 0) {
+        const batch = unsent.splice(0, SEND_BACK_BATCH)
+        await command('records/send-back', {
+          topic,
+          sourceTopic,
+          records: batch.map(({ partition, offset }) => ({ partition, offset })),
+        })
+        for (const record of batch) sent.current.add(record)
+      }
+    }
+    navigate(urlWith({ record: '' }), { replace: true })
+    return `Sent ${countOf(records.length, 'record')} back`
+  }
+  return (
+    <FormDialog
+      title={`Send ${countOf(records.length, 'dead letter')} of ${topic} back?`}
+      submitLabel="Send back"
+      onSubmit={sendBack}
+    >
+      <ul>
+        {bySource.map(([sourceTopic, group]) => (
+          <li key={sourceTopic}>
+            {countOf(group.length, 'record')} to <b>{sourceTopic}</b>
+          </li>
+        ))}
+      </ul>
+      <p className="muted">
+        Every group that reads the source receives them again, without the error headers. They also stay in{' '}
+        {topic}.
+      </p>
+    </FormDialog>
+  )
+}

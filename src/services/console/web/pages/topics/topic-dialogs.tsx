@@ -1,0 +1,97 @@
+/** Creating, growing and deleting a topic. */
+import type { TopicSummary } from '../../../api/views.ts'
+import { command } from '../../lib/api.ts'
+import { countOf } from '../../lib/format.ts'
+import { navigate, pathOf } from '../../lib/location.ts'
+import { TextArea, TextField } from '../../ui/controls.tsx'
+import { ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
+import { Notice } from '../../ui/states.tsx'
+
+function parseConfigs(text: string): Record<string, string> {
+  const lines = text.split(/[\r\n]+/).filter((line) => line.trim() !== '')
+  return Object.fromEntries(
+    lines.map((line) => {
+      const [, name, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? []
+      if (value === undefined) throw new Error(`The config "${line}" is not of the form name=value.`)
+      return [name, value.trim()]
+    }),
+  )
+}
+
+export function CreateTopic() {
+  const create = async (values: FormValues): Promise<string> => {
+    const topic = values('topic').trim()
+    const [partitions, replicationFactor] = ['partitions', 'replicas'].map(
+      (name) => Number(values(name)) || undefined,
+    )
+    await command('topic/create', {
+      topic,
+      partitions,
+      replicationFactor,
+      configs: parseConfigs(values('configs')),
+    })
+    navigate(pathOf('topics', topic))
+    return `Created topic ${topic}`
+  }
+  return (
+    <FormDialog title="Create a topic" submitLabel="Create" onSubmit={create}>
+      <TextField
+        label="Name"
+        name="topic"
+        required
+        maxLength={249}
+        hint="Letters, digits, dots, underscores and dashes."
+      />
+      <div className="row">
+        <TextField label="Partitions" name="partitions" type="number" min={1} placeholder="Broker default" />
+        <TextField
+          label="Replication factor"
+          name="replicas"
+          type="number"
+          min={1}
+          placeholder="Broker default"
+        />
+      </div>
+      <TextArea
+        label="Configs"
+        name="configs"
+        placeholder={'cleanup.policy=compact\nretention.ms=86400000'}
+        hint="One name=value per line."
+      />
+    </FormDialog>
+  )
+}
+
+export function AddPartitions({ topic: { name, partitionCount } }: { readonly topic: TopicSummary }) {
+  const add = async (values: FormValues): Promise<string> => {
+    const count = Number(values('count'))
+    await command('topic/add-partitions', { topic: name, count })
+    return `Topic ${name} has ${countOf(count, 'partition')}`
+  }
+  return (
+    <FormDialog title={`Add partitions to ${name}`} submitLabel="Add" onSubmit={add}>
+      <TextField
+        label="New total"
+        name="count"
+        type="number"
+        required
+        min={partitionCount + 1}
+        defaultValue={partitionCount + 1}
+      />
+      <Notice tone="warning">This cannot be undone, and it changes the partition that a key goes to.</Notice>
+    </FormDialog>
+  )
+}
+
+export function DeleteTopic({ name }: { readonly name: string }) {
+  const remove = async (): Promise<string> => {
+    await command('topic/delete', { topic: name })
+    navigate('/topics')
+    return `Deleted topic ${name}`
+  }
+  return (
+    <ConfirmDialog title={`Delete topic ${name}?`} submitLabel="Delete" typedName={name} onSubmit={remove}>
+      All its records are deleted. This cannot be undone.
+    </ConfirmDialog>
+  )
+}

@@ -1,0 +1,136 @@
+/** The page of one topic. */
+import { Plus, Send, Trash } from 'lucide-react'
+import type { PartitionView, TopicView } from '../../../api/views.ts'
+import { useApi, useFeature } from '../../lib/api.ts'
+import { bytes, count } from '../../lib/format.ts'
+import { pathOf } from '../../lib/location.ts'
+import { ChartCard } from '../../ui/chart.tsx'
+import { Action } from '../../ui/dialogs.tsx'
+import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { Replica, ReplicaLegend } from '../cluster/replicas.tsx'
+import { Configs } from '../configs.tsx'
+import { Explanation } from '../explanation.tsx'
+import { GroupTable } from '../groups/groups.tsx'
+import { ProduceDialog } from '../records/produce.tsx'
+import { Records } from '../records/records.tsx'
+import { AddPartitions, DeleteTopic } from './topic-dialogs.tsx'
+import { TopicHealth } from './topics.tsx'
+
+function partitionColumns({ partitions }: TopicView): Column<PartitionView>[] {
+  const largest = partitions.reduce((max, { sizeBytes }) => Math.max(max, sizeBytes ?? 0), 0)
+  return [
+    { title: 'Partition', width: 100, value: ({ partition }) => partition },
+    {
+      title: 'Brokers',
+      value: ({ leader }) => leader,
+      cell: (layout) =>
+        layout.replicas.map((id) => <Replica key={id} layout={layout} broker={id} shows="broker" />),
+    },
+    { title: 'Start offset', kind: 'number', isOptional: true, value: ({ startOffset }) => startOffset },
+    { title: 'End offset', kind: 'number', value: ({ endOffset }) => endOffset },
+    {
+      title: 'Size',
+      kind: 'number',
+      isOptional: true,
+      value: ({ sizeBytes }) => sizeBytes,
+      cell: ({ sizeBytes }) => <Meter share={(sizeBytes ?? 0) / largest}>{bytes(sizeBytes)}</Meter>,
+    },
+  ]
+}
+
+function Partitions({ topic }: { readonly topic: TopicView }) {
+  const chart = useApi('topic/chart', { topic: topic.name }).data
+  const tools = (
+    <>
+      <ReplicaLegend />
+      <Action label="Add partitions" icon={Plus} dialog={<AddPartitions topic={topic} />} />
+    </>
+  )
+  return (
+    <>
+      {!topic.isInternal && <ChartCard title="Records per second" chart={chart} unit="rate" />}
+      <Card title="Partitions" tools={tools}>
+        <Table
+          label="Partitions"
+          rows={topic.partitions}
+          columns={partitionColumns(topic)}
+          keyOf={({ partition }) => partition}
+          empty={null}
+        />
+      </Card>
+    </>
+  )
+}
+
+function Consumers({ topic }: { readonly topic: string }) {
+  const query = useApi('groups', {})
+  return (
+    <Card>
+      <Loaded query={query}>
+        {(groups) => (
+          <GroupTable
+            groups={groups.filter(({ topics }) => topics.includes(topic))}
+            empty={<Empty title="No group reads this topic" />}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+function Diagnosis({ topic }: { readonly topic: string }) {
+  const query = useApi('topic/explanation', { topic })
+  return (
+    <Loaded query={query}>
+      {(explanation) => <Explanation explanation={explanation} historyTitle="Leader and ISR changes" />}
+    </Loaded>
+  )
+}
+
+function tabsOf(topic: TopicView, canExplain: boolean): Tab[] {
+  const { name } = topic
+  return [
+    { id: '', title: 'Records', content: <Records topic={topic} /> },
+    { id: 'partitions', title: 'Partitions', content: <Partitions topic={topic} /> },
+    { id: 'groups', title: 'Groups', content: <Consumers topic={name} /> },
+    { id: 'configs', title: 'Configs', content: <Configs type="topic" name={name} /> },
+    ...(canExplain ? [{ id: 'diagnosis', title: 'Diagnosis', content: <Diagnosis topic={name} /> }] : []),
+  ]
+}
+
+export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
+  const query = useApi('topic', { topic: name })
+  const canExplain = useFeature('explain')
+  const actions = query.data && (
+    <>
+      <Action label="Delete topic" icon={Trash} dialog={<DeleteTopic name={name} />} />
+      <Action label="Produce" icon={Send} variant="primary" dialog={<ProduceDialog topic={query.data} />} />
+    </>
+  )
+  return (
+    <Page
+      title={name}
+      parent={{ title: 'Topics', path: '/topics' }}
+      badges={query.data && <TopicHealth topic={query.data} />}
+      actions={actions}
+    >
+      <Loaded query={query}>
+        {(topic) => (
+          <>
+            <Figures
+              items={{
+                Records: count(topic.recordCount),
+                Size: bytes(topic.sizeBytes),
+                Partitions: count(topic.partitionCount),
+                'Replication factor': count(topic.replicationFactor),
+              }}
+            />
+            <Tabs path={pathOf('topics', name)} current={tab} tabs={tabsOf(topic, canExplain)} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}

@@ -1,0 +1,100 @@
+/** The list of topics. */
+import { Plus } from 'lucide-react'
+import type { TopicSummary } from '../../../api/views.ts'
+import { useApi } from '../../lib/api.ts'
+import { bytes, count, countOf } from '../../lib/format.ts'
+import { useParameter } from '../../lib/location.ts'
+import { Checkbox, SearchBox, useSearchFilter } from '../../ui/controls.tsx'
+import { Action } from '../../ui/dialogs.tsx'
+import { Badge, Card, Page } from '../../ui/layout.tsx'
+import { Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { NameLink } from '../links.tsx'
+import { CreateTopic } from './topic-dialogs.tsx'
+
+export function TopicHealth({
+  topic: { offlineCount, underReplicatedCount },
+}: {
+  readonly topic: TopicSummary
+}) {
+  if (offlineCount > 0) return <Badge tone="bad">{count(offlineCount)} offline</Badge>
+  if (underReplicatedCount > 0)
+    return <Badge tone="warning">{count(underReplicatedCount)} under-replicated</Badge>
+  return <Badge tone="good">In sync</Badge>
+}
+
+const COLUMNS: readonly Column<TopicSummary>[] = [
+  { title: 'Name', value: ({ name }) => name, cell: ({ name }) => <NameLink page="topics" name={name} /> },
+  {
+    title: 'Replication',
+    width: 180,
+    isOptional: true,
+    value: ({ offlineCount, underReplicatedCount }) => -(offlineCount + underReplicatedCount),
+    cell: (topic) => <TopicHealth topic={topic} />,
+  },
+  {
+    title: 'Partitions',
+    kind: 'number',
+    width: 110,
+    isOptional: true,
+    value: ({ partitionCount }) => partitionCount,
+  },
+  {
+    title: 'Replicas',
+    kind: 'number',
+    width: 100,
+    isOptional: true,
+    value: ({ replicationFactor }) => replicationFactor,
+  },
+  { title: 'Records', kind: 'number', width: 140, isOptional: true, value: ({ recordCount }) => recordCount },
+  {
+    title: 'Size',
+    kind: 'number',
+    width: 110,
+    value: ({ sizeBytes }) => sizeBytes,
+    cell: ({ sizeBytes }) => bytes(sizeBytes),
+  },
+]
+
+export function TopicsPage() {
+  const query = useApi('topics', {}, { refreshMs: 5_000 })
+  const [internal, setInternal] = useParameter('internal')
+  const matches = useSearchFilter()
+  const rows = query.data?.filter(({ name, isInternal }) => (internal || !isInternal) && matches(name))
+  const tools = (
+    <>
+      <SearchBox label="Search topics" />
+      <Checkbox
+        label="Show internal topics"
+        checked={internal !== ''}
+        onChange={({ target }) => setInternal(target.checked ? 'true' : '')}
+      />
+      <span className="muted end">{rows && countOf(rows.length, 'topic')}</span>
+    </>
+  )
+  const empty = (
+    <Empty title="No topics">
+      <p>The cluster has none that you may see.</p>
+    </Empty>
+  )
+  return (
+    <Page
+      title="Topics"
+      actions={<Action label="Create topic" icon={Plus} variant="primary" dialog={<CreateTopic />} />}
+    >
+      <Card tools={tools}>
+        <Loaded query={query}>
+          {() => (
+            <Table
+              label="Topics"
+              rows={rows ?? []}
+              columns={COLUMNS}
+              keyOf={({ name }) => name}
+              empty={empty}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  )
+}

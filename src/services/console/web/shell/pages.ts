@@ -1,0 +1,71 @@
+/** The pages. This list alone decides the navigation and the routes. */
+import {
+  ChartColumn,
+  FileBraces,
+  Gauge,
+  GitCommitHorizontal,
+  Grid3x3,
+  Layers,
+  LayoutDashboard,
+  type LucideIcon,
+  Server,
+  ShieldCheck,
+  UserRound,
+  Users,
+} from 'lucide-react'
+import type { ComponentType } from 'react'
+import type { Feature } from '../../api/views.ts'
+import { AclsPage } from '../pages/admin/acls.tsx'
+import { QuotasPage } from '../pages/admin/quotas.tsx'
+import { TransactionsPage } from '../pages/admin/transactions.tsx'
+import { UsagePage } from '../pages/admin/usage.tsx'
+import { UsersPage } from '../pages/admin/users.tsx'
+import { BrokerPage, BrokersPage } from '../pages/cluster/brokers.tsx'
+import { OverviewPage } from '../pages/cluster/overview.tsx'
+import { ReplicasPage } from '../pages/cluster/replicas.tsx'
+import { GroupPage } from '../pages/groups/group.tsx'
+import { GroupsPage } from '../pages/groups/groups.tsx'
+import { SubjectPage } from '../pages/schemas/subject.tsx'
+import { SubjectsPage } from '../pages/schemas/subjects.tsx'
+import { TopicPage } from '../pages/topics/topic.tsx'
+import { TopicsPage } from '../pages/topics/topics.tsx'
+
+export interface PageDefinition {
+  /** The first segment of the path. */
+  readonly id: string
+  readonly title: string
+  readonly icon: LucideIcon
+  /** Without this feature, the page is hidden. */
+  readonly feature?: Feature
+  readonly Index: ComponentType
+  /** For `/id/name/tab`. */
+  readonly Detail?: ComponentType<{ readonly name: string; readonly tab: string }>
+}
+
+/** By section of the navigation. */
+export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
+  Cluster: [
+    { id: '', title: 'Overview', icon: LayoutDashboard, Index: OverviewPage },
+    { id: 'brokers', title: 'Brokers', icon: Server, Index: BrokersPage, Detail: BrokerPage },
+    { id: 'replicas', title: 'Replicas', icon: Grid3x3, Index: ReplicasPage },
+  ],
+  Data: [
+    { id: 'topics', title: 'Topics', icon: Layers, Index: TopicsPage, Detail: TopicPage },
+    { id: 'groups', title: 'Groups', icon: Users, Index: GroupsPage, Detail: GroupPage },
+    {
+      id: 'schemas',
+      title: 'Schemas',
+      icon: FileBraces,
+      feature: 'registry',
+      Index: SubjectsPage,
+      Detail: SubjectPage,
+    },
+  ],
+  Administration: [
+    { id: 'users', title: 'Users', icon: UserRound, Index: UsersPage },
+    { id: 'acls', title: 'ACLs', icon: ShieldCheck, Index: AclsPage },
+    { id: 'quotas', title: 'Quotas', icon: Gauge, Index: QuotasPage },
+    { id: 'transactions', title: 'Transactions', icon: GitCommitHorizontal, Index: TransactionsPage },
+    { id: 'usage', title: 'Usage', icon: ChartColumn, feature: 'usage', Index: UsagePage },
+  ],
+}

@@ -1,0 +1,139 @@
+/** Modal dialogs. They live above the page, so that a refresh of the row that opened one does not close it. */
+import { focusManager, useMutation } from '@tanstack/react-query'
+import { X } from 'lucide-react'
+import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react'
+import { queryClient, sessionStore } from '../lib/api.ts'
+import { visible } from '../lib/format.ts'
+import { createStore } from '../lib/store.ts'
+import { Button, type ButtonProps, TextField } from './controls.tsx'
+import { Notice } from './states.tsx'
+import { showToast } from './toasts.tsx'
+
+const current = createStore<ReactNode>(null)
+
+export const openDialog = current.set
+export const closeDialog = (): void => current.set(null)
+
+export function DialogHost() {
+  return current.useValue()
+}
+
+/** A button that opens the dialog of a change. Read-only mode hides it. */
+export function Action({ dialog, ...props }: ButtonProps & { readonly dialog: ReactNode }) {
+  return sessionStore.useValue()?.isReadOnly ? null : <Button {...props} onClick={() => openDialog(dialog)} />
+}
+
+interface DialogProps {
+  readonly title: string
+  readonly shape?: 'wide' | 'drawer' | undefined
+  readonly onClose?: () => void
+  readonly children: ReactNode
+}
+
+export function Dialog({ title, shape, onClose = closeDialog, children }: DialogProps) {
+  const id = useId()
+  const element = useRef<HTMLDialogElement>(null)
+  useLayoutEffect(() => {
+    const dialog = element.current
+    dialog?.showModal()
+    dialog?.querySelector<HTMLElement>('form :is(input, select, textarea)')?.focus()
+    // Closing returns the focus to the button that opened it.
+    return () => dialog?.close()
+  }, [])
+  return (
+    <dialog ref={element} className="dialog" data-shape={shape} aria-labelledby={id} onCancel={onClose}>
+      <header>
+        <h2 id={id}>{visible(title)}</h2>
+        <Button label="Close" icon={X} iconOnly onClick={onClose} />
+      </header>
+      {children}
+    </dialog>
+  )
+}
+
+/** The text of a form's fields, by name. */
+export type FormValues = (name: string) => string
+
+interface FormDialogProps extends Omit<DialogProps, 'onClose'> {
+  readonly submitLabel: string
+  readonly isDestructive?: boolean
+  readonly canSubmit?: boolean
+  readonly extraButton?: ReactNode
+  /** Resolves to the message of its success. */
+  readonly onSubmit: (values: FormValues, form: FormData) => Promise<string>
+}
+
+export function FormDialog({
+  submitLabel,
+  isDestructive,
+  canSubmit = true,
+  extraButton,
+  onSubmit,
+  children,
+  ...props
+}: FormDialogProps) {
+  const submission = useMutation({
+    async mutationFn(form: FormData) {
+      // This pauses polling, which could ask for an object that is just being deleted.
+      focusManager.setFocused(false)
+      try {
+        showToast(await onSubmit((name) => String(form.get(name) ?? ''), form))
+      } finally {
+        // After the render that removes the page of a deleted object.
+        setTimeout(() => {
+          focusManager.setFocused(undefined)
+          void queryClient.invalidateQueries()
+        })
+      }
+    },
+  })
+  return (
+    <Dialog {...props}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault()
+          if (!submission.isPending)
+            submission.mutate(new FormData(event.currentTarget), { onSuccess: closeDialog })
+        }}
+      >
+        <div className="dialog-body">{children}</div>
+        {submission.error && <Notice tone="bad">{submission.error.message}</Notice>}
+        <footer>
+          {extraButton}
+          <Button label="Cancel" onClick={closeDialog} />
+          <Button
+            type="submit"
+            label={submitLabel}
+            variant={isDestructive ? 'danger' : 'primary'}
+            disabled={!canSubmit}
+            aria-busy={submission.isPending}
+          />
+        </footer>
+      </form>
+    </Dialog>
+  )
+}
+
+interface ConfirmProps extends Pick<FormDialogProps, 'title' | 'submitLabel' | 'onSubmit' | 'children'> {
+  /** For what loses data: the user must type this name. */
+  readonly typedName?: string
+}
+
+/** Asks before a destructive action. The title names its object. */
+export function ConfirmDialog({ typedName, children, ...props }: ConfirmProps) {
+  const [typed, setTyped] = useState('')
+  return (
+    <FormDialog {...props} isDestructive canSubmit={typedName === undefined || typed === typedName}>
+      <p>{children}</p>
+      {typedName !== undefined && (
+        <TextField
+          label="Type its name to confirm"
+          isCode
+          placeholder={typedName}
+          value={typed}
+          onChange={({ target }) => setTyped(target.value)}
+        />
+      )}
+    </FormDialog>
+  )
+}

@@ -1,0 +1,289 @@
+/** Scans, filters, live tails, decoding, export and import, through the console's API. */
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { Client } from '../../../src/client/client.ts'
+import { startCluster } from '../../../src/embedded/testing.ts'
+import { startConsole } from '../../../src/services/console/console.ts'
+import { consoleLimits } from '../../../src/services/console/limits.ts'
+import { serviceContext } from '../support.ts'
+import { consoleClient, textsOf } from './support.ts'
+
+const START_MS = Date.now() - 1_000_000
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => index)
+
+let cluster = null
+let service = null
+let client = null
+let api = null
+
+async function topicWith(name: string, partitions: number, records = []) {
+  await client.admin.createTopics([{ name, partitions }])
+  await using producer = client.producer()
+  if (records.length > 0) await producer.send(name, records)
+  return name
+}
+
+beforeAll(async () => {
+  cluster = await startCluster({ registry: true })
+  client = new Client({ bootstrap: cluster.bootstrap })
+  service = await startConsole(serviceContext(cluster, { 'schema.registry.url': cluster.registryUrl }))
+  api = await consoleClient(service.url)
+  const recordOf = (n: number) => ({
+    key: `k${n}`,
+    value: `{"n":${n}}`,
+    headers: { tens: String(Math.floor(n / 10)) },
+  })
+  await topicWith(
+    'numbers',
+    3,
+    numbers(300).map((n) => ({ ...recordOf(n), partition: n % 3, timestampMs: START_MS + n })),
+  )
+})
+
+afterAll(async () => {
+  await service?.close()
+  await client?.close()
+  await cluster?.close()
+})
+
+describe('a scan', () => {
+  it.each([
+    [{ from: 'newest' }, [299, 298, 297]],
+    [{ from: 'oldest' }, [0, 1, 2]],
+    [{ from: 'time', at: START_MS + 100 }, [100, 101, 102]],
+    [{ from: 'time', at: START_MS + 300 }, []],
+    [{ from: 'offset', at: 98, partition: 1 }, [295, 298]],
+    [
+      { from: 'newest', filter: 'value.n % 100 == 7 && key.startsWith("k") && text.contains("7")' },
+      [207, 107, 7],
+    ],
+    [
+      { filter: 'headers.tens == "4" && partition == 1 && offset > 13 && timestamp > timestamp(0)' },
+      [43, 46, 49],
+    ],
+  ])('with %j finds %j', async (input, expected) => {
+    expect(textsOf(await api.scan({ topic: 'numbers', limit: 3, ...input }))).toEqual(
+      expected.map((n) => `{"n":${n}}`),
+    )
+  })
+
+  it.each(['newest', 'oldest'])(
+    'pages %s first through each record once, whatever the timestamps',
+    async (from) => {
+      const records = numbers(150).map((n) => ({
+        value: String(n),
+        partition: n < 100 ? 0 : n % 40,
+        timestampMs: START_MS + ((n * 7) % 13),
+      }))
+      const topic = await topicWith(`shuffled-${from}`, 40, records)
+      const seen = []
+      for (let page = { cursor: undefined }; page.cursor !== null; seen.push(...page.records))
+        page = await api.scan({ topic, from, limit: 40, cursor: page.cursor })
+      expect(
+        textsOf({ records: seen })
+          .map(Number)
+          .sort((a, b) => a - b),
+      ).toEqual(numbers(150))
+      const offsets = seen.filter(({ partition }) => partition === 0).map(({ offset }) => offset)
+      expect(from === 'newest' ? offsets.reverse() : offsets).toEqual(numbers(offsets.length))
+    },
+  )
+
+  it('passes transaction markers, and hides uncommitted records unless asked', async () => {
+    const topic = await topicWith('transactional', 1)
+    await using producer = client.producer({ transactionalId: 'scan' })
+    await producer.transaction((transaction) => transaction.send(topic, { value: 'committed' }))
+    const aborted = await producer.beginTransaction()
+    await aborted.send(topic, { value: 'aborted' })
+    await aborted.abort()
+    expect(textsOf(await api.scan({ topic, from: 'newest' }))).toEqual(['committed'])
+    expect(textsOf(await api.scan({ topic, uncommitted: true }))).toEqual(['committed', 'aborted'])
+    expect((await api.get('record', { topic, partition: 0, offset: 1 })).status).toBe(404)
+  })
+
+  it.each([
+    [{ topic: 'absent' }, /absent/],
+    [{ partition: 3 }, /no partition 3/],
+    [{ limit: 501 }, /limit: expected an integer from 1 to 500/],
+    [{ from: 'offset' }, /at: expected an integer/],
+    [{ filter: 'value.n ==' }, /The filter is invalid/],
+  ])('refuses %j', async (input, message) => {
+    expect((await api.scan({ topic: 'numbers', ...input })).message).toMatch(message)
+  })
+})
+
+describe('a filter', () => {
+  it('compares 64-bit integers exactly, and counts the records on which it fails', async () => {
+    const values = ['{"id":9007199254740993}', '{"id":9007199254740992}', 'text', null]
+    const topic = await topicWith(
+      'ids',
+      1,
+      values.map((value) => ({ value })),
+    )
+    const page = await api.scan({ topic, filter: 'value.id == 9007199254740993' })
+    expect(textsOf(page)).toEqual([values[0]])
+    expect(page.progress).toMatchObject({ scannedCount: 4, failedCount: 2, firstFailure: 'No such key: id' })
+  })
+
+  it('is stopped if it takes too much time or memory, while the console keeps serving', async () => {
+    const topic = await topicWith('letters', 1, [{ value: `${'a'.repeat(60)}!` }])
+    const doubling = `[text]${'.map(a, a + a)'.repeat(23)}[0].upperAscii().split("").size() > 0`
+    const scans = ['text.matches("^(a+)+$")', doubling].map((filter) => api.scan({ topic, filter }))
+    await vi.waitFor(async () => expect(await api.scanCount()).toBeGreaterThan(0))
+    expect(textsOf(await api.scan({ topic }))).toHaveLength(1)
+    const [slow, large] = await Promise.all(scans)
+    expect(slow.message).toMatch(/took more than 2000 ms/)
+    expect(large.message).toMatch(/Simplify it/)
+  })
+})
+
+describe('a live tail', () => {
+  it('reports new records, and skips what it cannot show', async () => {
+    const topic = await topicWith('live', 1, [{ value: 'old' }])
+    using tail = await api.stream({ topic, from: 'live', limit: 10 })
+    await client.producer().send(
+      topic,
+      numbers(5_000).map((n) => ({ value: String(n) })),
+    )
+    const seen = []
+    let event = null
+    while (!seen.includes('4999')) seen.push(...textsOf((event = await tail.next())))
+    expect(seen).not.toContain('old')
+    expect(seen.length).toBeLessThan(100)
+    expect(seen.length + event.progress.skippedCount).toBe(5_000)
+  })
+
+  it('counts towards the limit of scans until its browser leaves', async () => {
+    await vi.waitFor(async () => expect(await api.scanCount()).toBe(0))
+    const tails = await Promise.all(
+      numbers(consoleLimits.scansMax).map(() => api.stream({ topic: 'numbers', from: 'live' })),
+    )
+    expect((await api.scan({ topic: 'numbers' })).message).toMatch(/16 scans are running/)
+    for (const tail of tails) tail[Symbol.dispose]()
+    await vi.waitFor(async () => expect(await api.scanCount()).toBe(0), 5_000)
+  })
+})
+
+describe('contents', () => {
+  const produce = (topic: string, value: object) =>
+    api.post('records/produce', { topic, key: null, value, headers: [] })
+
+  it.each([
+    [
+      'AVRO',
+      'avro',
+      '{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}',
+      '{"id":9223372036854775807}',
+    ],
+    [
+      'JSON',
+      'json-schema',
+      '{"type":"object","properties":{"id":{"type":"integer"}}}',
+      '{"id":9223372036854775807}',
+    ],
+    [
+      'PROTOBUF',
+      'protobuf',
+      'syntax = "proto3"; message R { int64 id = 1; }',
+      '{"id":"9223372036854775807"}',
+    ],
+  ])('are written, shown and filtered exactly with %s', async (schemaType, format, schema, text) => {
+    const topic = await topicWith(format, 1)
+    const subject = `${topic}-value`
+    const { id } = (await api.post('subject/register', { subject, schemaType, schema, references: [] })).body
+    expect((await produce(topic, { encoding: 'schema', subject, text })).body).toEqual({
+      partition: 0,
+      offset: 0,
+    })
+    expect((await produce(topic, { encoding: 'schema', subject, text: '{"id":true}' })).body.message).toMatch(
+      /^Cannot encode the value/,
+    )
+    const { records } = await api.scan({
+      topic,
+      filter: 'value.id in [9223372036854775807, "9223372036854775807"]',
+    })
+    expect(records).toMatchObject([{ value: { format, text, schemaId: id } }])
+  })
+
+  it('are shortened in a list, and binary if their schema is unknown', async () => {
+    const topic = await topicWith('mixed', 1, [
+      { value: 'x'.repeat(5_000) },
+      { value: Buffer.from('000000270fff', 'hex') },
+    ])
+    const { records } = await api.scan({ topic })
+    expect(records[0].value.text).toHaveLength(consoleLimits.previewLengthMax + 1)
+    expect(records[1].value).toEqual({
+      format: 'binary',
+      text: '000000270fff',
+      problem: expect.stringMatching(/schema 9999/),
+    })
+    expect((await api.get('record', { topic, partition: 0, offset: 0 })).body.value.text).toHaveLength(5_000)
+    expect((await produce(topic, { encoding: 'binary', text: 'abc' })).body.message).toMatch(/not valid hex/)
+    expect((await produce('absent', { encoding: 'text', text: '' })).status).toBe(404)
+  })
+
+  it('survive an export and an import, and stay text in CSV', async () => {
+    const headers = [
+      { key: 'a', value: Buffer.from([0xff]) },
+      { key: 'a', value: null },
+    ]
+    const records = [
+      { key: '=1+1', value: Buffer.from([0xfe, 0]), headers },
+      { value: null },
+      { key: '', value: '@x,"y"\r\n' },
+    ]
+    const topic = await topicWith(
+      'original',
+      2,
+      records.map((record) => ({ ...record, partition: 1, timestampMs: START_MS })),
+    )
+    const exported = async (name: string, format: string) =>
+      (await fetch(`${service.url}/api/records/export?topic=${name}&from=oldest&format=${format}`)).text()
+    const file = await exported(topic, 'jsonl')
+    const input = {
+      topic: await topicWith('copy', 2),
+      lines: file.split('\n'),
+      firstLine: 1,
+      keepPartition: true,
+    }
+    expect(
+      (await api.post('records/import', { ...input, lines: [...input.lines, '{"valeu":1}'] })).body.message,
+    ).toMatch(/^Line 5: unknown field "valeu"/)
+    expect((await api.post('records/import', input)).body).toEqual({ count: 3 })
+    expect(await exported('copy', 'jsonl')).toBe(file.replaceAll('"original"', '"copy"'))
+    const csv = await exported(topic, 'csv')
+    expect(csv).toContain(`"'=1+1","fe00"`)
+    expect(csv).toContain(`"'@x,""y""\\u000d\\u000a"`)
+  })
+
+  it("of Connect's dead letters go back only to the confirmed topic", async () => {
+    const source = await topicWith('source', 2)
+    const headers = { own: 'kept', '__connect.errors.topic': source, '__connect.errors.partition': '1' }
+    const topic = await topicWith('failed', 1, [{ key: 'k', value: 'v', headers }])
+    const input = { topic, records: [{ partition: 0, offset: 0 }] }
+    expect((await api.post('records/send-back', { ...input, sourceTopic: 'numbers' })).body.message).toMatch(
+      /no dead letter of numbers/,
+    )
+    expect((await api.post('records/send-back', { ...input, sourceTopic: source })).body).toEqual({
+      count: 1,
+    })
+    const { body } = await api.get('record', { topic: source, partition: 1, offset: 0 })
+    expect(body).toMatchObject({
+      key: { text: 'k' },
+      value: { text: 'v' },
+      headers: [{ key: 'own' }],
+      sourceTopic: null,
+    })
+  })
+})
+
+it('previews an offset reset within the bounds of each partition', async () => {
+  const offsets = [10, 50].map((offset, partition) => ({ topic: 'numbers', partition, offset }))
+  await client.admin.alterGroupOffsets('readers', offsets)
+  const plan = async (input: object) =>
+    (await api.get('group/reset-plan', { group: 'readers', ...input })).body.map(({ offset }) => offset)
+  expect(await plan({ to: 'shift', at: -20 })).toEqual([0, 30])
+  expect(await plan({ to: 'offset', at: 999, topic: 'numbers' })).toEqual([100, 100, 100])
+  expect(await plan({ to: 'time', at: START_MS + 31 })).toEqual([11, 10])
+  expect(await plan({ to: 'latest', topic: 'numbers', partition: 1 })).toEqual([100])
+  expect(await client.admin.listGroupOffsets('readers')).toMatchObject(offsets)
+})
