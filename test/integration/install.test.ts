@@ -6,6 +6,7 @@ import { delimiter, dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { expectWorkingConsole } from './console/smoke.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 
@@ -197,6 +198,13 @@ describe.each([
       const create = `${sluice} topic create orders -p 1 -r 3 -c min.insync.replicas=3 --bootstrap ${bootstrap}`
       await vi.waitFor(() => shell.run(create), { timeout: 60_000, interval: 500 })
       await expectRoundTrip(shell, sluice, bootstrap, CODECS)
+    })
+
+    it('serves the console, whose filters run in a process of their own', async () => {
+      const { bootstrap } = await shell.serve(`${sluice} start --data-dir console`)
+      await expectRoundTrip(shell, sluice, bootstrap)
+      const { bootstrap: address } = await shell.serve(`${sluice} console start --bootstrap ${bootstrap}`)
+      await expectWorkingConsole(`http://${address}`, 'orders')
     })
 
     it('locks the data directory without relying on the pid file', async () => {

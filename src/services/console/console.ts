@@ -1,4 +1,5 @@
 /** Assembles the web console. It keeps no state in Kafka, and starts also while the cluster is unreachable. */
+import { setFlagsFromString } from 'node:v8'
 import { Gauge } from 'prom-client'
 import { type PriceList, parsePriceList } from '../../formats/price-list.ts'
 import { readConfigFile, type ServiceConfig } from '../common/config.ts'
@@ -89,5 +90,9 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
 export const consoleService: ServiceDefinition = {
   environmentPrefix: 'CONSOLE_',
   bootstrapConfig: 'kafka.bootstrap.servers',
-  start: startConsole,
+  start(context) {
+    // A scan makes V8 grow its young generation to 128 MiB. Its maximum can only be set before a process starts.
+    setFlagsFromString('--semi-space-growth-factor=1')
+    return startConsole(context)
+  },
 }

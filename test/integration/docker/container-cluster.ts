@@ -4,6 +4,7 @@
  *
  * The second one's ports are chosen before the start, because a node must tell clients where to find the others.
  */
+import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import {
   GenericContainer,
@@ -19,6 +20,7 @@ import { buildImage, IMAGE } from './docker-engine.ts'
 const ROOT = resolve(import.meta.dirname, '../../..')
 const NODES = [1, 2, 3] as const
 const INSIDE_PORT = 29_092
+const CONSOLE_PORT = 8_080
 const START_TIMEOUT_MS = 60_000
 
 export type NodeId = (typeof NODES)[number]
@@ -80,6 +82,24 @@ export class ContainerCluster {
       .start()
     this.#others.push(client)
     return client
+  }
+
+  /** Starts the console with the command in `docker-compose.yml`, but without a registry. Resolves to its URL. */
+  async startConsole(): Promise<string> {
+    const [, command] = /command: (console start .*)/.exec(
+      readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'),
+    )
+    const container = await new GenericContainer(IMAGE)
+      .withNetwork(this.#network)
+      .withExtraHosts([{ host: 'registry', ipAddress: '127.0.0.1' }])
+      .withExposedPorts(CONSOLE_PORT)
+      .withEnvironment({ SLUICE_BOOTSTRAP: this.insideBootstrap })
+      .withCommand(command.split(' '))
+      .withWaitStrategy(Wait.forLogMessage('listening on'))
+      .withStartupTimeout(START_TIMEOUT_MS)
+      .start()
+    this.#others.push(container)
+    return `http://localhost:${container.getMappedPort(CONSOLE_PORT)}`
   }
 
   /** Asks the client to stop and answers how many of its messages were acknowledged. */

@@ -3,8 +3,10 @@
  * killed and started again. Without a Docker engine these tests are skipped, and say so.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Client } from '../../../src/client/client.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { NumberedLoad, numbersTo, valuesOf, whole } from '../../cluster/support/numbered-load.ts'
+import { expectWorkingConsole } from '../console/smoke.ts'
 import { ContainerCluster, type NodeId } from './container-cluster.ts'
 import { BUILD_TIMEOUT_MS, hasDocker } from './docker-engine.ts'
 
@@ -49,5 +51,15 @@ describe.skipIf(!hasDocker)('three nodes in containers', () => {
     expect(inside).toBeGreaterThan(0)
     expect(await valuesOf(kafka, 'outside', outside)).toEqual(numbersTo(outside))
     expect(await valuesOf(kafka, 'inside', inside)).toEqual(numbersTo(inside))
+  })
+
+  test('the console runs from the image, also without its registry', async () => {
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.producer().send('orders', { value: 'one' })
+    const url = await cluster.startConsole()
+    await expectWorkingConsole(url, 'orders')
+    expect((await (await fetch(`${url}/api/subjects`)).json()).message).toMatch(
+      /Cannot reach the schema registry/,
+    )
   })
 })

@@ -3,6 +3,7 @@ import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts
 import { decodeBinary, utf8Of } from '../../../formats/bytes.ts'
 import { isFramed, readFrame, writeFrame } from '../../../serde/framing.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
+import { RegistryError } from '../../../serde/registry/errors.ts'
 import type { ParsedSchema } from '../../../serde/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Payload, PayloadInput, RecordPreview, RecordView } from '../api/records.ts'
@@ -58,6 +59,8 @@ export class Payloads {
   readonly #schemas = new Map<number | string, ParsedSchema>()
   readonly #failures = new Map<number | string, string>()
   #failuresExpireMs = 0
+  /** Failed look-ups would each take their full timeout. */
+  #isRegistryDown = false
 
   constructor(registry: RegistryClient | null) {
     this.#registry = registry
@@ -142,9 +145,13 @@ export class Payloads {
   async #loadSchemas(fields: readonly (Buffer | null)[]): Promise<void> {
     const registry = this.#registry
     if (registry === null) return
-    if (performance.now() > this.#failuresExpireMs) this.#failures.clear()
+    if (performance.now() > this.#failuresExpireMs) {
+      this.#failures.clear()
+      this.#isRegistryDown = false
+    }
     if (this.#schemas.size > SCHEMAS_KEPT_MAX) this.#schemas.clear()
     for (const bytes of fields) {
+      if (this.#isRegistryDown) return
       if (bytes === null || !isFramed(bytes)) continue
       const { id } = readFrame(bytes)
       // No schema has id 0, with which every small 64-bit integer starts.
@@ -162,6 +169,7 @@ export class Payloads {
         )
       } catch (error) {
         this.#failures.set(id, `Cannot load schema ${id}: ${(error as Error).message}`)
+        this.#isRegistryDown = error instanceof RegistryError && error.retriable
         this.#failuresExpireMs = performance.now() + FAILED_LOOKUP_KEPT_MS
       }
     }

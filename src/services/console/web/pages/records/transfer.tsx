@@ -1,7 +1,7 @@
 /** Moves many records: export, import, and sending dead letters back. */
 import { useEffect, useRef, useState } from 'react'
 import type { RecordPreview, ScanInput } from '../../../api/records.ts'
-import { command, urlOf } from '../../lib/api.ts'
+import { ApiError, command, urlOf } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { linesOf } from '../../lib/lines.ts'
 import { navigate, urlWith } from '../../lib/location.ts'
@@ -87,7 +87,14 @@ export function ImportDialog({ topic }: { readonly topic: string }) {
     } catch (error) {
       const reason =
         error instanceof TypeError ? 'The file is not UTF-8' : (error as Error).message.replace(/\.$/, '')
-      throw new Error(total === 0 ? reason : `${reason}. The lines before line ${firstLine} were imported.`)
+      const imported = total > 0 && `The lines before line ${firstLine} were imported.`
+      // The server checks a whole batch before it sends any of it.
+      const uncertain =
+        error instanceof ApiError &&
+        !reason.startsWith('Line ') &&
+        error.status !== 403 &&
+        `Some from line ${firstLine} on may have been imported.`
+      throw new Error([`${reason}.`, imported, uncertain].filter(Boolean).join(' '))
     } finally {
       onRecordsWritten()
     }
