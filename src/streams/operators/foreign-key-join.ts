@@ -13,7 +13,7 @@ import { type Change, derive, type StreamRecord } from '../record.ts'
 import { type BufferedStore, keyspace } from '../state/buffered-store.ts'
 import { defineStore } from '../state/store-definition.ts'
 import type { NodeContext, Operator } from '../topology/graph.ts'
-import { Materialization, type TableOptions } from './materialized.ts'
+import { Materialization, type TableOptions, wantsStore } from './materialized.ts'
 import { type StreamPlan, type TablePlan, withNode } from './plan.ts'
 import type { Joiner, JoinKind } from './table-joins.ts'
 import { storedTable } from './tables.ts'
@@ -28,13 +28,13 @@ interface Subscriber {
 }
 
 interface Request extends Subscriber {
-  /** `move`: the row now has another foreign key, whose task responds. `unlink`: it has none, or was deleted. */
+  /** `move`: unsubscribes, and another request gets the response. `unlink`: the row has no foreign key, or was deleted. */
   readonly action: 'subscribe' | 'move' | 'unlink'
-  /** The row is new, so the absence of a match is no news. */
-  readonly isNew: boolean
+  /** The row is new or has kept its foreign key, so the absence of a match needs no tombstone. */
+  readonly isMissKnown: boolean
 }
 
-interface Response extends Pick<Request, 'partition' | 'hash' | 'isNew'> {
+interface Response extends Pick<Request, 'partition' | 'hash' | 'isMissKnown'> {
   readonly right: unknown
 }
 
@@ -81,18 +81,19 @@ function subscriber(context: NodeContext, kind: JoinKind, foreignKeyOf: ForeignK
       const [to, from] = [next, previous].map((value) =>
         value === null ? null : (foreignKeyOf(value, key) ?? null),
       )
+      const hasMoved =
+        from !== null && (to === null || defaultKeyCodec.encode(from) !== defaultKeyCodec.encode(to))
       const send = (foreignKey: unknown, action: Request['action']): void => {
         const request: Request = {
           key,
           partition: context.partition,
           hash: hashOf(next),
           action,
-          isNew: from === null && kind === 'inner',
+          isMissKnown: kind === 'inner' && !hasMoved,
         }
         context.forward(derive(record, foreignKey, request))
       }
-      if (from !== null && to === null) return send(from, 'unlink')
-      if (from !== null && defaultKeyCodec.encode(from) !== defaultKeyCodec.encode(to)) send(from, 'move')
+      if (hasMoved) send(from, to === null && kind === 'inner' ? 'unlink' : 'move')
       if (to !== null) send(to, 'subscribe')
       else if (kind === 'left' && (next !== null || previous !== null)) send(null, 'unlink')
       else if (next !== null) context.drop('null-key')
@@ -104,7 +105,7 @@ function respond(
   context: NodeContext,
   record: StreamRecord,
   to: Subscriber,
-  response: Pick<Response, 'right' | 'isNew'>,
+  response: Pick<Response, 'right' | 'isMissKnown'>,
   timestampMs: number,
 ): void {
   context.forward(
@@ -136,11 +137,11 @@ function responders(
     return {
       process(record) {
         const request = record.value as Request
-        const { action, isNew } = request
+        const { action, isMissKnown } = request
         if (record.key !== null) subscriptions.set(record.key, request, action === 'subscribe')
         if (action === 'move') return
         const row = record.key === null ? null : read(record.key)
-        const response = { right: action === 'subscribe' ? (row?.value ?? null) : null, isNew }
+        const response = { right: action === 'subscribe' ? (row?.value ?? null) : null, isMissKnown }
         respond(context, record, request, response, Math.max(record.timestampMs, row?.timestampMs ?? 0))
       },
     }
@@ -152,7 +153,7 @@ function responders(
         const { next, isStale } = record.value as Change
         if (isStale) return
         for (const to of subscriptions.of(record.key))
-          respond(context, record, to, { right: next, isNew: false }, record.timestampMs)
+          respond(context, record, to, { right: next, isMissKnown: false }, record.timestampMs)
       },
     }
   }
@@ -179,6 +180,7 @@ export function joinOnForeignKey(
     name: `${name}-requests`,
     key: right.partitionedBy,
     keyTopic: right.topics[0],
+    keepsNullKeys: true,
   })
   copartition([requests, right])
   const partitioner = (_key: unknown, { partition }: Response): number => partition
@@ -202,14 +204,18 @@ export function joinOnForeignKey(
             ? null
             : joiner(value, response.right, key)
         const previous = results.get(key)?.value ?? null
-        // A row that was deleted and created again may still have its old result, if the deletion's response was discarded.
-        if (!response.isNew || next !== null || previous !== null) results.update(record, next, previous)
+        // The row may still have an old result, if the response that would have deleted it was discarded.
+        if (!response.isMissKnown || next !== null || previous !== null)
+          results.update(record, next, previous)
       },
     }
   }
   const resolved = withNode(responses, 'resolve', resolver, [store.definition, ...rows.stores])
-  return storedTable(
+  const table = storedTable(
     { ...resolved, label: left.label, topics: left.topics, partitionedBy: left.partitionedBy },
     store,
   )
+  // Kafka Streams stores the result only on demand, and a filter downstream passes more tombstones until then.
+  let hasOldValues = wantsStore(options)
+  return { ...table, requestOldValues: (force) => (hasOldValues ||= force) }
 }

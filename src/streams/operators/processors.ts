@@ -43,7 +43,7 @@ export function process(
   definitions: readonly StoreDefinition[],
 ): StreamPlan {
   // A store is only meaningful if all records of a key reach it.
-  const input = definitions.length > 0 ? partitioned(stream, {}) : stream
+  const input = definitions.length > 0 ? partitioned(stream, { keepsNullKeys: true }) : stream
   if (definitions.length > 0) copartition([input])
   const create = (context: NodeContext): Operator => {
     let current: Pick<StreamRecord, 'timestampMs' | 'headers'> | null = null
@@ -102,7 +102,7 @@ export function deduplicate(
   idOf: (key: unknown, value: unknown) => unknown,
   options: Pick<Materialized, 'name' | 'storage'> & { readonly withinMs: number },
 ): StreamPlan {
-  const input = partitioned(stream, {})
+  const input = partitioned(stream, { keepsNullKeys: true })
   copartition([input])
   const ttlMs = checkedInteger('withinMs', options.withinMs) + 1
   const store = stores.keyValue<unknown, true>(storeName(input, 'deduplicate', options), {

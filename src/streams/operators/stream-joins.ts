@@ -52,11 +52,17 @@ class Unmatched {
   readonly #queue: TimeQueue
   readonly #codecs: Codecs
   readonly #streamTime: Mark
+  /**
+   * The time of the last entry that the previous scan visited, or of an earlier one added since. The next scan waits for its
+   * window to close. As in Kafka Streams, this batches results and delays one by at most another window.
+   */
+  readonly #nextScan: Mark
 
   constructor(store: BufferedStore, codecs: Codecs) {
     this.#queue = new TimeQueue(store)
     this.#codecs = codecs
     this.#streamTime = store.mark('stream-time')
+    this.#nextScan = store.mark('next-scan')
   }
 
   /** Returns the stream time of both sides. */
@@ -67,6 +73,7 @@ class Unmatched {
 
   add(side: Side, { key, value, timestampMs }: StreamRecord): void {
     const [id, encoded] = [this.#idOf(side, key), this.#codecs.value.encode(value)]
+    if (this.#nextScan.value < 0 || timestampMs < this.#nextScan.value) this.#nextScan.value = timestampMs
     this.#queue.put(
       timestampMs,
       id,
@@ -79,6 +86,10 @@ class Unmatched {
     if (this.#queue.get(timestampMs, id) !== null) this.#queue.put(timestampMs, id, null)
   }
 
+  isScanDue(side: Side, graceMs: number): boolean {
+    return this.#nextScan.value >= 0 && this.#nextScan.value + side.afterMs + graceMs < this.#streamTime.value
+  }
+
   /** Emits the records whose window has closed, each with its own timestamp. */
   emitClosed(
     sides: readonly Side[],
@@ -87,11 +98,18 @@ class Unmatched {
     headers: StreamRecord['headers'],
   ): void {
     const closedUpToMs = (side: Side): number => this.#streamTime.value - side.afterMs - graceMs - 1
-    const dueMs = Math.max(...sides.filter(({ isOuter }) => isOuter).map(closedUpToMs))
-    if (!this.#queue.hasDue(dueMs)) return
-    for (const { timeMs, id, value } of this.#queue.due((entryMs) => entryMs <= dueMs)) {
+    const openSides = new Set<Side>()
+    this.#nextScan.value = -1
+    const visit = (timeMs: number): boolean => {
+      this.#nextScan.value = timeMs
+      return openSides.size < sides.length
+    }
+    for (const { timeMs, id, value } of this.#queue.due(visit)) {
       const side = sides.find(({ tag }) => id.startsWith(tag)) as Side
-      if (timeMs > closedUpToMs(side)) continue
+      if (timeMs > closedUpToMs(side)) {
+        openSides.add(side)
+        continue
+      }
       this.#queue.put(timeMs, id, null)
       const key = this.#codecs.key.decode(readDelimited(id, 1).key)
       for (let position = 0; position < value.length; ) {
@@ -126,7 +144,8 @@ function joinSide(
       const streamTimeMs = unmatched?.observe(timestampMs) ?? timestampMs
       if (own.isOuter && key === null && value !== null) return emitAlone()
       if (dropsNull(record, context)) return
-      if (timestampMs === streamTimeMs) unmatched?.emitClosed([own, other], graceMs, context, record.headers)
+      if (timestampMs === streamTimeMs && unmatched?.isScanDue(own, graceMs))
+        unmatched.emitClosed([own, other], graceMs, context, record.headers)
       let isMatched = false
       for (const match of otherRecords.fetch(key, {
         fromMs: timestampMs - own.beforeMs,
@@ -200,5 +219,7 @@ export function joinStreams(
       (context) => joinSide(context, sides, graceMs, unmatched && context.store(unmatched)),
       used,
     )
-  return merge([node(left, [leftSide, rightSide]), node(right, [rightSide, leftSide])])
+  const joined = merge([node(left, [leftSide, rightSide]), node(right, [rightSide, leftSide])])
+  joined.node.usesNullKeys = kind !== 'inner'
+  return joined
 }

@@ -35,7 +35,9 @@ function joinByLookup(
       },
     }
   }
-  return withNode(stream, 'join', create, reader.stores)
+  const joined = withNode(stream, 'join', create, reader.stores)
+  joined.node.usesNullKeys = kind !== 'inner'
+  return joined
 }
 
 /** The stream joins the table's newest row, or with a versioned table the row of its own time. */

@@ -26,6 +26,8 @@ interface InternalOptions extends RepartitionOptions {
   readonly partitioner?: Partitioner
   /** Keys are serialized as for this topic. A registry's serializer puts the id of that topic's schema into the bytes. */
   readonly keyTopic?: string | undefined
+  /** Otherwise a record without a key is dropped, as in Kafka Streams, unless a left or outer join follows. */
+  readonly keepsNullKeys?: boolean
 }
 
 function forTopic(serializer: Serializer<unknown>, topic: string | undefined): Serializer<unknown> {
@@ -90,7 +92,17 @@ export function repartition(
     options.name === undefined ? graph.uniqueName(`${label}-by-key`) : checkedName('name', options.name)
   const name = `~${base}-repartition`
   const formats = { key: forTopic(key, options.keyTopic), value }
-  for (const stream of streams) sink(stream, { topic: name, ...formats, partitioner })
+  const target: Sink = { topic: name, ...formats, partitioner }
+  for (const stream of streams) {
+    const { node } = withNode(stream, 'sink', (context) => {
+      const keepsNullKeys = options.keepsNullKeys ?? graph.needsNullKeys(node)
+      return {
+        process: (record) =>
+          record.key === null && !keepsNullKeys ? context.drop('null-key') : context.send(target, record),
+      }
+    })
+    node.sinks.push(target)
+  }
   const partitionCount = partitions === undefined ? undefined : checkedInteger('partitions', partitions, 1)
   return { ...addSource(graph, label, { name, ...formats, partitionCount }), partitionedBy: key }
 }

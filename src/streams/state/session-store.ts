@@ -19,11 +19,11 @@ export class SessionStore<Key, Value> {
   readonly #codecs: Codecs<Key, Value>
   readonly #segments: Segments
 
-  /** @internal A session expires when the latest end is more than `retentionMs` past its own. */
+  /** @internal A session expires when the latest end is `retentionMs` past its own. */
   constructor(store: BufferedStore, codecs: Codecs<Key, Value>, retentionMs: number) {
     this.#store = store
     this.#codecs = codecs
-    this.#segments = new Segments(store, keyspace.data, retentionMs + 1)
+    this.#segments = new Segments(store, keyspace.data, Math.max(1, retentionMs))
   }
 
   get(session: Windowed<Key>): Timestamped<Value> | null {

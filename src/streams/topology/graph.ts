@@ -54,6 +54,8 @@ export interface GraphNode {
   readonly stores: StoreDefinition[]
   /** The topics that it writes. */
   readonly sinks: Sink[]
+  /** Set on left and outer joins, which have a result for a record without a key. */
+  usesNullKeys: boolean
   create(context: NodeContext): Operator
 }
 
@@ -135,7 +137,14 @@ export class Graph {
     if (this.#isSealed) throw new TopologyError('The topology is already built, and cannot change')
     if (parents.some((parent) => !this.nodes.includes(parent)))
       throw new TopologyError('Streams and tables of different builders cannot be combined')
-    const node: GraphNode = { name: this.uniqueName(name), children: [], stores: [], sinks: [], create }
+    const node: GraphNode = {
+      name: this.uniqueName(name),
+      children: [],
+      stores: [],
+      sinks: [],
+      usesNullKeys: false,
+      create,
+    }
     for (const parent of parents) parent.children.push(node)
     for (const store of stores) this.connect(node, store)
     this.nodes.push(node)
@@ -151,6 +160,20 @@ export class Graph {
     if ((this.stores.get(store.name) ?? store) !== store)
       throw new TopologyError(`Two different stores have the name ${store.name}`)
     this.stores.set(store.name, store)
+  }
+
+  /** Whether `node` or a node that receives its records, also through a repartition topic, uses null keys. */
+  needsNullKeys(node: GraphNode): boolean {
+    const reached = new Set([node])
+    for (const { usesNullKeys, children, sinks } of reached) {
+      if (usesNullKeys) return true
+      for (const child of children) reached.add(child)
+      for (const { topic } of sinks) {
+        const source = typeof topic === 'string' && isInternal(topic) ? this.sources.get(topic) : undefined
+        if (source !== undefined) reached.add(source.node)
+      }
+    }
+    return false
   }
 
   seal(): void {

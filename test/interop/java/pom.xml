@@ -27,6 +27,12 @@
       </dependencies>
     </profile>
     <profile>
+      <id>StreamsOracle</id>
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams-test-utils</artifactId><version>4.3.1</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>SpringApp</id>
       <dependencies>
         <dependency><groupId>org.springframework.kafka</groupId><artifactId>spring-kafka</artifactId><version>4.1.3</version></dependency>
