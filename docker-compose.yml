@@ -81,6 +81,15 @@ services:
       test: [CMD, /sluice/docker/healthcheck, ':8082', /readyz]
     ports: ['127.0.0.1:8082:8082']
 
+  connect:
+    <<: *service
+    profiles: [platform]
+    command: connect start --listen 0.0.0.0:8083 --registry http://registry:8081 --set host.name=connect --set allowed.hosts=connect
+    environment: *service-settings
+    healthcheck:
+      test: [CMD, /sluice/docker/healthcheck, ':8083', /readyz]
+    ports: ['127.0.0.1:8083:8083']
+
   console:
     <<: *service
     # Without the registry, only the pages and records that need it report an error.

@@ -15,6 +15,7 @@ import type { RunningService, ServiceDefinition } from './services/common/servic
 const SERVICES: Readonly<Record<ServiceName, () => Promise<ServiceDefinition>>> = {
   registry: async () => (await import('./services/registry/registry.ts')).registryService,
   rest: async () => (await import('./services/rest/rest.ts')).restService,
+  connect: async () => (await import('./services/connect/connect.ts')).connectService,
   console: async () => (await import('./services/console/console.ts')).consoleService,
 }
 

@@ -8,6 +8,7 @@ import { type ConnectionFlags, connectionOptions } from '../profile.ts'
 const SERVICES = {
   registry: { title: 'the Schema Registry', port: 8081, usesRegistry: false },
   rest: { title: 'the REST Proxy', port: 8082, usesRegistry: true },
+  connect: { title: 'a Connect worker', port: 8083, usesRegistry: true },
   console: { title: 'the web console', port: 8080, usesRegistry: true },
 } as const
 
@@ -41,8 +42,13 @@ export function parseServiceNames(text: string): ServiceName[] {
   return NAMES.filter((name) => wanted.includes(name) || wanted.includes('all'))
 }
 
-async function optionsOf({ terminal, world }: CliContext, flags: Flags): Promise<ServiceOptions> {
+async function optionsOf(
+  { terminal, world }: CliContext,
+  flags: Flags,
+  files: readonly string[],
+): Promise<ServiceOptions> {
   const overrides = Object.entries(flags.set ?? {})
+  if (files.length > 0) overrides.push(['connector.files', files.join()])
   if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
   if (flags.registry !== undefined) overrides.push(['schema.registry.url', flags.registry])
   const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
@@ -52,7 +58,7 @@ async function optionsOf({ terminal, world }: CliContext, flags: Flags): Promise
 export function addServiceCommands(program: Command, context: CliContext, start: StartService): void {
   for (const name of NAMES) {
     const { title, port, usesRegistry } = SERVICES[name]
-    const command = program
+    const command: Command = program
       .command(name)
       .description(`run ${title}`)
       .command('start')
@@ -70,7 +76,12 @@ export function addServiceCommands(program: Command, context: CliContext, start:
         'set a config, repeatable; overrides the file and the environment',
         collectPair,
       )
-      .action(async (flags: Flags) => start(name, await optionsOf(context, flags)))
+      .action(async () => start(name, await optionsOf(context, command.opts(), command.args)))
+    if (name === 'connect')
+      command.argument(
+        '[connectors...]',
+        'connector files to run standalone, with offset.storage.file.filename set',
+      )
     if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
   }
 }

@@ -8,6 +8,8 @@ export interface CompactedTopic {
   readonly name: string
   /** Lowered to the number of brokers. */
   readonly replicationFactor: number
+  /** For a new topic whose records need no total order. An existing one may then have any number. */
+  readonly partitions?: number
 }
 
 function unless(code: string): (error: unknown) => null {
@@ -23,34 +25,35 @@ async function create({ admin }: Client, topic: CompactedTopic, log: Log): Promi
   const replicationFactor = Math.min(topic.replicationFactor, brokers.length)
   const configs = { 'cleanup.policy': 'compact' }
   const created = await admin
-    .createTopics([{ name, partitions: 1, replicationFactor, configs }])
+    .createTopics([{ name, partitions: topic.partitions ?? 1, replicationFactor, configs }])
     .catch(unless('TOPIC_ALREADY_EXISTS'))
   if (created !== null) log.info(`Created topic ${name} with replication factor ${replicationFactor}`)
 }
 
-export async function ensureCompactedTopic(client: Client, topic: CompactedTopic, log: Log): Promise<void> {
+/** Returns the number of partitions. */
+export async function ensureCompactedTopic(client: Client, topic: CompactedTopic, log: Log): Promise<number> {
   const { admin } = client
   const { name } = topic
   // Looking first spares a user without the CREATE right an error.
   const found = await admin.describeTopics([name]).catch(unless('UNKNOWN_TOPIC_OR_PARTITION'))
   if (found === null) await create(client, topic, log)
   const [details] = found ?? (await admin.describeTopics([name]))
-  if (details?.partitions.length !== 1)
-    throw new Error(
-      `Topic ${name} has ${details?.partitions.length} partitions, but its records need one order`,
-    )
+  const partitionCount = details?.partitions.length ?? 0
+  if (topic.partitions === undefined && partitionCount !== 1)
+    throw new Error(`Topic ${name} has ${partitionCount} partitions, but its records need one order`)
   const [described] = await admin.describeConfigs([{ type: 'topic', name }])
   const policy = described?.configs['cleanup.policy']?.value
   if (policy !== 'compact')
     throw new Error(
       `Topic ${name} has cleanup.policy=${policy}, so retention would delete its records. Run: sluice topic alter ${name} --config cleanup.policy=compact`,
     )
+  return partitionCount
 }
 
 const RETRY_MS = 500
 
 /** Repeats `work` while the cluster is unreachable, because a service often starts together with its brokers. */
-export async function whenReachable(work: () => Promise<void>, timeoutMs: number, log: Log): Promise<void> {
+export async function whenReachable<T>(work: () => Promise<T>, timeoutMs: number, log: Log): Promise<T> {
   const deadline = AbortSignal.timeout(timeoutMs)
   for (;;) {
     try {

@@ -1,9 +1,10 @@
-/** Follows a topic with one partition from its start, and passes each committed record to a state. */
+/** Follows a topic from its start, and passes each committed record to a state. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { abortable } from '../../client/abort.ts'
 import type { Client } from '../../client/client.ts'
 import type { Consumer } from '../../client/consumer/consumer.ts'
 import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { PartitionOffset, TopicPartition } from '../../client/types.ts'
 
 type Isolation = 'read_committed' | 'read_uncommitted'
 
@@ -15,18 +16,20 @@ export class TopicReader {
   /** Rejects if reading has failed for good. The state is stale from then on. */
   readonly failure: Promise<never>
   readonly #client: Client
-  readonly #partition: { readonly topic: string; readonly partition: number }
+  readonly #topic: string
+  readonly #partitionCount: number
   readonly #consumer: Consumer
   readonly #stop = new AbortController()
   #lookup: Promise<unknown> = Promise.resolve()
-  #nextLookup: Promise<number> | null = null
+  #nextLookup: Promise<PartitionOffset[]> | null = null
 
-  constructor(client: Client, topic: string, apply: (record: ConsumerRecord) => void) {
+  constructor(client: Client, topic: string, apply: (record: ConsumerRecord) => void, partitionCount = 1) {
     this.#client = client
-    this.#partition = { topic, partition: 0 }
+    this.#topic = topic
+    this.#partitionCount = partitionCount
     // A truncated log must stop the service, because the state would have records that the log has lost.
     this.#consumer = client.consumer({ offsetReset: 'none', maxPollRecords: RECORDS_PER_POLL_MAX })
-    this.#consumer.assign([{ ...this.#partition, offset: 'earliest' }])
+    this.#consumer.assign(this.#partitions.map((partition) => ({ ...partition, offset: 'earliest' })))
     this.failure = new Promise((_resolve, reject) => {
       this.#read(apply).catch((error: unknown) => {
         if (this.#stop.signal.aborted) return
@@ -42,13 +45,14 @@ export class TopicReader {
    * transactions that were open.
    */
   async catchUp(deadline: AbortSignal, isolation: Isolation = 'read_committed'): Promise<void> {
-    const end = isolation === 'read_committed' ? this.#sharedEndOffset() : this.#endOffset(isolation)
-    await this.reach(await abortable(end, deadline), deadline)
+    const ends = isolation === 'read_committed' ? this.#sharedEndOffsets() : this.#endOffsets(isolation)
+    for (const { offset, partition } of await abortable(ends, deadline))
+      await this.reach(offset, deadline, partition)
   }
 
   /** Resolves when every record below `offset` has been applied. */
-  async reach(offset: number, deadline: AbortSignal): Promise<void> {
-    while ((this.#consumer.position(this.#partition) ?? 0) < offset) {
+  async reach(offset: number, deadline: AbortSignal, partition = 0): Promise<void> {
+    while ((this.#consumer.position({ topic: this.#topic, partition }) ?? 0) < offset) {
       this.#stop.signal.throwIfAborted()
       deadline.throwIfAborted()
       await sleep(POSITION_POLL_MS)
@@ -66,20 +70,22 @@ export class TopicReader {
   }
 
   /** Concurrent callers share a request, but only one that starts after their call. */
-  #sharedEndOffset(): Promise<number> {
+  #sharedEndOffsets(): Promise<PartitionOffset[]> {
     if (this.#nextLookup === null) {
       this.#nextLookup = this.#lookup.then(() => {
         this.#nextLookup = null
-        return this.#endOffset('read_committed')
+        return this.#endOffsets('read_committed')
       })
       this.#lookup = this.#nextLookup.catch(() => {})
     }
     return this.#nextLookup
   }
 
-  async #endOffset(isolation: Isolation): Promise<number> {
-    const [end] = await this.#client.admin.listOffsets([this.#partition], 'latest', { isolation })
-    if (end === undefined) throw new Error(`Topic ${this.#partition.topic} has no end offset`)
-    return end.offset
+  #endOffsets(isolation: Isolation): Promise<PartitionOffset[]> {
+    return this.#client.admin.listOffsets(this.#partitions, 'latest', { isolation })
+  }
+
+  get #partitions(): TopicPartition[] {
+    return Array.from({ length: this.#partitionCount }, (_, partition) => ({ topic: this.#topic, partition }))
   }
 }

@@ -100,7 +100,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       }),
     )
     server.checkConfigs()
-    const ensureTopic = (): Promise<void> =>
+    const ensureTopic = (): Promise<number> =>
       ensureCompactedTopic(client, { name: topic, replicationFactor: options.replicationFactor }, log)
     await whenReachable(ensureTopic, options.startTimeoutMs, log)
     const state = new RegistryState()

@@ -35,9 +35,10 @@ export class Forwarder {
     url: string,
     original: FastifyRequest,
     signals: readonly AbortSignal[],
+    print: (body: unknown) => string = JSON.stringify,
   ): Promise<ForwardedResponse | null> {
     const { authorization } = original.headers
-    const body = Buffer.from(original.body === undefined ? '' : JSON.stringify(original.body))
+    const body = Buffer.from(original.body === undefined ? '' : print(original.body))
     const headers = {
       [FORWARDED_HEADER]: 'true',
       'content-type': 'application/json',

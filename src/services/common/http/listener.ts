@@ -25,18 +25,22 @@ export function addressOf(host: string, port: number): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
 }
 
-async function tlsOf(config: ServiceConfig): Promise<HttpListener['tls']> {
-  const settings = parseTlsSettings((name) => config.text(name))
+async function tlsOf(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
+  const settings = parseTlsSettings((name) => config.text(prefix + name))
   const [identity, trust] = [
     await loadIdentity(settings, readHostFile),
     await loadTrust(settings, readHostFile),
   ]
-  if (identity === null) throw new Error('ssl.keystore.location: an https listener needs a certificate')
-  const preset = config.boolean('ssl.client.auth', false) ? 'required' : 'none'
-  const clientAuth = config.choice(['ssl.client.authentication'], ['none', 'requested', 'required'], preset)
+  if (identity === null)
+    throw new Error(`${prefix}ssl.keystore.location: an https listener needs a certificate`)
+  const modes = ['none', 'requested', 'required'] as const
+  // Confluent's services write this config as a boolean, and Kafka Connect as a mode.
+  const older = config.choice([`${prefix}ssl.client.auth`], [...modes, 'true', 'false'], 'none')
+  const preset = older === 'true' ? 'required' : older === 'false' ? 'none' : older
+  const clientAuth = config.choice([`${prefix}ssl.client.authentication`], modes, preset)
   // Otherwise any certificate from a public authority would be accepted.
   if (clientAuth !== 'none' && trust === null)
-    throw new Error('ssl.truststore.location: required to verify the certificates of clients')
+    throw new Error(`${prefix}ssl.truststore.location: required to verify the certificates of clients`)
   const { cert, key } = identity
   return {
     server: { ...settings.protocols, cert, key, ...(trust !== null && { ca: trust.ca }), clientAuth },
@@ -44,7 +48,11 @@ async function tlsOf(config: ServiceConfig): Promise<HttpListener['tls']> {
   }
 }
 
-export async function listenerOf(config: ServiceConfig, defaultPort: number): Promise<HttpListener> {
+export async function listenerOf(
+  config: ServiceConfig,
+  defaultPort: number,
+  tlsPrefix = '',
+): Promise<HttpListener> {
   const [text = `127.0.0.1:${defaultPort}`, ...others] = config.list('listeners')
   if (others.length > 0)
     throw new Error('listeners: a service has one listener; start another instance for a second')
@@ -52,7 +60,12 @@ export async function listenerOf(config: ServiceConfig, defaultPort: number): Pr
   if (port === undefined || Number(port) > 65_535)
     throw new Error('listeners: expected http://HOST:PORT or https://HOST:PORT')
   // `--listen` has no scheme, so a certificate selects https.
-  const hasCertificate = (): boolean => Boolean(config.text('ssl.keystore.location', 'ssl.keystore.key'))
+  const hasCertificate = (): boolean =>
+    Boolean(config.text(`${tlsPrefix}ssl.keystore.location`, `${tlsPrefix}ssl.keystore.key`))
   const isTls = scheme === undefined ? hasCertificate() : scheme.toLowerCase() === 'https'
-  return { host: ipv6 ?? (name || '0.0.0.0'), port: Number(port), tls: isTls ? await tlsOf(config) : null }
+  return {
+    host: ipv6 ?? (name || '0.0.0.0'),
+    port: Number(port),
+    tls: isTls ? await tlsOf(config, tlsPrefix) : null,
+  }
 }

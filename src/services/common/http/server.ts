@@ -21,6 +21,8 @@ export interface HttpServerOptions {
   readonly hasOwnLogin?: boolean
   /** A request may last as long as it sends something. */
   readonly hasStreamedRequests?: boolean
+  /** Precedes the listener's `ssl.*` configs, for a service whose Kafka client has the plain names. */
+  readonly tlsPrefix?: string
   readonly rewriteUrl?: (url: string) => string
   /** Translates the service's own errors. */
   readonly mapError?: (error: unknown) => HttpError | null
@@ -127,7 +129,7 @@ export async function createHttpServer(
   options: HttpServerOptions,
 ): Promise<HttpServer> {
   const { config, log } = context
-  const listener = await listenerOf(config, options.defaultPort)
+  const listener = await listenerOf(config, options.defaultPort, options.tlsPrefix)
   const app = createApp(context, listener, options)
   const guard = new BrowserGuard(config, listener)
   const authenticator = await openAuthenticator(config, log)

@@ -1,0 +1,67 @@
+/** Keeps passwords out of responses, traces and logs. */
+import { keysOf } from '../api/config.ts'
+import type { ConfigDefinition, Properties } from '../api/index.ts'
+import { isPlaceholder } from './providers.ts'
+
+export const HIDDEN = '[hidden]'
+
+/** For the keys that no definition declares, such as those of clients and converters. */
+const SECRET_NAME =
+  /(password|passphrase|secret|secret\.(access\.)?key|token|jaas\.config|user\.info|keystore\.key|api\.key)$/i
+const IN_URL = /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&;](?:ssl)?password=)[^&;\s]+/gi
+/** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
+const SCRUBBED_LENGTH_MIN = 4
+
+export class Secrets {
+  readonly #declared: ReadonlySet<string>
+
+  /** `definitions` has the prefix of each plugin's keys. */
+  constructor(definitions: Iterable<readonly [string, ConfigDefinition]>) {
+    this.#declared = new Set(
+      [...definitions].flatMap(([prefix, definition]) =>
+        keysOf(definition).flatMap(([name, { type, aliases = [] }]) =>
+          type === 'PASSWORD' ? [name, ...aliases].map((one) => prefix + one) : [],
+        ),
+      ),
+    )
+  }
+
+  hide(name: string, text: string): string {
+    if (text === '' || isPlaceholder(text)) return text
+    return this.#isSecret(name)
+      ? HIDDEN
+      : text.replace(IN_URL, (secret) => (isPlaceholder(secret) ? secret : HIDDEN))
+  }
+
+  hideAll(properties: Properties): Properties {
+    return Object.fromEntries(Object.entries(properties).map(([name, text]) => [name, this.hide(name, text)]))
+  }
+
+  /** A client that reads a config, edits it and writes it back keeps the passwords that it could not see. */
+  restore(submitted: Properties, stored: Properties): Properties {
+    const hidden = this.hideAll(stored)
+    return Object.fromEntries(
+      Object.entries(submitted).map(([name, text]) => [
+        name,
+        hidden[name] === text ? (stored[name] ?? text) : text,
+      ]),
+    )
+  }
+
+  valuesIn(properties: Properties): string[] {
+    return Object.entries(properties).flatMap(([name, text]) =>
+      this.#isSecret(name) ? text : (text.match(IN_URL) ?? []),
+    )
+  }
+
+  #isSecret(name: string): boolean {
+    return this.#declared.has(name) || SECRET_NAME.test(name)
+  }
+}
+
+export function scrub(text: string, secrets: readonly string[]): string {
+  return secrets
+    .map((secret) => secret.trim())
+    .filter((secret) => secret.length >= SCRUBBED_LENGTH_MIN)
+    .reduce((result, secret) => result.replaceAll(secret, HIDDEN), text)
+}

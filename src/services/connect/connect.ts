@@ -1,0 +1,147 @@
+/** Assembles a Connect worker. */
+import { sharedAbortController } from '../../client/abort.ts'
+import { Client } from '../../client/client.ts'
+import { ClientError } from '../../client/client-error.ts'
+import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
+import { readConfigFile } from '../common/config.ts'
+import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
+import { HttpError } from '../common/http/errors.ts'
+import { Forwarder } from '../common/http/forward.ts'
+import { acceptJson } from '../common/http/json-body.ts'
+import { isLoopback } from '../common/http/listener.ts'
+import { createHttpServer } from '../common/http/server.ts'
+import {
+  connectCluster,
+  kafkaConnection,
+  Resources,
+  type RunningService,
+  runService,
+  type ServiceContext,
+  type ServiceDefinition,
+} from '../common/service.ts'
+import { ConfigError } from './api/index.ts'
+import { WorkerGroup } from './cluster/worker-group.ts'
+import { AllowedDirectories } from './config/allowed-directories.ts'
+import { ConfigProviders } from './config/providers.ts'
+import { type WorkerConfig, workerConfigOf } from './config/worker-config.ts'
+import { parseExactJson } from './converters/exact-json.ts'
+import { loadPluginPath } from './plugins/plugin-path.ts'
+import { Plugins } from './plugins/plugins.ts'
+import { Connectors } from './rest/connectors.ts'
+import { Router } from './rest/router.ts'
+import { addRoutes, creationOf } from './rest/routes.ts'
+import { ConnectMetrics } from './runtime/metrics.ts'
+import { NO_ASSIGNMENT, Worker } from './runtime/worker.ts'
+import type { WorkerContext } from './runtime/worker-context.ts'
+import { openDistributedStores, openStandaloneStores } from './storage/stores.ts'
+
+/** A config and those of its tasks must each fit in a record. */
+const BODY_BYTES_MAX = 512 * 1024
+
+function mapError(error: unknown): HttpError | null {
+  if (error instanceof ConfigError) return new HttpError(400, error.message)
+  if (error instanceof TooManyWritesError) return new HttpError(429, error.message)
+  if (error instanceof WriteError)
+    return new HttpError(503, `The change may not have been stored: ${error.message}`)
+  if (error instanceof ClientError) return new HttpError(error.retriable ? 503 : 500, error.message)
+  return null
+}
+
+async function connectionsOf(context: ServiceContext) {
+  const connection = await kafkaConnection(context, '')
+  const inherited = { ...context, connection }
+  const connections = {
+    producer: await kafkaConnection(inherited, 'producer.'),
+    consumer: await kafkaConnection(inherited, 'consumer.'),
+    admin: await kafkaConnection(inherited, 'admin.'),
+  }
+  return { connection, connections }
+}
+
+async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): Promise<void> {
+  for (const [role, { name }] of Object.entries(converters))
+    await plugins.load('converter', name).catch((error: Error) => {
+      throw new ConfigError(`${role}.converter`, error.message)
+    })
+}
+
+function readConnectorFile(path: string): ReturnType<typeof creationOf> {
+  const bytes = readConfigFile(path)
+  const parsed = path.endsWith('.json')
+    ? (parseExactJson(bytes.toString()) as Record<string, unknown>)
+    : Object.fromEntries(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
+  return creationOf(typeof parsed?.config === 'object' ? parsed : { name: parsed?.name, config: parsed })
+}
+
+/** A standalone worker leads for as long as it runs, and has every task. */
+async function runStandalone(context: WorkerContext, worker: Worker, leaderUrl: string): Promise<void> {
+  const { signal: term } = sharedAbortController()
+  const { configs, config } = context
+  configs.onChange = () =>
+    void worker.assign({ generation: 0, taskKeys: new Set(configs.taskKeys), leaderUrl, term })
+  configs.onChange()
+  for (const path of config.connectorFiles)
+    try {
+      const { name, properties, state } = readConnectorFile(path)
+      await new Connectors(context).put(term, name, properties, state)
+    } catch (error) {
+      throw new Error(`${path}: ${(error as Error).message}`)
+    }
+}
+
+export function startConnect(service: ServiceContext): Promise<RunningService> {
+  return runService(async (resources) => {
+    const { log } = service
+    const config = workerConfigOf(service.config)
+    const { connection, connections } = await connectionsOf(service)
+    const cluster = resources.add(connectCluster({ ...connection, clientId: 'sluice-connect' }))
+    const client = new Client(cluster)
+    // Tasks have waited for their own writes, and the cluster may be down.
+    resources.add({ close: () => client.close({ signal: AbortSignal.abort() }) })
+    // Closed after the server, so that requests in progress still have their stores.
+    const background = resources.add(new Resources())
+    const server = resources.add(
+      await createHttpServer(service, {
+        title: 'Sluice Connect',
+        defaultPort: 8083,
+        bodyBytesMax: BODY_BYTES_MAX,
+        tlsPrefix: 'listeners.https.',
+        mapError,
+      }),
+    )
+    const presets = isLoopback(server.listener.host) ? [process.cwd()] : []
+    const allowed = config.allowedDirectories.length > 0 ? config.allowedDirectories : presets
+    const directories = new AllowedDirectories(allowed, 'allowed.directories')
+    const providers = new ConfigProviders(service.config, directories)
+    server.checkConfigs()
+    const plugins = new Plugins(await loadPluginPath(config.pluginPath, log))
+    await checkConverters(config, plugins)
+    const { failures, ...stores } =
+      config.offsetFile === null
+        ? await openDistributedStores(client, config, background, log)
+        : await openStandaloneStores(config.offsetFile)
+    const metrics = new ConnectMetrics(server.metrics)
+    const context = { ...stores, config, log, plugins, providers, directories, metrics, client, connections }
+    let worker: Worker | null = null
+    const forwarder = background.add(new Forwarder(server.listener))
+    acceptJson(server.app, /^application\/json\b/, parseExactJson)
+    addRoutes(new Router(server.app, context, forwarder, () => worker?.assignment ?? NO_ASSIGNMENT), context)
+    const bound = await server.listen()
+    const url = new URL(bound.url)
+    url.hostname = config.advertisedHost || url.hostname
+    url.port = String(config.advertisedPort || url.port)
+    worker = background.add(new Worker(context, url.host))
+    if (config.offsetFile !== null) await runStandalone(context, worker, url.origin)
+    const group =
+      config.offsetFile === null
+        ? [background.add(new WorkerGroup(cluster, context, worker, url.origin)).failure]
+        : []
+    return { ...bound, failure: Promise.race([...failures, ...group]) }
+  })
+}
+
+export const connectService: ServiceDefinition = {
+  environmentPrefix: 'CONNECT_',
+  bootstrapConfig: 'bootstrap.servers',
+  start: startConnect,
+}

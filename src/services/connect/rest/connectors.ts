@@ -1,0 +1,143 @@
+/** The operations on connectors behind the REST API. Those that take a `term` run on the leader. */
+import { HttpError } from '../../common/http/errors.ts'
+import type { Properties } from '../api/index.ts'
+import { inspectConnector } from '../config/connector-config.ts'
+import type { Secrets } from '../config/secrets.ts'
+import { secretsOf } from '../runtime/plugin-context.ts'
+import type { WorkerContext } from '../runtime/worker-context.ts'
+import {
+  configRecords,
+  type RestartRequest,
+  type StoredConnector,
+  type TargetState,
+} from '../storage/config-state.ts'
+import { statusKeys } from '../storage/status-state.ts'
+import { requireNoProblems, validateConnector } from './validation.ts'
+
+export class Connectors {
+  readonly #worker: WorkerContext
+
+  constructor(worker: WorkerContext) {
+    this.#worker = worker
+  }
+
+  get(name: string): StoredConnector {
+    const stored = this.#worker.configs.connectors.get(name)
+    if (stored === undefined) throw new HttpError(404, `Connector ${name} not found`)
+    return stored
+  }
+
+  typeOf({ properties }: StoredConnector): string {
+    return (
+      this.#worker.plugins.entry(properties['connector.class']?.trim() ?? '', 'connector')?.type ?? 'unknown'
+    )
+  }
+
+  async info(stored: StoredConnector) {
+    const { name, properties, tasks } = stored
+    return {
+      name,
+      config: (await this.#secretsOf(properties)).hideAll(properties),
+      tasks: tasks.map((_, task) => ({ connector: name, task })),
+      type: this.typeOf(stored),
+    }
+  }
+
+  async tasks({ name, properties, tasks }: StoredConnector) {
+    const secrets = await this.#secretsOf(tasks[0] ?? properties)
+    return tasks.map((config, task) => ({ id: { connector: name, task }, config: secrets.hideAll(config) }))
+  }
+
+  status(stored: StoredConnector) {
+    const { name } = stored
+    const statusOf = (key: string) => {
+      const {
+        state = 'UNASSIGNED',
+        worker_id = '',
+        trace,
+        version = null,
+      } = this.#worker.statuses.statuses.get(key) ?? {}
+      return { state, worker_id, ...(trace && { trace }), version }
+    }
+    const tasks = stored.tasks.map((_, id) => ({ id, ...statusOf(statusKeys.task(name, id)) }))
+    return { name, connector: statusOf(statusKeys.connector(name)), tasks, type: this.typeOf(stored) }
+  }
+
+  /** Puts back the stored passwords where `submitted` has them hidden. */
+  async withPasswords(name: string, submitted: Properties): Promise<Properties> {
+    const stored = this.#worker.configs.connectors.get(name)?.properties
+    return stored === undefined ? submitted : (await this.#secretsOf(stored)).restore(submitted, stored)
+  }
+
+  /** Returns the connector and whether it is new. With an `initialState`, it must be new. */
+  async put(term: AbortSignal, name: string, submitted: Properties, initialState?: TargetState) {
+    const { configs, configLog } = this.#worker
+    if ((submitted.name ?? name) !== name)
+      throw new HttpError(
+        400,
+        `Connector name configuration (${submitted.name}) doesn't match connector name in the URL (${name})`,
+      )
+    const properties = await this.withPasswords(name, { ...submitted, name })
+    requireNoProblems(await validateConnector(this.#worker, properties))
+    let isNew = false
+    await configLog.write(term, () => {
+      isNew = !configs.connectors.has(name)
+      if (!isNew && initialState !== undefined) throw new HttpError(409, `Connector ${name} already exists`)
+      const state = isNew ? [configRecords.targetState(name, initialState ?? 'STARTED')] : []
+      return [...state, configRecords.connector(name, properties)]
+    })
+    const info = await this.info(isNew ? { ...this.get(name), tasks: [] } : this.get(name))
+    return { isNew, info }
+  }
+
+  async remove(term: AbortSignal, name: string): Promise<void> {
+    const { configs, configLog, statusLog } = this.#worker
+    let keys: string[] = []
+    await configLog.write(term, () => {
+      keys = [
+        statusKeys.connector(name),
+        ...this.get(name).tasks.map((_, task) => statusKeys.task(name, task)),
+      ]
+      return configs.deletionOf(name)
+    })
+    await statusLog.append(keys.map((key) => ({ key, value: null })))
+    await this.resetTopics(name)
+  }
+
+  async setTargetState(term: AbortSignal, name: string, state: TargetState): Promise<void> {
+    await this.#worker.configLog.write(term, () => {
+      this.get(name)
+      return [
+        ...(state === 'STOPPED' ? configRecords.tasks(name, []) : []),
+        configRecords.targetState(name, state),
+      ]
+    })
+  }
+
+  /** Returns the status, with what will restart marked. */
+  async restart(term: AbortSignal, request: RestartRequest) {
+    const stored = this.get(request.connector)
+    if (request.task !== undefined && !(request.task in stored.tasks))
+      throw new HttpError(404, `Unknown task: ${stored.name}-${request.task}`)
+    const status = this.status(stored)
+    await this.#worker.configLog.write(term, () => [configRecords.restart(request)])
+    const mark = <Own extends { state: string }>(own: Own): Own =>
+      request.onlyFailed && own.state !== 'FAILED' ? own : { ...own, state: 'RESTARTING', trace: undefined }
+    return {
+      ...status,
+      connector: mark(status.connector),
+      tasks: request.includeTasks ? status.tasks.map(mark) : status.tasks,
+    }
+  }
+
+  async resetTopics(name: string): Promise<void> {
+    const { statuses, statusLog } = this.#worker
+    await statusLog.append(
+      [...statuses.topicsOf(name)].map((topic) => ({ key: statusKeys.topic(name, topic), value: null })),
+    )
+  }
+
+  async #secretsOf(properties: Properties): Promise<Secrets> {
+    return secretsOf(await inspectConnector(properties, this.#worker))
+  }
+}

@@ -1,0 +1,130 @@
+/** Reads, alters and resets the offsets of a connector (KIP-875). */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ClientError } from '../../../client/client-error.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { isObject } from '../../common/http/json-body.ts'
+import { isStruct, type SourceConnector, type SourceOffset } from '../api/index.ts'
+import { type ConnectorConfig, inspectConnector, requireValid } from '../config/connector-config.ts'
+import { fenceOldTasks } from '../runtime/connector-runner.ts'
+import type { WorkerContext } from '../runtime/worker-context.ts'
+import { type StoredConnector, splitTaskKey } from '../storage/config-state.ts'
+import type { OffsetEntry } from '../storage/offset-state.ts'
+
+const TIMEOUT_MS = 30_000
+const TASK_STATUS = 'status-task-'
+
+async function configOf(worker: WorkerContext, { properties }: StoredConnector): Promise<ConnectorConfig> {
+  return requireValid(await inspectConnector((await worker.providers.resolve(properties)).properties, worker))
+}
+
+export async function listOffsets(worker: WorkerContext, stored: StoredConnector): Promise<OffsetEntry[]> {
+  const { plugin, consumer } = await configOf(worker, stored)
+  if (plugin.type === 'source') {
+    await worker.offsetLog.catchUp(AbortSignal.timeout(TIMEOUT_MS))
+    return worker.offsets.list(stored.name)
+  }
+  return (await worker.client.admin.listGroupOffsets(consumer.groupId ?? '')).map(
+    ({ topic, partition, offset }) => ({
+      partition: { kafka_partition: partition, kafka_topic: topic },
+      offset: { kafka_offset: offset },
+    }),
+  )
+}
+
+export function offsetEntriesOf(body: unknown): OffsetEntry[] {
+  const isFlat = (value: unknown): value is SourceOffset =>
+    isStruct(value) && Object.values(value).every((field) => field === null || typeof field !== 'object')
+  const entries = isObject(body) ? body.offsets : undefined
+  if (!Array.isArray(entries) || entries.length === 0)
+    throw new HttpError(400, 'Partitions / offsets need to be provided for an alter offsets request')
+  if (!entries.every((entry) => isFlat(entry?.partition) && (entry.offset == null || isFlat(entry.offset))))
+    throw new HttpError(
+      400,
+      'Each entry needs a "partition" and an "offset", whose fields are strings, numbers or booleans.',
+    )
+  return entries.map(({ partition, offset = null }) => ({ partition, offset }))
+}
+
+/** A task that is still stopping would overwrite the new offsets. A dead worker's status stays, so the wait is limited. */
+async function awaitStoppedTasks({ statuses, config }: WorkerContext, name: string): Promise<void> {
+  const isRunning = (key: string): boolean =>
+    key.startsWith(TASK_STATUS) && splitTaskKey(key.slice(TASK_STATUS.length)).connector === name
+  const deadline = AbortSignal.timeout(config.shutdownTimeoutMs * 2)
+  while ([...statuses.statuses.keys()].some(isRunning) && !deadline.aborted) await sleep(20)
+}
+
+async function alterSinkOffsets(
+  { client }: WorkerContext,
+  groupId: string,
+  entries: readonly OffsetEntry[] | null,
+): Promise<void> {
+  const isIndex = (value: unknown): boolean => /^\d{1,15}$/.test(String(value))
+  const positions = (entries ?? []).map(
+    ({ partition: { kafka_topic: topic, kafka_partition: partition }, offset }) => {
+      if (
+        typeof topic !== 'string' ||
+        !isIndex(partition) ||
+        (offset !== null && !isIndex(offset.kafka_offset))
+      )
+        throw new HttpError(
+          400,
+          "A sink's partition needs kafka_topic and kafka_partition, and its offset needs kafka_offset.",
+        )
+      return {
+        topic,
+        partition: Number(partition),
+        offset: offset === null ? -1 : Number(offset.kafka_offset),
+      }
+    },
+  )
+  const altered = positions.filter(({ offset }) => offset >= 0)
+  const removed = positions
+    .filter(({ offset }) => offset < 0)
+    .map(({ topic, partition }) => ({ topic, partition }))
+  try {
+    if (altered.length > 0) await client.admin.alterGroupOffsets(groupId, altered)
+    if (removed.length > 0) await client.admin.deleteGroupOffsets(groupId, removed)
+    if (entries === null) await client.admin.deleteGroups([groupId])
+  } catch (error) {
+    if (!(error instanceof ClientError && error.code === 'GROUP_ID_NOT_FOUND')) throw error
+  }
+}
+
+function checkSourceOffsets(plugin: SourceConnector, config: unknown, entries: readonly OffsetEntry[]): void {
+  try {
+    for (const { partition, offset } of entries) plugin.checkOffset?.(config, partition, offset)
+  } catch (error) {
+    throw new HttpError(400, `The connector refuses these offsets: ${(error as Error).message}`)
+  }
+}
+
+/** Null resets all offsets. */
+export async function alterOffsets(
+  worker: WorkerContext,
+  term: AbortSignal,
+  stored: StoredConnector,
+  entries: readonly OffsetEntry[] | null,
+): Promise<void> {
+  const { name } = stored
+  const requireStopped = (): void => {
+    if (worker.configs.targetState(name) !== 'STOPPED')
+      throw new HttpError(
+        400,
+        `Connectors must be in the STOPPED state before their offsets can be modified. Stop ${name} first.`,
+      )
+  }
+  requireStopped()
+  const { plugin, config, consumer } = await configOf(worker, stored)
+  await awaitStoppedTasks(worker, name)
+  if (plugin.type === 'sink') return await alterSinkOffsets(worker, consumer.groupId ?? '', entries)
+  await fenceOldTasks(worker, name, term)
+  const changes =
+    entries ?? (await listOffsets(worker, stored)).map(({ partition }) => ({ partition, offset: null }))
+  checkSourceOffsets(plugin, config, changes)
+  // In the queue of config writes, so that the connector cannot be resumed meanwhile.
+  await worker.configLog.write(term, async () => {
+    requireStopped()
+    await worker.offsetLog.append(changes.map((entry) => worker.offsets.recordOf(name, entry)))
+    return []
+  })
+}

@@ -1,0 +1,124 @@
+/** Validates a submitted connector config, and describes config definitions as the REST API does. */
+import { abortable } from '../../../client/abort.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { isObject } from '../../common/http/json-body.ts'
+import { keysOf } from '../api/config.ts'
+import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'
+import { type ConnectorConfig, type Inspection, inspectConnector } from '../config/connector-config.ts'
+import { HIDDEN, scrub } from '../config/secrets.ts'
+import { printExactJson } from '../converters/exact-json.ts'
+import { secretsOf, withPluginContext } from '../runtime/plugin-context.ts'
+import type { WorkerContext } from '../runtime/worker-context.ts'
+
+const VALIDATION_TIMEOUT_MS = 20_000
+const KEYS_MAX = 1_000
+
+/** Numbers and booleans become text, as in Kafka. */
+export function propertiesOf(body: unknown): Properties {
+  if (!isObject(body)) throw new HttpError(400, 'A connector config must be a JSON object.')
+  const entries = Object.entries(body).filter(([, value]) => value !== null)
+  if (entries.length > KEYS_MAX) throw new HttpError(400, `A connector config has at most ${KEYS_MAX} keys.`)
+  for (const [name, value] of entries)
+    if (Array.isArray(value) || /^\{/.test(printExactJson(value)))
+      throw new HttpError(
+        400,
+        `The value of ${JSON.stringify(name)} must be a string. Separate the items of a list with commas.`,
+      )
+  return Object.fromEntries(entries.map(([name, value]) => [name, String(value)]))
+}
+
+async function connectorProblems(
+  worker: WorkerContext,
+  config: ConnectorConfig,
+): Promise<[string, string | undefined][]> {
+  const { plugin, common } = config
+  if (plugin.type === 'source' && config.source['exactly.once.support'] === 'required') {
+    if (!worker.config.isExactlyOnce)
+      return [['exactly.once.support', 'the worker needs exactly.once.source.support=enabled']]
+    if (!plugin.supportsExactlyOnce?.(config.config))
+      return [['exactly.once.support', 'the connector cannot provide it with this config']]
+  }
+  if (plugin.validate === undefined) return []
+  const signal = AbortSignal.timeout(VALIDATION_TIMEOUT_MS)
+  const run = { signal, abandon: signal, log: worker.log.child({ connector: common.name }) }
+  const connection = { ...worker.connections.admin, clientId: `connector-adminclient-${common.name}` }
+  return await withPluginContext(worker, config, run, connection, async (context) =>
+    Object.entries(
+      (await abortable(Promise.resolve(plugin.validate?.(config.config, context)), signal)) ?? {},
+    ),
+  ).catch((error: Error) => [
+    [error instanceof ConfigError ? error.key : 'connector.class', `the validation failed: ${error.message}`],
+  ])
+}
+
+export async function validateConnector(worker: WorkerContext, submitted: Properties): Promise<Inspection> {
+  const resolved = await worker.providers.resolve(submitted).catch((error: ConfigError) => error)
+  if (resolved instanceof Error) {
+    const problems = new Map([[resolved.key, resolved.message.slice(resolved.key.length + 2)]])
+    return { ...(await inspectConnector(submitted, worker)), config: null, problems }
+  }
+  const inspection = await inspectConnector(resolved.properties, worker)
+  const { problems, config } = inspection
+  for (const [name, problem] of config === null ? [] : await connectorProblems(worker, config))
+    if (problem !== undefined) problems.set(name, problem)
+  const secrets = [...resolved.secrets, ...secretsOf(inspection).valuesIn(resolved.properties)]
+  for (const [name, problem] of problems) problems.set(name, scrub(problem, secrets))
+  return inspection
+}
+
+export function requireNoProblems({ problems }: Inspection): void {
+  if (problems.size === 0) return
+  const lines = [...problems].map(([name, problem]) => `${name}: ${problem}`)
+  throw new HttpError(
+    400,
+    `Connector configuration is invalid and contains the following ${lines.length} error(s):\n${lines.join('\n')}`,
+  )
+}
+
+export function describeKey(name: string, key: ConfigKey, group: string | null = null, order = -1) {
+  const preset = key.default === undefined || key.default === null ? null : String(key.default)
+  return {
+    name,
+    type: key.type,
+    required: key.default === undefined,
+    default_value: preset && key.type === 'PASSWORD' ? HIDDEN : preset,
+    importance: key.importance ?? 'MEDIUM',
+    documentation: key.doc,
+    group,
+    width: 'NONE',
+    display_name: name,
+    dependents: [],
+    order,
+  }
+}
+
+export function describeValidation(pluginName: string, submitted: Properties, inspection: Inspection) {
+  const { sections, problems } = inspection
+  const shown = secretsOf(inspection).hideAll(submitted)
+  const describeValue = (name: string, preset: string | null, choices: readonly string[] = []) => ({
+    name,
+    value: shown[name] ?? preset,
+    recommended_values: choices,
+    errors: problems.has(name) ? [`${name}: ${problems.get(name)}`] : [],
+    visible: true,
+  })
+  const declared = sections.flatMap(({ prefix, group, definition }) =>
+    keysOf(definition).map(([name, key], index) => {
+      const described = describeKey(prefix + name, key, group, index + 1)
+      return {
+        definition: described,
+        value: describeValue(prefix + name, described.default_value, key.choices),
+      }
+    }),
+  )
+  const undeclared = [...problems.keys()].filter((name) => !declared.some(({ value }) => value.name === name))
+  return {
+    name: pluginName,
+    error_count: problems.size,
+    groups: [...new Set(sections.map(({ group }) => group))],
+    configs: [
+      ...declared,
+      ...undeclared.map((name) => ({ definition: null, value: describeValue(name, null) })),
+    ],
+  }
+}

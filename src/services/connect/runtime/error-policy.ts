@@ -1,0 +1,86 @@
+/** Applies `errors.*`: which failures are retried, which records are skipped, and what is logged. */
+import { abortable } from '../../../client/abort.ts'
+import { type Awaitable, DataError, isRetriable } from '../api/index.ts'
+import type { CommonConfig } from '../config/common-configs.ts'
+import type { TaskMetrics } from './metrics.ts'
+import type { Step } from './pipeline.ts'
+import { pause, type Run } from './supervisor.ts'
+
+const FIRST_RETRY_MS = 300
+const LOG_INTERVAL_MS = 10_000
+
+export class ErrorPolicy {
+  readonly #config: CommonConfig
+  readonly #run: Run
+  readonly #metrics: TaskMetrics
+  #nextLogMs = 0
+  #skippedCount = 0
+
+  constructor(config: CommonConfig, run: Run, metrics: TaskMetrics) {
+    this.#config = config
+    this.#run = run
+    this.#metrics = metrics
+  }
+
+  get toleratesErrors(): boolean {
+    return this.#config['errors.tolerance'] === 'all'
+  }
+
+  /** Repeats `work` after retriable errors. A stop ends it with the signal's reason. -1 is no timeout. */
+  async retrying<Result>(work: () => Awaitable<Result>, timeoutMs = -1): Promise<Result> {
+    const run = this.#run
+    const endMs = timeoutMs < 0 ? Number.POSITIVE_INFINITY : performance.now() + timeoutMs
+    for (let failures = 0; ; failures++)
+      try {
+        const result = await abortable(Promise.resolve(work()), run.abandon)
+        if (failures > 0) run.onRunning()
+        return result
+      } catch (error) {
+        if (run.signal.aborted && (error as Error)?.name === 'AbortError') throw run.signal.reason
+        if (!isRetriable(error) || performance.now() >= endMs) throw error
+        const delayMs = Math.min(FIRST_RETRY_MS * 2 ** failures, this.#config['errors.retry.delay.max.ms'])
+        run.log.warn(`Retrying in ${delayMs} ms: ${(error as Error).message}`)
+        run.onRunning(error as Error)
+        await pause(delayMs, run.signal)
+        run.signal.throwIfAborted()
+      }
+  }
+
+  /** An outage, such as a registry's, says nothing about a record. It restarts the task and never reaches `onBadRecord`. */
+  async convertAll<Input, Output>(
+    inputs: readonly Input[],
+    convert: (input: Input) => Awaitable<Output | null>,
+    onBadRecord: (input: Input, error: Error) => void,
+  ): Promise<(Output | null)[]> {
+    const outputs: (Output | null)[] = []
+    for (const input of inputs)
+      try {
+        const output = convert(input)
+        outputs.push(output instanceof Promise ? await output : output)
+      } catch (first) {
+        const retried = isRetriable(first)
+          ? this.retrying(() => convert(input), this.#config['errors.retry.timeout'])
+          : Promise.reject(first)
+        outputs.push(
+          await retried.catch((error: unknown) => {
+            if (isRetriable(error) || error === this.#run.signal.reason) throw error
+            onBadRecord(input, error instanceof Error ? error : new Error(String(error)))
+            return null
+          }),
+        )
+      }
+    return outputs
+  }
+
+  /** Throws unless errors are tolerated. `record` says which record it is, without its content. */
+  tolerate(record: string, { stage, className }: Step, error: Error): void {
+    const message = `${record} failed in ${stage} (${className}): ${error.message}`
+    if (!this.toleratesErrors)
+      throw new DataError(`${message}. errors.tolerance=all would skip it`, { cause: error })
+    this.#metrics.count('records_skipped_total')
+    this.#skippedCount++
+    if (!this.#config['errors.log.enable'] && performance.now() < this.#nextLogMs) return
+    this.#nextLogMs = performance.now() + LOG_INTERVAL_MS
+    this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
+  }
+}

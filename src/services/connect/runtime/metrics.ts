@@ -1,0 +1,79 @@
+/** The worker's metrics. A task's series disappear when it stops or moves to another worker. */
+import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Properties } from '../api/index.ts'
+
+const COUNTERS = {
+  records_read_total: 'Records that a source has polled or a sink has consumed.',
+  records_written_total: 'Records that Kafka has acknowledged or a sink has accepted.',
+  records_skipped_total: 'Records that failed and were tolerated.',
+  dead_letters_total: 'Records written to the dead letter topic.',
+  commit_failures_total: 'Offset commits that failed.',
+  task_restarts_total: 'Automatic restarts.',
+} as const
+
+export interface TaskMetrics {
+  count(name: keyof typeof COUNTERS, amount?: number): void
+  setGauge(name: string, help: string, value: number, labels?: Properties): void
+  remove(): void
+}
+
+export class ConnectMetrics {
+  readonly #registry: Registry
+  readonly #counters: ReadonlyMap<string, Counter>
+  readonly #gauges = new Map<string, Gauge>()
+
+  constructor(registry: Registry) {
+    this.#registry = registry
+    this.#counters = new Map(
+      Object.entries(COUNTERS).map(([name, help]) => [
+        name,
+        new Counter({
+          name: `sluice_connect_${name}`,
+          help,
+          labelNames: ['connector', 'task'],
+          registers: [registry],
+        }),
+      ]),
+    )
+  }
+
+  /** `read` is called on each scrape. */
+  observe(name: string, help: string, labelNames: string[], read: () => [Properties, number][]): void {
+    new Gauge({
+      name: `sluice_connect_${name}`,
+      help,
+      labelNames,
+      registers: [this.#registry],
+      collect() {
+        this.reset()
+        for (const [labels, value] of read()) this.set(labels, value)
+      },
+    })
+  }
+
+  forTask(connector: string, task: number): TaskMetrics {
+    const own = { connector, task: String(task) }
+    const removers = new Map<string, () => void>()
+    return {
+      count: (name, amount = 1) => this.#counters.get(name)?.inc(own, amount),
+      setGauge: (name, help, value, extra = {}) => {
+        const labels = { ...extra, ...own }
+        const gauge =
+          this.#gauges.get(name) ??
+          new Gauge({
+            name: `sluice_connect_${name}`,
+            help,
+            labelNames: Object.keys(labels),
+            registers: [this.#registry],
+          })
+        this.#gauges.set(name, gauge)
+        gauge.set(labels, value)
+        removers.set(name + JSON.stringify(extra), () => gauge.remove(labels))
+      },
+      remove: () => {
+        for (const counter of this.#counters.values()) counter.remove(own)
+        for (const remove of removers.values()) remove()
+      },
+    }
+  }
+}

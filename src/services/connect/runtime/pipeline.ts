@@ -1,0 +1,163 @@
+/** Passes single records through the converters and transforms. It makes a promise only if a converter does. */
+import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ProducerRecord } from '../../../client/producer/records.ts'
+import type {
+  Awaitable,
+  ConnectRecord,
+  Converter,
+  Header,
+  SchemaAndValue,
+  SinkRecord,
+  Transform,
+} from '../api/index.ts'
+import type { ConnectorConfig, Stage } from '../config/connector-config.ts'
+import type { ConverterRole } from '../config/worker-config.ts'
+
+export interface EncodedRecord extends ProducerRecord {
+  readonly topic: string
+}
+
+/** As in the header `__connect.errors.stage`. */
+export interface Step {
+  readonly stage: string
+  readonly className: string
+}
+
+const NO_HEADERS: readonly Header[] = []
+
+function transformOf({ plugin, config, predicate, negate }: Stage): Transform {
+  const transform = plugin.create(config)
+  const test = predicate?.plugin.create(predicate.config)
+  return test === undefined ? transform : (record) => (test(record) === negate ? record : transform(record))
+}
+
+export class Pipeline {
+  /** The step that is running, or that has just failed. */
+  step: Step
+  readonly #converters: Readonly<Record<ConverterRole, Converter>>
+  readonly #steps: Readonly<Record<ConverterRole, Step>>
+  readonly #transforms: readonly { readonly step: Step; readonly apply: Transform }[]
+  readonly #isRaw: boolean
+
+  private constructor(config: ConnectorConfig, converters: Record<ConverterRole, Converter>) {
+    const stepOf = (role: ConverterRole): Step => ({
+      stage: `${role.toUpperCase()}_CONVERTER`,
+      className: config.converters[role].plugin.name,
+    })
+    this.#converters = converters
+    this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
+    this.#transforms = config.stages.map((stage) => ({
+      step: { stage: 'TRANSFORMATION', className: stage.plugin.name },
+      apply: transformOf(stage),
+    }))
+    this.#isRaw = config.plugin.usesRawBytes === true && config.stages.length === 0
+    this.step = this.#steps.key
+  }
+
+  static async open(connector: ConnectorConfig): Promise<Pipeline> {
+    const create = (role: ConverterRole): Awaitable<Converter> => {
+      const { plugin, config, properties } = connector.converters[role]
+      return plugin.create(config, { isKey: role === 'key', properties })
+    }
+    return new Pipeline(connector, {
+      key: await create('key'),
+      value: await create('value'),
+      header: await create('header'),
+    })
+  }
+
+  readonly encode = (given: ConnectRecord): Awaitable<EncodedRecord | null> => {
+    if (this.#isRaw) return given as EncodedRecord
+    const record = this.#transform(given)
+    if (record === null) return null
+    const key = this.#use('key').serialize(record.topic, record.keySchema ?? null, record.key ?? null)
+    return key instanceof Promise
+      ? key.then((bytes) => this.#encodeValue(record, bytes))
+      : this.#encodeValue(record, key)
+  }
+
+  readonly decode = (original: ConsumerRecord): Awaitable<SinkRecord | null> => {
+    const key = this.#use('key').deserialize(original.topic, original.key)
+    return key instanceof Promise
+      ? key.then((data) => this.#decodeValue(original, data))
+      : this.#decodeValue(original, key)
+  }
+
+  close(): void {
+    for (const converter of Object.values(this.#converters)) converter.close?.()
+  }
+
+  #use(role: ConverterRole): Converter {
+    this.step = this.#steps[role]
+    return this.#converters[role]
+  }
+
+  #transform(given: ConnectRecord): ConnectRecord | null {
+    let record: ConnectRecord | null = given
+    for (const { step, apply } of this.#transforms) {
+      this.step = step
+      record = apply(record)
+      if (record === null) break
+    }
+    return record
+  }
+
+  #encodeValue(record: ConnectRecord, key: Buffer | string | null): Awaitable<EncodedRecord> {
+    const { topic, partition, timestampMs, headers = NO_HEADERS } = record
+    const value = this.#use('value').serialize(topic, record.valueSchema ?? null, record.value)
+    if (!(value instanceof Promise) && headers.length === 0)
+      return { topic, partition, timestampMs, key, value }
+    return (async () => {
+      const encoded = { topic, partition, timestampMs, key, value: await value }
+      const own: { key: string; value: Buffer | string | null }[] = []
+      for (const header of headers)
+        own.push({
+          key: header.key,
+          value: await this.#use('header').serialize(topic, header.schema ?? null, header.value),
+        })
+      return { ...encoded, headers: own }
+    })()
+  }
+
+  #decodeValue(original: ConsumerRecord, key: SchemaAndValue): Awaitable<SinkRecord | null> {
+    const value = this.#use('value').deserialize(original.topic, original.value)
+    if (!(value instanceof Promise) && original.headers.length === 0)
+      return this.#assemble(original, key, value, NO_HEADERS)
+    return (async () => {
+      const decoded = await value
+      const headers: Header[] = []
+      for (const header of original.headers)
+        headers.push({
+          key: header.key,
+          ...(await this.#use('header').deserialize(original.topic, header.value)),
+        })
+      return this.#assemble(original, key, decoded, headers)
+    })()
+  }
+
+  #assemble(
+    original: ConsumerRecord,
+    key: SchemaAndValue,
+    value: SchemaAndValue,
+    headers: readonly Header[],
+  ): SinkRecord | null {
+    const { topic, partition, offset, timestampMs } = original
+    const record: SinkRecord = {
+      topic,
+      partition,
+      offset,
+      timestampMs: timestampMs < 0 ? undefined : timestampMs,
+      key: key.value,
+      keySchema: key.schema,
+      value: value.value,
+      valueSchema: value.schema,
+      headers,
+      original,
+    }
+    const result = this.#transform(record)
+    // A transform cannot change which offset is committed.
+    return result === record || result === null
+      ? (result as SinkRecord | null)
+      : ({ ...record, ...result, partition, offset, original } as SinkRecord)
+  }
+}

@@ -1,0 +1,240 @@
+/**
+ * Polls a source task, produces its records and stores their offsets.
+ *
+ * At least once, a batch's offsets are stored some time after it and all earlier batches are acknowledged. Exactly once, they are
+ * written in the batch's transaction.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { abortable } from '../../../client/abort.ts'
+import type { Producer, Transaction } from '../../../client/producer/producer.ts'
+import type { StateRecord } from '../../common/fenced-writer.ts'
+import {
+  type RecordMetadata,
+  RetriableError,
+  type SourceConnector,
+  type SourceRecord,
+  type SourceTask,
+} from '../api/index.ts'
+import type { OffsetEntry } from '../storage/offset-state.ts'
+import type { EncodedRecord } from './pipeline.ts'
+import { pause } from './supervisor.ts'
+import type { TaskEnvironment } from './task-environment.ts'
+import { createIfMissing, newTopicOf } from './topic-creator.ts'
+import { transactionalIdOf } from './worker-context.ts'
+
+/** Polling pauses above it. Records that wait longer survive more garbage collections. */
+const UNACKNOWLEDGED_RECORDS_MAX = 8_000
+/** A transaction keeps its records for `onAcknowledged`, so it commits early at this size. */
+const TRANSACTION_RECORDS_MAX = 50_000
+/** The producer refuses a send far beyond its buffer, so a large poll is sent in parts. */
+const SEND_BYTES_MAX = 1024 * 1024
+const EMPTY_POLL_MS = 5
+
+interface SentBatch {
+  readonly records: readonly SourceRecord[]
+  readonly results: Promise<(RecordMetadata | null)[]>
+}
+
+class SourceRunner {
+  readonly #env: TaskEnvironment
+  readonly #task: SourceTask
+  readonly #producer: Producer
+  readonly #knownTopics = new Set<string>()
+  /** The offsets to store next, by key. */
+  readonly #offsets = new Map<string, StateRecord>()
+  /** Resolves when all batches so far are acknowledged. After a failed batch it rejects, so no later offset is stored. */
+  #acknowledged: Promise<void> = Promise.resolve()
+  #unacknowledged: { readonly count: number; readonly done: Promise<void> }[] = []
+  #open: { readonly transaction: Transaction; readonly batches: SentBatch[]; count: number } | null = null
+  /** Orders the writes and commits of transactions. After a failure it rejects, so half a batch is never committed. */
+  #transactionQueue: Promise<void> = Promise.resolve()
+
+  constructor(env: TaskEnvironment, task: SourceTask, producer: Producer) {
+    this.#env = env
+    this.#task = task
+    this.#producer = producer
+  }
+
+  async run(): Promise<void> {
+    const { run } = this.#env
+    const committing = this.#commitPeriodically().catch(run.fail)
+    await this.#pollUntilStopped().catch(run.fail)
+    await abortable(Promise.all([committing, this.#acknowledged.catch(() => {})]), run.abandon)
+    await abortable(this.#commit(), run.abandon)
+  }
+
+  async #pollUntilStopped(): Promise<void> {
+    const { run, errors, pipeline, metrics, worker } = this.#env
+    const onBadRecord = ({ topic, sourceOffset }: SourceRecord, error: Error): void => {
+      const place = sourceOffset ? ` at ${Object.entries(sourceOffset).map((field) => field.join('='))}` : ''
+      errors.tolerate(`A record for topic ${topic}${place}`, pipeline.step, error)
+    }
+    while (!run.signal.aborted) {
+      const records = await errors.retrying(() => this.#task.poll())
+      if (run.signal.aborted) return
+      if (records.length === 0) {
+        await pause(EMPTY_POLL_MS, run.signal)
+        continue
+      }
+      metrics.count('records_read_total', records.length)
+      const encoded = await errors.convertAll(records, pipeline.encode, onBadRecord)
+      await abortable(
+        worker.config.isExactlyOnce
+          ? this.#writeInTransaction(records, encoded)
+          : this.#write(records, encoded),
+        run.abandon,
+      )
+      // A task that never waits would starve the heartbeats and the other tasks.
+      await nextTurn()
+    }
+  }
+
+  async #write(records: readonly SourceRecord[], encoded: readonly (EncodedRecord | null)[]): Promise<void> {
+    const batch = await this.#send(this.#producer, records, encoded)
+    const done = this.#acknowledged.then(async () => {
+      await this.#acknowledge(batch)
+      this.#collectOffsets(records)
+      this.#unacknowledged.shift()
+    })
+    done.catch(this.#env.run.fail)
+    this.#acknowledged = done
+    this.#unacknowledged.push({ count: records.length, done })
+    while (this.#unacknowledged.reduce((sum, { count }) => sum + count, 0) > UNACKNOWLEDGED_RECORDS_MAX)
+      await this.#unacknowledged[0]?.done
+  }
+
+  /** Resolves when the batch is sent, so the next poll overlaps the commit. */
+  #writeInTransaction(
+    records: readonly SourceRecord[],
+    encoded: readonly (EncodedRecord | null)[],
+  ): Promise<void> {
+    const commitsEachPoll = this.#env.config.source['transaction.boundary'] === 'poll'
+    const written = this.#enqueue(async () => {
+      this.#open ??= { transaction: await this.#producer.beginTransaction(), batches: [], count: 0 }
+      this.#open.batches.push(await this.#send(this.#open.transaction, records, encoded))
+      this.#open.count += records.length
+      this.#collectOffsets(records)
+    })
+    void this.#enqueue(async () => {
+      if (commitsEachPoll || (this.#open?.count ?? 0) >= TRANSACTION_RECORDS_MAX)
+        await this.#commitTransaction()
+    })
+    return written
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    this.#transactionQueue = this.#transactionQueue.then(work)
+    this.#transactionQueue.catch(this.#env.run.fail)
+    return this.#transactionQueue
+  }
+
+  async #send(
+    target: Producer | Transaction,
+    records: readonly SourceRecord[],
+    encoded: readonly (EncodedRecord | null)[],
+  ): Promise<SentBatch> {
+    const results = new Array<RecordMetadata | null>(records.length).fill(null)
+    const sends: Promise<void>[] = []
+    for (let start = 0, end = 0; start < encoded.length; start = end) {
+      const topic = encoded[end++]?.topic
+      if (topic === undefined) continue
+      for (let bytes = 0; encoded[end]?.topic === topic && bytes < SEND_BYTES_MAX; end++)
+        bytes += (encoded[end]?.value?.length ?? 0) + (encoded[end]?.key?.length ?? 0)
+      if (!this.#knownTopics.has(topic)) await this.#createTopic(topic)
+      if (!this.#producer.hasRoom) await this.#producer.ready()
+      this.#env.trackTopic(topic)
+      const first = start
+      const sent = target.send(topic, encoded.slice(start, end) as EncodedRecord[]).then((all) => {
+        for (const [index, result] of all.entries()) results[first + index] = result
+        this.#env.metrics.count('records_written_total', all.length)
+      })
+      sent.catch(this.#env.run.fail)
+      sends.push(sent)
+    }
+    const all = Promise.all(sends).then(() => results)
+    all.catch(() => {})
+    return { records, results: all }
+  }
+
+  async #createTopic(name: string): Promise<void> {
+    const topic = newTopicOf(this.#env.config, name)
+    if (topic !== null) await createIfMissing(this.#env.context.client.admin, topic)
+    this.#knownTopics.add(name)
+  }
+
+  async #acknowledge({ records, results }: SentBatch): Promise<void> {
+    const located = await results
+    await this.#task.onAcknowledged?.(records, located)
+  }
+
+  #collectOffsets(records: readonly SourceRecord[]): void {
+    const latest = new Map<object, OffsetEntry>()
+    // Backwards, so that only the last offset of each partition is looked at.
+    for (let index = records.length - 1; index >= 0; index--) {
+      const { sourcePartition: partition, sourceOffset: offset } = records[index] as SourceRecord
+      if (partition && offset && !latest.has(partition)) latest.set(partition, { partition, offset })
+    }
+    for (const entry of [...latest.values()].reverse()) {
+      const record = this.#env.worker.offsets.recordOf(this.#env.context.connectorName, entry)
+      this.#offsets.set(record.key, record)
+    }
+  }
+
+  async #commitPeriodically(): Promise<void> {
+    const { run, worker, config } = this.#env
+    const intervalMs = config.source['transaction.boundary.interval.ms'] ?? worker.config.flushIntervalMs
+    for (;;) {
+      await pause(intervalMs, run.signal)
+      if (run.signal.aborted) return
+      await this.#commit()
+    }
+  }
+
+  async #commit(): Promise<void> {
+    const { worker, metrics } = this.#env
+    if (worker.config.isExactlyOnce) return await this.#enqueue(() => this.#commitTransaction())
+    if (this.#offsets.size === 0) return
+    await worker.offsetLog.append(this.#takeOffsets()).catch((error: unknown) => {
+      metrics.count('commit_failures_total')
+      throw error
+    })
+    if (this.#offsets.size === 0) await this.#task.onOffsetsCommitted?.()
+  }
+
+  async #commitTransaction(): Promise<void> {
+    if (this.#open === null) return
+    const { transaction, batches } = this.#open
+    this.#open = null
+    // The commit waits for this send, and fails with it.
+    transaction.send(this.#env.worker.config.offsetTopic.name, this.#takeOffsets()).catch(() => {})
+    await transaction.commit()
+    for (const batch of batches) await this.#acknowledge(batch)
+    await this.#task.onOffsetsCommitted?.()
+  }
+
+  #takeOffsets(): StateRecord[] {
+    const records = [...this.#offsets.values()]
+    this.#offsets.clear()
+    return records
+  }
+}
+
+export async function runSource(plugin: SourceConnector, env: TaskEnvironment): Promise<void> {
+  const { worker, config, context, run } = env
+  const { isExactlyOnce } = worker.config
+  const transactionalId = transactionalIdOf(worker.config, context.connectorName, context.taskId)
+  const producer = context.client.producer({ ...config.producer, ...(isExactlyOnce && { transactionalId }) })
+  if (isExactlyOnce) {
+    // This fences the task's previous owner and settles its transaction, so the offsets read below are final.
+    await producer.initTransactions({ signal: run.signal })
+    // A fencing round for newer task configs may have run before this producer existed.
+    await worker.configLog.catchUp(run.signal)
+    if (!env.isCurrent()) throw new RetriableError('The connector has newer task configs')
+  }
+  const task = await plugin.startTask(config.config, { ...context, isExactlyOnce })
+  run.onRunning()
+  await new SourceRunner(env, task, producer).run().catch(run.fail)
+  await task.stop?.()
+  // Aborts an open transaction, which would otherwise hold readers back until it times out.
+  await producer.close({ signal: run.abandon })
+}

@@ -1,0 +1,141 @@
+/** Runs one connector or task, and restarts it with back-off after a failure that may pass. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { abortable, sharedAbortController } from '../../../client/abort.ts'
+import type { Log } from '../../../runtime/log.ts'
+import { isRetriable } from '../api/index.ts'
+import { scrub } from '../config/secrets.ts'
+import type { WorkerConfig } from '../config/worker-config.ts'
+import type { State } from '../storage/status-state.ts'
+
+/** One attempt to run. */
+export interface Run {
+  /** Aborts on a stop or a failure. */
+  readonly signal: AbortSignal
+  /** Aborts when the time for a graceful stop is over. */
+  readonly abandon: AbortSignal
+  /** The texts that traces and logs must not contain. The run adds to it. */
+  readonly secrets: string[]
+  readonly log: Log
+  /** `error` is being retried without a restart. */
+  onRunning(error?: Error): void
+  fail(error: unknown): void
+}
+
+export interface Supervised {
+  readonly log: Log
+  run(run: Run): Promise<void>
+  report(state: State, trace: string | null): void
+}
+
+const TRACE_LENGTH_MAX = 8_000
+/** After `abandon`, a run only closes its connections. */
+const CLEANUP_MS = 1_000
+/** A producer that was fenced or timed out is replaced, if this worker still owns the task by then. */
+const RESTARTABLE = ['ProducerFencedError', 'AbortableTransactionError', 'WriteError', 'TimeoutError']
+
+export function traceOf(error: unknown, depth = 0): string {
+  if (!(error instanceof Error)) return String(error)
+  const cause =
+    error.cause === undefined || depth > 4 ? '' : `\nCaused by: ${traceOf(error.cause, depth + 1)}`
+  return `${error.name}: ${error.message}${(error.stack ?? '').match(/\n {4}at .*/g)?.join('') ?? ''}${cause}`
+}
+
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return sleep(Math.min(ms, 2 ** 31 - 1), undefined, { signal }).catch(() => {})
+}
+
+function scrubbedLog(log: Log, secrets: readonly string[]): Log {
+  const at =
+    (level: 'debug' | 'info' | 'warn' | 'error'): Log['info'] =>
+    (event, fields = {}) =>
+      log[level](
+        scrub(event, secrets),
+        Object.fromEntries(
+          Object.entries(fields).map(([name, value]) => [
+            name,
+            typeof value === 'string' ? scrub(value, secrets) : value,
+          ]),
+        ),
+      )
+  const child: Log['child'] = (fields) => scrubbedLog(log.child(fields), secrets)
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child }
+}
+
+export class Supervisor {
+  readonly #unit: Supervised
+  readonly #config: WorkerConfig
+  readonly #stop = new AbortController()
+  readonly #done: Promise<void>
+
+  /** Starts when `predecessor` has stopped. */
+  constructor(unit: Supervised, config: WorkerConfig, predecessor: Promise<void> | undefined) {
+    this.#unit = unit
+    this.#config = config
+    this.#done = Promise.resolve(predecessor).then(() => this.#supervise())
+  }
+
+  stop(): Promise<void> {
+    this.#stop.abort()
+    return this.#done
+  }
+
+  async #supervise(): Promise<void> {
+    const { restartBackoffMs, restartBackoffMaxMs } = this.#config
+    const { signal } = this.#stop
+    const { log, report } = this.#unit
+    for (let failures = 0; !signal.aborted; failures++) {
+      const startedMs = performance.now()
+      const secrets: string[] = []
+      const failure = await this.#attempt(secrets)
+      if (failure === null) return
+      const trace = scrub(traceOf(failure.error), secrets).slice(0, TRACE_LENGTH_MAX)
+      const [summary] = trace.split('\n')
+      if (signal.aborted) return log.warn(`Did not stop cleanly: ${summary}`)
+      if (!isRetriable(failure.error) && !RESTARTABLE.includes((failure.error as Error)?.name)) {
+        log.error(`Failed, and stays down until it is restarted: ${summary}`)
+        return report('FAILED', trace)
+      }
+      if (performance.now() - startedMs > restartBackoffMaxMs) failures = 0
+      const delayMs = Math.min(restartBackoffMs * 2 ** failures, restartBackoffMaxMs)
+      log.warn(`Restarting in ${delayMs} ms: ${summary}`)
+      report('RESTARTING', `Restart ${failures + 1} follows ${delayMs} ms after ${trace}`)
+      await pause(delayMs, signal)
+    }
+  }
+
+  async #attempt(secrets: string[]): Promise<{ error: unknown } | null> {
+    const [ending, abandon, cutOff] = [
+      sharedAbortController(),
+      sharedAbortController(),
+      new AbortController(),
+    ]
+    const timers: NodeJS.Timeout[] = []
+    const { shutdownTimeoutMs } = this.#config
+    const end = (): void => {
+      if (ending.signal.aborted) return
+      const late = new Error(`it took more than task.shutdown.graceful.timeout.ms (${shutdownTimeoutMs})`)
+      timers.push(setTimeout(() => abandon.abort(late), shutdownTimeoutMs))
+      timers.push(setTimeout(() => cutOff.abort(late), shutdownTimeoutMs + CLEANUP_MS))
+      ending.abort()
+    }
+    let failure: { error: unknown } | null = null
+    const fail = (error: unknown): void => {
+      if (!ending.signal.aborted || error !== ending.signal.reason) failure ??= { error }
+      end()
+    }
+    const onRunning = (error?: Error): void => {
+      const trace = error
+        ? scrub(`Retrying after ${traceOf(error)}`, secrets).slice(0, TRACE_LENGTH_MAX)
+        : null
+      if (!ending.signal.aborted) this.#unit.report('RUNNING', trace)
+    }
+    this.#stop.signal.addEventListener('abort', end)
+    const log = scrubbedLog(this.#unit.log, secrets)
+    const run = { signal: ending.signal, abandon: abandon.signal, secrets, log, onRunning, fail }
+    await abortable(this.#unit.run(run), cutOff.signal).catch(fail)
+    end()
+    this.#stop.signal.removeEventListener('abort', end)
+    timers.forEach(clearTimeout)
+    return failure
+  }
+}

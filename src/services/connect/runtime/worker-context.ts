@@ -1,0 +1,47 @@
+/** What the parts of a worker share. */
+import type { Client } from '../../../client/client.ts'
+import type { Log } from '../../../runtime/log.ts'
+import type { StateRecord } from '../../common/fenced-writer.ts'
+import type { KafkaConnection } from '../../common/service.ts'
+import type { AllowedDirectories } from '../config/allowed-directories.ts'
+import type { ConfigProviders } from '../config/providers.ts'
+import type { WorkerConfig } from '../config/worker-config.ts'
+import type { Plugins } from '../plugins/plugins.ts'
+import type { ConfigState } from '../storage/config-state.ts'
+import type { OffsetState } from '../storage/offset-state.ts'
+import type { StateLog } from '../storage/state-log.ts'
+import type { StatusState } from '../storage/status-state.ts'
+import type { ConnectMetrics } from './metrics.ts'
+
+export interface ConfigLog extends Pick<StateLog, 'catchUp'> {
+  /** Only for the leader. `decide` sees everything that was written before, and its records are applied on return. */
+  write(
+    term: AbortSignal,
+    decide: () => Promise<readonly StateRecord[]> | readonly StateRecord[],
+  ): Promise<void>
+}
+
+export interface Stores {
+  readonly configs: ConfigState
+  readonly configLog: ConfigLog
+  readonly offsets: OffsetState
+  readonly offsetLog: StateLog
+  readonly statuses: StatusState
+  readonly statusLog: StateLog
+}
+
+export interface WorkerContext extends Stores {
+  readonly config: WorkerConfig
+  readonly log: Log
+  readonly plugins: Plugins
+  readonly providers: ConfigProviders
+  readonly directories: AllowedDirectories
+  readonly metrics: ConnectMetrics
+  readonly client: Client
+  /** For source tasks, sink tasks and connectors. */
+  readonly connections: Readonly<Record<'producer' | 'consumer' | 'admin', KafkaConnection>>
+}
+
+export function transactionalIdOf({ groupId }: WorkerConfig, connector: string, task: number): string {
+  return `${groupId}-${connector}-${task}`
+}
