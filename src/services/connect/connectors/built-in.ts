@@ -19,4 +19,22 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     names: ['org.apache.kafka.connect.file.FileStreamSinkConnector'],
     load: async () => (await import('./file/sink.ts')).fileSink,
   },
+  {
+    type: 'source',
+    names: ['io.confluent.connect.jdbc.JdbcSourceConnector'],
+    load: async () => (await import('./jdbc/source/connector.ts')).jdbcSource,
+  },
+  {
+    type: 'sink',
+    names: ['io.confluent.connect.jdbc.JdbcSinkConnector'],
+    load: async () => (await import('./jdbc/sink/connector.ts')).jdbcSink,
+  },
+  {
+    type: 'sink',
+    names: [
+      'io.confluent.connect.elasticsearch.ElasticsearchSinkConnector',
+      'io.aiven.kafka.connect.opensearch.OpensearchSinkConnector',
+    ],
+    load: async () => (await import('./elasticsearch/connector.ts')).elasticsearchSink,
+  },
 ]

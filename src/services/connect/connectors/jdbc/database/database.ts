@@ -1,0 +1,149 @@
+/** A connection that is opened on demand, and whose failures become the errors that the worker understands. */
+import { readFile } from 'node:fs/promises'
+import {
+  type ConfigProblems,
+  DataError,
+  isRetriable,
+  type PluginContext,
+  RetriableError,
+} from '../../../api/index.ts'
+import { TimeZone } from '../../common/time-zone.ts'
+import { loadTls } from '../../common/tls.ts'
+import { type ConnectionConfig, urlOf } from './config.ts'
+import type { Dialect, Session, TlsPolicy } from './dialect.ts'
+import { mysqlDialect } from './mysql.ts'
+import { postgresDialect } from './postgres.ts'
+import type { JdbcUrl } from './url.ts'
+
+/** How long a statement may still run once its task is stopping. */
+const STOP_GRACE_MS = 3000
+/** How the drivers report a connection that closed or timed out, without a system error code. */
+const CONNECTION_LOST = /connection (lost|terminated)|closed state|timeout expired|not queryable|ENOTFOUND/i
+
+export class Database {
+  readonly url: JdbcUrl
+  readonly dialect: Dialect
+  readonly zone: TimeZone
+  readonly #context: PluginContext
+  readonly #foldsNames: boolean
+  #session: Session | null = null
+  #rejectPending: ((error: Error) => void) | null = null
+
+  constructor(config: ConnectionConfig, context: PluginContext) {
+    this.url = urlOf(config, context.properties)
+    this.dialect = this.url.dialect === 'mysql' ? mysqlDialect : postgresDialect
+    this.zone = new TimeZone(config['db.timezone'])
+    this.#context = context
+    this.#foldsNames = config['quote.sql.identifiers'] === 'never' && this.url.dialect === 'postgresql'
+    context.signal.addEventListener('abort', () => setTimeout(() => this.close(), STOP_GRACE_MS).unref())
+  }
+
+  /** The name that the database stores for a name from a config or a record. */
+  fold(name: string): string {
+    return this.#foldsNames ? name.toLowerCase() : name
+  }
+
+  /** Equal for two names of the same column. */
+  columnKey(name: string): string {
+    return this.url.dialect === 'mysql' ? name.toLowerCase() : this.fold(name)
+  }
+
+  /** If `work` fails, the connection is closed, which also ends its transaction or cursor. Calls must not overlap. */
+  async run<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    try {
+      this.#session ??= await this.#connect()
+      return await work(this.#session)
+    } catch (error) {
+      this.close()
+      throw error
+    }
+  }
+
+  close(reason = 'the connection was closed'): void {
+    this.#rejectPending?.(new RetriableError(reason))
+    this.#session?.close()
+    this.#session = null
+  }
+
+  async #connect(): Promise<Session> {
+    const { user = '', password = '' } = this.url
+    const tls = await this.#loadTls()
+    // A broken connection stays in place until a call fails on it, so that the caller learns that its cursor is gone.
+    let loss: RetriableError | null = null
+    const onLost = (error: Error): void => {
+      loss ??= new RetriableError(error.message)
+      if (this.#session === session) this.#rejectPending?.(loss)
+    }
+    const driver = await this.dialect.connect({ ...this.url, user, password }, tls, onLost).catch((error) => {
+      throw this.#translate(error)
+    })
+    const call = <T>(start: () => Promise<T>): Promise<T> =>
+      this.#guard(() => (loss ? Promise.reject(loss) : start()))
+    const session: Session = {
+      query: (sql, values) => call(() => driver.query(sql, values)),
+      openCursor: (sql, values) => call(() => driver.openCursor(sql, values)),
+      fetch: (count) => call(() => driver.fetch(count)),
+      close() {
+        loss ??= new RetriableError('the connection was closed')
+        driver.close()
+      },
+    }
+    return session
+  }
+
+  async #guard<T>(start: () => Promise<T>): Promise<T> {
+    const { socketTimeoutMs } = this.url
+    const timer =
+      socketTimeoutMs > 0
+        ? setTimeout(() => this.close(`no response within ${socketTimeoutMs} ms`), socketTimeoutMs)
+        : undefined
+    try {
+      return await new Promise<T>((resolve, reject) => {
+        this.#rejectPending = reject
+        start().then(resolve, reject)
+      })
+    } catch (error) {
+      throw this.#translate(error as Error)
+    } finally {
+      this.#rejectPending = null
+      clearTimeout(timer)
+    }
+  }
+
+  /** The driver's error is not kept as the cause, because it carries the statement and its values. */
+  #translate(error: Error): Error {
+    const { host, port, password } = this.url
+    const failure = this.dialect.classify(error)
+    const reason = failure?.message ?? (error.message || String((error as NodeJS.ErrnoException).code))
+    const message = `${this.dialect.name} at ${host}:${port}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
+    if (failure?.kind === 'data') return new DataError(message)
+    const isTransient = failure
+      ? failure.kind === 'transient'
+      : isRetriable(error) || CONNECTION_LOST.test(reason)
+    return isTransient ? new RetriableError(message) : new Error(message)
+  }
+
+  async #loadTls(): Promise<TlsPolicy> {
+    const { tlsMode: mode, tlsStores, tlsIdentity } = this.url
+    const options = Object.keys(tlsStores).length === 0 ? {} : await loadTls(tlsStores, this.#context)
+    if (tlsIdentity === null) return { mode, options }
+    const read = async (path: string): Promise<string> =>
+      readFile(await this.#context.resolvePath(path), 'utf8')
+    const [cert, key] = [await read(tlsIdentity.cert), await read(tlsIdentity.key)]
+    return { mode, options: { ...options, ...tlsIdentity, cert, key } }
+  }
+}
+
+export async function validateLogin(
+  config: ConnectionConfig,
+  context: PluginContext,
+): Promise<ConfigProblems> {
+  const database = new Database(config, context)
+  try {
+    return await database.run(async () => ({}))
+  } catch (error) {
+    return { 'connection.url': (error as Error).message }
+  } finally {
+    database.close()
+  }
+}

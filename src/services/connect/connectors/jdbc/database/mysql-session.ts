@@ -1,0 +1,154 @@
+/** A MySQL connection through mysql2. Statements with values are prepared, so the server binds them. */
+import { connect as connectSocket, type Socket } from 'node:net'
+import mysql, { type Connection, type FieldPacket } from 'mysql2'
+import type { Address, ColumnType, Result, ResultColumn, Session, SqlValue, TlsPolicy } from './dialect.ts'
+
+const { Types } = mysql
+const UNSIGNED_FLAG = 32
+const AUTO_INCREMENT_FLAG = 512
+const BINARY_CHARSET = 63
+
+/** Strict mode refuses a value instead of truncating it. A cursor waits for Kafka, so writes to it may block for long. */
+const SESSION_SETUP = `SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, net_write_timeout = 3600,
+  sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')`
+
+function columnTypeOf(field: FieldPacket): ColumnType {
+  const { columnType, decimals, columnLength = 0 } = field
+  const isUnsigned = (Number(field.flags) & UNSIGNED_FLAG) !== 0
+  const fractionDigits = Math.min(decimals, 6)
+  switch (columnType) {
+    case Types.TINY:
+      return { kind: isUnsigned ? 'int16' : 'int8' }
+    case Types.YEAR:
+      return { kind: 'int16' }
+    case Types.SHORT:
+      return { kind: isUnsigned ? 'int32' : 'int16' }
+    case Types.INT24:
+      return { kind: 'int32' }
+    case Types.LONG:
+      return { kind: isUnsigned ? 'int64' : 'int32' }
+    case Types.LONGLONG:
+      // A generated id stays below 2^63, and is more useful as an integer.
+      return isUnsigned && (Number(field.flags) & AUTO_INCREMENT_FLAG) === 0
+        ? { kind: 'decimal', precision: 20, scale: 0 }
+        : { kind: 'int64' }
+    case Types.FLOAT:
+      return { kind: 'float32' }
+    case Types.DOUBLE:
+      return { kind: 'float64' }
+    case Types.NEWDECIMAL:
+      // The length counts the sign and the point.
+      return {
+        kind: 'decimal',
+        precision: columnLength - Number(!isUnsigned) - Number(decimals > 0),
+        scale: decimals,
+      }
+    case Types.DATE:
+      return { kind: 'date' }
+    case Types.TIME:
+      return { kind: 'time', fractionDigits }
+    case Types.DATETIME:
+      return { kind: 'datetime', fractionDigits }
+    case Types.TIMESTAMP:
+      return { kind: 'instant', fractionDigits }
+    case Types.BIT:
+      return { kind: columnLength === 1 ? 'boolean' : 'bytes' }
+    case Types.JSON:
+    case Types.NULL:
+      return { kind: 'string' }
+    case Types.GEOMETRY:
+    case Types.VECTOR:
+      throw new TypeError(`Column ${field.name} is a geometry or vector; convert it in a view or query`)
+    default:
+      return { kind: field.characterSet === BINARY_CHARSET ? 'bytes' : 'string' }
+  }
+}
+
+function columnsOf(fields: readonly FieldPacket[] = []): ResultColumn[] {
+  return fields.map((field) => ({ name: field.name, type: columnTypeOf(field) }))
+}
+
+class MysqlSession implements Session {
+  readonly #socket: Socket
+  readonly #connection: Connection
+  #cursor: { readonly rows: AsyncIterator<SqlValue[]>; fields?: FieldPacket[] } | undefined
+
+  constructor(socket: Socket, connection: Connection) {
+    this.#socket = socket
+    this.#connection = connection
+  }
+
+  async query(sql: string, values?: readonly SqlValue[]): Promise<Result> {
+    const connection = this.#connection.promise()
+    const [rows, fields] = await (values ? connection.execute(sql, [...values]) : connection.query(sql))
+    return { columns: columnsOf(fields), rows: Array.isArray(rows) ? (rows as SqlValue[][]) : [] }
+  }
+
+  /** The stream pauses the socket while its buffer is full. */
+  async openCursor(sql: string, values: readonly SqlValue[]): Promise<void> {
+    const stream = this.#connection.execute(sql, [...values]).stream()
+    // The iterator reports an error that arrives before the first `fetch`.
+    stream.on('error', () => {})
+    this.#cursor = { rows: stream[Symbol.asyncIterator]() }
+    stream.once('fields', (fields: FieldPacket[]) => Object.assign(this.#cursor ?? {}, { fields }))
+  }
+
+  async fetch(count: number): Promise<Result> {
+    const rows: SqlValue[][] = []
+    while (this.#cursor !== undefined && rows.length < count) {
+      const next = await this.#cursor.rows.next()
+      if (next.done) break
+      rows.push(next.value)
+    }
+    return { columns: columnsOf(this.#cursor?.fields), rows }
+  }
+
+  close(): void {
+    this.#connection.destroy()
+    this.#socket.destroy()
+  }
+}
+
+export async function connectMysql(
+  address: Address,
+  tls: TlsPolicy,
+  onLost: (error: Error) => void,
+): Promise<Session> {
+  const { host, port, database, user, password } = address
+  const socket = connectSocket({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 })
+  // mysql2 gives TLS no name for an IP address. Node would then match the certificate against "localhost".
+  Object.assign(socket, { _host: host })
+  const connection = mysql.createConnection({
+    ...{ stream: socket, host, port, database, user, password },
+    connectTimeout: address.connectTimeoutMs,
+    ...(tls.mode !== 'disabled' && {
+      ssl: {
+        ...tls.options,
+        rejectUnauthorized: tls.mode.startsWith('verify'),
+        verifyIdentity: tls.mode === 'verify-full',
+      },
+    }),
+    flags: ['-LOCAL_FILES'],
+    maxPreparedStatements: 32,
+    rowsAsArray: true,
+    supportBigNumbers: true,
+    bigNumberStrings: true,
+    dateStrings: true,
+    jsonStrings: true,
+  })
+  const session = new MysqlSession(
+    socket,
+    connection.on('error', () => {}),
+  )
+  try {
+    await connection.promise().connect()
+    await session.query(SESSION_SETUP)
+  } catch (error) {
+    session.close()
+    if (tls.mode !== 'preferred' || (error as { code?: string }).code !== 'HANDSHAKE_NO_SSL_SUPPORT')
+      throw error
+    return await connectMysql(address, { ...tls, mode: 'disabled' }, onLost)
+  }
+  connection.on('error', onLost)
+  return session
+}

@@ -1,0 +1,181 @@
+/** Parses the JDBC URLs of MySQL, MariaDB and PostgreSQL. Errors never quote a value, which may be a password. */
+import type { Properties } from '../../../api/index.ts'
+import type { TlsPolicy } from './dialect.ts'
+
+type TlsMode = TlsPolicy['mode']
+
+export interface JdbcUrl {
+  readonly dialect: 'mysql' | 'postgresql'
+  readonly host: string
+  readonly port: number
+  readonly database: string
+  readonly user: string | undefined
+  readonly password: string | undefined
+  readonly searchPath: string | undefined
+  readonly connectTimeoutMs: number
+  /** 0 for none. */
+  readonly socketTimeoutMs: number
+  readonly readsZeroDatesAsNull: boolean
+  readonly tlsMode: TlsMode
+  /** The stores, as Kafka's `ssl.*` configs. */
+  readonly tlsStores: Properties
+  /** The paths of a PEM certificate and key. */
+  readonly tlsIdentity: { readonly cert: string; readonly key: string; readonly passphrase?: string } | null
+}
+
+const CONNECT_TIMEOUT_MS = 10_000
+const PORTS = { mysql: 3306, postgresql: 5432 } as const
+
+/** They tune the Java drivers, or select what the connectors always do. */
+const WITHOUT_EFFECT = new Set(
+  `useunicode characterencoding charactersetresults autoreconnect maxreconnects failoverreadonly tcpkeepalive
+  servertimezone connectiontimezone uselegacydatetimecode usejdbccomplianttimezoneshift usetimezone usecursorfetch
+  defaultfetchsize defaultrowfetchsize rewritebatchedstatements rewritebatchedinserts cacheprepstmts prepstmtcachesize
+  prepstmtcachesqllimit useserverprepstmts preparethreshold allowmultiqueries nullcatalogmeanscurrent
+  nulldatabasemeanscurrent tinyint1isbit usecompression stringtype applicationname loggerlevel logintimeout
+  trustcertificatekeystoretype clientcertificatekeystoretype permitmysqlscheme`.split(/\s+/),
+)
+
+const TLS_MODES = new Map<string, TlsMode>([
+  ['disable', 'disabled'],
+  ['disabled', 'disabled'],
+  ['allow', 'preferred'],
+  ['prefer', 'preferred'],
+  ['preferred', 'preferred'],
+  ['require', 'required'],
+  ['required', 'required'],
+  ['trust', 'required'],
+  ['verify-ca', 'verify-ca'],
+  ['verify-full', 'verify-full'],
+  ['verify-identity', 'verify-full'],
+])
+
+/** Remembers which parameters were read, so that no other is ignored. Names ignore case. */
+class Parameters {
+  readonly #unread: Map<string, { readonly name: string; readonly value: string }>
+
+  constructor(entries: readonly (readonly [string, string])[]) {
+    this.#unread = new Map(entries.map(([name, value]) => [name.toLowerCase(), { name, value }]))
+  }
+
+  take(name: string): string | undefined {
+    const entry = this.#unread.get(name.toLowerCase())
+    this.#unread.delete(name.toLowerCase())
+    return entry?.value
+  }
+
+  flag(name: string): boolean | undefined {
+    const value = this.take(name)?.toLowerCase()
+    if (value === undefined) return undefined
+    if (!/^(true|yes|false|no|)$/.test(value)) throw new Error(`${name} must be true or false`)
+    return value !== 'false' && value !== 'no'
+  }
+
+  count(name: string): number {
+    const value = this.take(name) ?? '0'
+    if (!/^\d{1,6}$/.test(value)) throw new Error(`${name} must be an integer below 1000000`)
+    return Number(value)
+  }
+
+  refuseUnread(): void {
+    for (const [lowerCase, { name }] of this.#unread) {
+      if (WITHOUT_EFFECT.has(lowerCase)) continue
+      // The text after an unescaped & in a password looks like a parameter.
+      const label = /^[a-z.]+$/i.test(name) ? `the parameter ${name}` : 'one of the parameters'
+      throw new Error(`${label} is not supported; remove it`)
+    }
+  }
+}
+
+function explicitTlsMode(parameters: Parameters): TlsMode | undefined {
+  const text = parameters.take('sslMode')?.toLowerCase().replace('_', '-')
+  if (text !== undefined && !TLS_MODES.has(text))
+    throw new Error(
+      'sslmode must be disable, prefer, require, verify-ca or verify-full, or the same in MySQL terms',
+    )
+  return TLS_MODES.get(text ?? '')
+}
+
+type TlsFields = Pick<JdbcUrl, 'tlsMode' | 'tlsStores' | 'tlsIdentity'>
+
+function postgresTls(parameters: Parameters): TlsFields {
+  const factory = parameters.take('sslfactory')
+  if (factory && !/^org\.postgresql\.ssl\.(NonValidating|DefaultJavaSSL|LibPQ)Factory$/.test(factory))
+    throw new Error('sslfactory names a Java class that is not supported; use sslmode and sslrootcert')
+  const withSsl = factory?.includes('NonValidating') ? 'required' : 'verify-full'
+  const implied = parameters.flag('ssl') ? withSsl : 'preferred'
+  const [ca, cert, key, passphrase] = ['sslrootcert', 'sslcert', 'sslkey', 'sslpassword'].map((name) =>
+    parameters.take(name),
+  )
+  if (!cert !== !key) throw new Error('sslcert and sslkey must be set together')
+  return {
+    tlsMode: explicitTlsMode(parameters) ?? implied,
+    tlsStores: ca ? { 'ssl.truststore.location': ca } : {},
+    tlsIdentity: cert && key ? { cert, key, ...(passphrase && { passphrase }) } : null,
+  }
+}
+
+function mysqlTls(parameters: Parameters): TlsFields {
+  const [uses, requires, verifies] = ['useSSL', 'requireSSL', 'verifyServerCertificate'].map((name) =>
+    parameters.flag(name),
+  )
+  // Connector/J takes useSSL=true as a mere preference. A user who writes it expects encryption.
+  let implied: TlsMode = uses === false ? 'disabled' : 'preferred'
+  if (uses || requires) implied = 'required'
+  if (verifies && implied !== 'disabled') implied = 'verify-ca'
+  const tlsMode = explicitTlsMode(parameters) ?? implied
+  if (parameters.flag('allowPublicKeyRetrieval') === false && ['disabled', 'preferred'].includes(tlsMode))
+    throw new Error('allowPublicKeyRetrieval=false needs sslMode=REQUIRED or stricter')
+  const path = (name: string): string | undefined => parameters.take(name)?.replace(/^file:(\/\/)?/, '')
+  const stores = Object.entries({
+    'ssl.truststore.location': path('trustCertificateKeyStoreUrl') ?? path('serverSslCert'),
+    'ssl.truststore.password': parameters.take('trustCertificateKeyStorePassword'),
+    'ssl.keystore.location': path('clientCertificateKeyStoreUrl'),
+    'ssl.keystore.password': parameters.take('clientCertificateKeyStorePassword'),
+    'ssl.enabled.protocols': parameters.take('tlsVersions') ?? parameters.take('enabledTLSProtocols'),
+  }).filter((entry): entry is [string, string] => Boolean(entry[1]))
+  return { tlsMode, tlsStores: Object.fromEntries(stores), tlsIdentity: null }
+}
+
+/** Certificates in the URL are never ignored: they raise the mode to where they have an effect. */
+function failClosed(tls: TlsFields): TlsFields {
+  const hasTrust = 'ssl.truststore.location' in tls.tlsStores
+  if (!hasTrust && !('ssl.keystore.location' in tls.tlsStores) && tls.tlsIdentity === null) return tls
+  if (tls.tlsMode === 'disabled') throw new Error('it names certificates, but disables TLS')
+  return tls.tlsMode.startsWith('verify') ? tls : { ...tls, tlsMode: hasTrust ? 'verify-ca' : 'required' }
+}
+
+/** `extra` holds the `connection.*` configs, which Java passes to the driver. The URL's own parameters win. */
+export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
+  const [, scheme, rest = ''] = /^(?:jdbc:)?(mysql|mariadb|postgresql|postgres):(\/\/.*)$/is.exec(text) ?? []
+  if (scheme === undefined)
+    throw new Error('expected jdbc:mysql://HOST:PORT/DATABASE or jdbc:postgresql://HOST:PORT/DATABASE')
+  if (/^\/\/[^/?@]*,[^/?@]*([/?]|$)/.test(rest))
+    throw new Error('several hosts are not supported; name one, or a proxy')
+  // A password may contain #, which does not start a fragment here.
+  const escaped = `jdbc:${rest.replaceAll('#', '%23')}`
+  if (!URL.canParse(escaped)) throw new Error('the host or port is malformed')
+  const url = new URL(escaped)
+  const dialect = /^postgres/i.test(scheme) ? 'postgresql' : 'mysql'
+  const isMysql = dialect === 'mysql'
+  const parameters = new Parameters([...Object.entries(extra), ...url.searchParams])
+  const timeoutUnitMs = isMysql ? 1 : 1000
+  const zeroDates = (isMysql && parameters.take('zeroDateTimeBehavior')) || 'exception'
+  if (!/^(exception|convert_?to_?null)$/i.test(zeroDates))
+    throw new Error('zeroDateTimeBehavior must be EXCEPTION or CONVERT_TO_NULL')
+  const parsed: JdbcUrl = {
+    dialect,
+    host: url.hostname.replace(/^\[|\]$/g, '') || 'localhost',
+    port: Number(url.port) || PORTS[dialect],
+    database: decodeURIComponent(url.pathname.slice(1)),
+    user: parameters.take('user') ?? (decodeURIComponent(url.username) || undefined),
+    password: parameters.take('password') ?? (decodeURIComponent(url.password) || undefined),
+    searchPath: isMysql ? undefined : parameters.take('currentSchema'),
+    connectTimeoutMs: parameters.count('connectTimeout') * timeoutUnitMs || CONNECT_TIMEOUT_MS,
+    socketTimeoutMs: parameters.count('socketTimeout') * timeoutUnitMs,
+    readsZeroDatesAsNull: /null$/i.test(zeroDates),
+    ...failClosed(isMysql ? mysqlTls(parameters) : postgresTls(parameters)),
+  }
+  parameters.refuseUnread()
+  return parsed
+}

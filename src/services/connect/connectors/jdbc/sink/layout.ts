@@ -1,0 +1,110 @@
+/** Maps the fields of a record to the columns of a table. */
+import {
+  type Data,
+  DataError,
+  getField,
+  type Schema,
+  type SinkRecord,
+  type Struct,
+  type StructSchema,
+  schemas,
+} from '../../../api/index.ts'
+import type { Database } from '../database/database.ts'
+import type { TableId } from '../database/dialect.ts'
+import type { SinkConfig } from './config.ts'
+
+export interface Column {
+  readonly name: string
+  readonly schema: Schema
+  read(record: SinkRecord): Data
+}
+
+/** Records with the same layout can share a statement. */
+export interface Layout {
+  readonly table: TableId
+  readonly operation: SinkConfig['insert.mode'] | 'delete'
+  readonly keys: readonly Column[]
+  readonly others: readonly Column[]
+}
+
+const KAFKA_COLUMNS = ['__connect_topic', '__connect_partition', '__connect_offset']
+const SCHEMA_ADVICE = 'use Avro, Protobuf, JSON Schema, or the JSON converter with schemas.enable=true'
+
+/** Selects all fields if `names` is empty. */
+function fieldColumns(schema: StructSchema, part: 'key' | 'value', names: readonly string[] = []): Column[] {
+  return (names.length > 0 ? names : schema.fields.map((field) => field.name)).map((name) => {
+    const field = schema.fields.find((one) => one.name === name)
+    if (field === undefined) throw new DataError(`The ${part} has no field ${name}, which pk.fields names`)
+    return { ...field, read: (record) => getField(record[part] as Struct, name) }
+  })
+}
+
+function keyColumns({ key, keySchema, valueSchema }: SinkRecord, config: SinkConfig): Column[] {
+  const names = config['pk.fields']
+  switch (config['pk.mode']) {
+    case 'none':
+      return []
+    case 'kafka': {
+      const [topic = '', partition = '', offset = ''] = names.length > 0 ? names : KAFKA_COLUMNS
+      return [
+        { name: topic, schema: schemas.string(), read: (record) => record.topic },
+        { name: partition, schema: schemas.int32(), read: (record) => record.partition },
+        { name: offset, schema: schemas.int64(), read: (record) => BigInt(record.offset) },
+      ]
+    }
+    case 'record_value':
+      return fieldColumns(valueSchema as StructSchema, 'value', names)
+    case 'record_key':
+      if (key === null) throw new DataError('The key is null, but pk.mode is record_key')
+      if (keySchema === null) throw new DataError(`The key has no schema; ${SCHEMA_ADVICE}`)
+      if (keySchema.type === 'struct') return fieldColumns(keySchema, 'key', names)
+      if (names.length !== 1)
+        throw new DataError('The key is a single value, so pk.fields must name one column')
+      return [{ name: names[0] as string, schema: keySchema, read: (record) => record.key }]
+  }
+}
+
+function tableOf(topic: string, config: SinkConfig, database: Database): TableId {
+  const label = database.fold(config['table.name.format'].replaceAll(`\${topic}`, topic))
+  const parts = label.split('.').map((part) => part.replace(/^(["`])(.*)\1$/, '$2'))
+  if (parts.length === 3 && parts[0] === database.url.database) parts.shift()
+  if (parts.length > 2 || parts.includes(''))
+    throw new DataError(`${label} is neither TABLE nor SCHEMA.TABLE; set table.name.format`)
+  return { schema: parts.at(-2) ?? null, name: parts.at(-1) as string }
+}
+
+export function layoutOf(record: SinkRecord, config: SinkConfig, database: Database): Layout {
+  const { value, valueSchema } = record
+  const table = tableOf(record.topic, config, database)
+  const fold = (column: Column): Column => ({ ...column, name: database.fold(column.name) })
+  if (value === null) {
+    if (!config['delete.enabled'])
+      throw new DataError('The record is a tombstone; set delete.enabled=true or filter it')
+    return { table, operation: 'delete', keys: keyColumns(record, config).map(fold), others: [] }
+  }
+  if (valueSchema?.type !== 'struct')
+    throw new DataError(`The value is not a struct with a schema; ${SCHEMA_ADVICE}`)
+  const keys = keyColumns(record, config)
+  const wanted = config['fields.whitelist']
+  const others = fieldColumns(valueSchema, 'value')
+    .filter(({ name }) => wanted.length === 0 || wanted.includes(name))
+    .filter(
+      ({ name }) => !keys.some((column) => database.columnKey(column.name) === database.columnKey(name)),
+    )
+  const operation = config['insert.mode']
+  if (others.length === 0 && (keys.length === 0 || operation === 'update'))
+    throw new DataError('The value has no field to write')
+  if (new Set(others.map(({ name }) => database.columnKey(name))).size < others.length)
+    throw new DataError('Two fields differ only in case, and so name the same column')
+  return { table, operation, keys: keys.map(fold), others: others.map(fold) }
+}
+
+export function hasSameLayout(a: SinkRecord, b: SinkRecord): boolean {
+  return (
+    a.topic === b.topic &&
+    a.keySchema === b.keySchema &&
+    a.valueSchema === b.valueSchema &&
+    (a.key === null) === (b.key === null) &&
+    (a.value === null) === (b.value === null)
+  )
+}

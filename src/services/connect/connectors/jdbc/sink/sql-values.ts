@@ -1,0 +1,29 @@
+/** Turns Connect's values into the parameters of a statement. */
+import { type Data, DataError, Decimal, logicalTypeOf, type Schema, Timestamp } from '../../../api/index.ts'
+import { type TimeZone, UTC } from '../../common/time-zone.ts'
+import type { SqlValue } from '../database/dialect.ts'
+import { formatDatetime, formatTime } from '../database/temporal.ts'
+
+/** PostgreSQL's text form of an array. */
+function arrayText(items: readonly SqlValue[]): string {
+  const texts = items.map((item) => {
+    if (item === null) return 'NULL'
+    const text = Buffer.isBuffer(item) ? `\\x${item.toString('hex')}` : String(item)
+    return `"${text.replace(/["\\]/g, '\\$&')}"`
+  })
+  return `{${texts.join(',')}}`
+}
+
+/** `zone` is that of the column. */
+export function toSqlValue(schema: Schema, value: Data, zone: TimeZone): SqlValue {
+  if (typeof value === 'bigint' || value instanceof Decimal) return String(value)
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value
+  if (value instanceof Timestamp) {
+    const kind = logicalTypeOf(schema)?.kind
+    if (kind === 'time') return formatTime(value)
+    return kind === 'date' ? formatDatetime(value, UTC).slice(0, 10) : formatDatetime(value, zone)
+  }
+  if (schema.type === 'array' && Array.isArray(value))
+    return arrayText(value.map((item) => toSqlValue(schema.items, item, zone)))
+  throw new DataError(`The value does not match its schema, ${schema.type}`)
+}

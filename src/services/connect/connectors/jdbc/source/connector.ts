@@ -1,0 +1,90 @@
+/** The JDBC source: copies tables or a query from MySQL or PostgreSQL. */
+import {
+  type ConnectorContext,
+  type ConnectorInstance,
+  defineSource,
+  isRetriable,
+  type SourceTask,
+  type SourceTaskContext,
+} from '../../../api/index.ts'
+import { pause } from '../../common/pause.ts'
+import { Database, validateLogin } from '../database/database.ts'
+import type { TableId } from '../database/dialect.ts'
+import { type SourceConfig, sourceConfig } from './config.ts'
+import { TableReader } from './table-reader.ts'
+import { findTables } from './tables.ts'
+
+/** A task's tables, as JSON. */
+const TASK_TABLES = 'task.tables'
+
+async function start(config: SourceConfig, context: ConnectorContext): Promise<ConnectorInstance> {
+  if (config.query) return { taskConfigs: () => [{}] }
+  const database = new Database(config, context)
+  const find = async (): Promise<TableId[]> => {
+    const { tables, missing } = await findTables(database, config).finally(() => database.close())
+    if (missing.length > 0 || tables.length === 0)
+      context.log.warn('The JDBC source waits for tables that do not exist', { tables: missing.join(', ') })
+    return tables
+  }
+  let tables = await find()
+  const watch = async (): Promise<void> => {
+    for (;;) {
+      await pause(config['table.poll.interval.ms'], context.signal)
+      if (context.signal.aborted) return
+      const found = await find().catch((error) => (isRetriable(error) ? tables : Promise.reject(error)))
+      if (JSON.stringify(found) === JSON.stringify(tables)) continue
+      tables = found
+      context.requestTaskReconfiguration()
+    }
+  }
+  watch().catch((error) => context.fail(error))
+  return {
+    taskConfigs: (maxTasks) =>
+      [...Map.groupBy(tables, (_, index) => index % maxTasks).values()].map((share) => ({
+        [TASK_TABLES]: JSON.stringify(share),
+      })),
+  }
+}
+
+function startTask(config: SourceConfig, context: SourceTaskContext): SourceTask {
+  const database = new Database(config, context)
+  const tables: (TableId | null)[] = config.query
+    ? [null]
+    : JSON.parse(context.properties[TASK_TABLES] ?? '[]')
+  const readers = tables.map((table) => new TableReader(database, config, context, table))
+  return {
+    async poll() {
+      const reader =
+        readers.find((one) => one.isReading) ?? readers.toSorted((a, b) => a.dueAtMs - b.dueAtMs)[0]
+      if (!reader?.isReading) await pause((reader?.dueAtMs ?? Infinity) - performance.now(), context.signal)
+      if (reader === undefined || context.signal.aborted) return []
+      try {
+        return await database.run((session) => reader.read(session))
+      } catch (error) {
+        // The cursor went with the connection. The next read starts from the last offset.
+        reader.isReading = false
+        throw error
+      }
+    },
+    stop: () => database.close(),
+  }
+}
+
+export const jdbcSource = defineSource<SourceConfig>({
+  name: 'io.confluent.connect.jdbc.JdbcSourceConnector',
+  config: sourceConfig,
+  validate: validateLogin,
+  start,
+  startTask,
+  supportsExactlyOnce: (config) => config.mode.endsWith('incrementing'),
+  checkOffset(_config, partition, offset) {
+    if (typeof (partition.table ?? partition.query) !== 'string')
+      throw new Error('The partition must be {"protocol":"1","table":"SCHEMA.TABLE"} or {"query":"query"}')
+    for (const [name, value] of Object.entries(offset ?? {}))
+      if (
+        !/^(incrementing|timestamp(_nanos)?)$/.test(name) ||
+        !(typeof value === 'bigint' || Number.isInteger(value))
+      )
+        throw new Error('An offset may only hold the integers incrementing, timestamp and timestamp_nanos')
+  },
+})

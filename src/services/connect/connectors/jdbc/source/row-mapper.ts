@@ -1,0 +1,140 @@
+/** Turns the rows of a result into structs. */
+import {
+  type Data,
+  DataError,
+  Decimal,
+  type Schema,
+  type SchemaOptions,
+  type Struct,
+  type StructSchema,
+  schemas,
+  setField,
+  Timestamp,
+} from '../../../api/index.ts'
+import { UTC } from '../../common/time-zone.ts'
+import type { Database } from '../database/database.ts'
+import type { ColumnType, ResultColumn, SqlValue } from '../database/dialect.ts'
+import { formatDatetime, parseDatetime, parseTime } from '../database/temporal.ts'
+import type { SourceConfig } from './config.ts'
+
+/** A column's schema, and how to read a value that is not NULL. */
+type Mapping = readonly [Schema, (value: SqlValue) => Data]
+
+const ZERO_DATE = '0000-00-00'
+
+const toBigInt = (value: SqlValue): bigint => BigInt(value as string | number)
+
+function truncate(value: Timestamp, unitNanos: number): Timestamp {
+  return new Timestamp(value.epochNanos - BigInt(value.nanos % unitNanos))
+}
+
+function mapDecimal(
+  { precision, scale }: ColumnType & { kind: 'decimal' },
+  mapping: SourceConfig['numeric.mapping'],
+  options: SchemaOptions,
+): Mapping {
+  const digits = precision - scale
+  if (mapping !== 'none' && scale <= 0 && digits < 19) {
+    if (digits > 9) return [schemas.int64(options), toBigInt]
+    return [{ ...options, type: digits > 4 ? 'int32' : digits > 2 ? 'int16' : 'int8' }, Number]
+  }
+  if (scale > 0 && (mapping === 'best_fit_eager_double' || (mapping === 'best_fit' && precision < 19)))
+    return [schemas.float64(options), Number]
+  return [schemas.decimal(scale, { ...options, precision }), (value) => Decimal.from(value as string)]
+}
+
+function mapTimestamp(
+  read: (value: SqlValue) => Timestamp,
+  fractionDigits: number,
+  granularity: SourceConfig['timestamp.granularity'],
+  options: SchemaOptions,
+): Mapping {
+  if (granularity === 'exact')
+    return [schemas.timestamp(fractionDigits > 3 ? 'micros' : 'millis', options), read]
+  if (granularity === 'connect_logical')
+    return [schemas.timestamp('millis', options), (value) => truncate(read(value), 1e6)]
+  const isMicros = granularity.startsWith('micros')
+  const count = (value: SqlValue): bigint => read(value).epochNanos / (isMicros ? 1000n : 1n)
+  if (granularity.endsWith('long')) return [schemas.int64(options), count]
+  if (!granularity.includes('iso')) return [schemas.string(options), (value) => String(count(value))]
+  const suffix = isMicros ? '' : '000'
+  return [schemas.string(options), (value) => formatDatetime(read(value), UTC).replace(' ', 'T') + suffix]
+}
+
+function mapColumn(type: ColumnType, isNullable: boolean, database: Database, config: SourceConfig): Mapping {
+  const options = { optional: isNullable }
+  const granularity = config['timestamp.granularity']
+  switch (type.kind) {
+    case 'int64':
+      return [schemas.int64(options), toBigInt]
+    case 'boolean':
+      return [schemas.boolean(options), (value) => (Buffer.isBuffer(value) ? value[0] === 1 : value)]
+    case 'string':
+      return [schemas.string(options), String]
+    case 'bytes':
+      return [schemas.bytes(options), (value) => value]
+    case 'decimal':
+      // Confluent's source maps only NUMERIC, and MySQL reports every such column as DECIMAL.
+      return mapDecimal(type, database.url.dialect === 'mysql' ? 'none' : config['numeric.mapping'], options)
+    case 'date':
+      return [schemas.date(options), (value) => parseDatetime(value as string, UTC)]
+    case 'time':
+      return type.fractionDigits > 3 && granularity !== 'connect_logical'
+        ? [schemas.time('micros', options), (value) => parseTime(value as string)]
+        : [schemas.time('millis', options), (value) => truncate(parseTime(value as string), 1e6)]
+    case 'datetime':
+    case 'instant': {
+      const zone = type.kind === 'instant' ? UTC : database.zone
+      return mapTimestamp(
+        (value) => parseDatetime(value as string, zone),
+        type.fractionDigits,
+        granularity,
+        options,
+      )
+    }
+    default:
+      return [{ ...options, type: type.kind }, Number]
+  }
+}
+
+export interface RowMapper {
+  readonly schema: StructSchema
+  toStruct(row: readonly SqlValue[]): Struct
+}
+
+/** `table` is null for a query. `required` names the columns that cannot be NULL. */
+export function rowMapper(
+  table: string | null,
+  columns: readonly ResultColumn[],
+  required: ReadonlySet<string>,
+  database: Database,
+  config: SourceConfig,
+): RowMapper {
+  const source = table === null ? 'the query' : `table ${table}`
+  if (new Set(columns.map(({ name }) => name)).size < columns.length)
+    throw new Error(`Two columns of ${source} have the same name; rename one with AS`)
+  const fields = columns.map(({ name, type }) => {
+    const nullsZeroDate = database.url.readsZeroDatesAsNull && /^(date|datetime|instant)$/.test(type.kind)
+    const [schema, read] = mapColumn(type, nullsZeroDate || !required.has(name), database, config)
+    return { name, schema, read, nullsZeroDate }
+  })
+  return {
+    schema: schemas.struct(
+      fields.map(({ name, schema }) => ({ name, schema })),
+      table === null ? {} : { name: table },
+    ),
+    toStruct(row) {
+      const struct: Record<string, Data> = {}
+      for (const [index, { name, read, nullsZeroDate }] of fields.entries()) {
+        const value = row[index] ?? null
+        try {
+          const isNull = value === null || (nullsZeroDate && String(value).startsWith(ZERO_DATE))
+          setField(struct, name, isNull ? null : read(value))
+        } catch (error) {
+          throw new DataError(`Cannot read column ${name} of ${source}: ${(error as Error).message}`)
+        }
+      }
+      return struct
+    },
+  }
+}

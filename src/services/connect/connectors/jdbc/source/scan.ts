@@ -1,0 +1,50 @@
+/** What the four modes have in common: a scan reads the new rows of one table or query, one batch at a time. */
+import type { SourceOffset } from '../../../api/index.ts'
+import type { Database } from '../database/database.ts'
+import type { Result, ResultColumn, Session } from '../database/dialect.ts'
+
+export interface Batch extends Result {
+  /** Where to resume after these rows, if that has changed. */
+  readonly offset?: SourceOffset | undefined
+  /** There are no more rows for now, and the connection is free for another table. */
+  readonly isLast: boolean
+}
+
+export interface Scan {
+  /** `isFirst` is set after a last batch and after a failure. A scan advances only when it returns. */
+  next(session: Session, isFirst: boolean): Promise<Batch>
+}
+
+export interface ScanTarget {
+  readonly database: Database
+  /** For messages. */
+  readonly label: string
+  /** What follows FROM. */
+  readonly from: string
+  readonly batchRows: number
+}
+
+export function columnIndex(
+  { database, label }: ScanTarget,
+  columns: readonly ResultColumn[],
+  name: string,
+): number {
+  const index = columns.findIndex((column) => database.columnKey(column.name) === database.columnKey(name))
+  if (index < 0) throw new Error(`There is no column ${name} in ${label}`)
+  return index
+}
+
+export function idOf(target: ScanTarget, value: unknown): bigint {
+  if (/^-?\d+$/.test(String(value))) return BigInt(String(value))
+  throw new Error(`The incrementing column of ${target.label} must hold integers`)
+}
+
+export function bulkScan(sql: string, batchRows: number): Scan {
+  return {
+    async next(session, isFirst) {
+      if (isFirst) await session.openCursor(sql, [])
+      const result = await session.fetch(batchRows)
+      return { ...result, isLast: result.rows.length < batchRows }
+    },
+  }
+}
