@@ -1,5 +1,6 @@
 /** What every service receives and returns, and how it connects to Kafka. */
 import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
+import type { Remedies } from '../../client/network/remedies.ts'
 import { createNodeClientWorld } from '../../client/node-world.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
@@ -65,8 +66,8 @@ export async function kafkaConnection(
 }
 
 /** Pass it to `new Client()`, and close it after that client. */
-export function connectCluster(options: ClusterOptions): Cluster {
-  return new Cluster(createNodeClientWorld(), options)
+export function connectCluster(options: ClusterOptions, remedies?: Remedies): Cluster {
+  return new Cluster(createNodeClientWorld(), options, remedies)
 }
 
 /** Closes what a service has opened, in reverse order. A failed start uses it too. */

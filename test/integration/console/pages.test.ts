@@ -120,6 +120,9 @@ describe('records', () => {
     await eventually(async () => (await orderNumbers()).slice(0, 2)).toEqual([599, 598])
     await visit.click('Load older records')
     await visit.see('200 records')
+    await visit.page.evaluate('scrollTo(0, document.body.scrollHeight)')
+    await eventually(async () => (await orderNumbers()).at(-1)).toBe(400)
+    expect(await visit.rows('Records').count()).toBeLessThan(100)
     await visit.fill({
       Start: 'time',
       Time: new Date(FIRST_ORDER_MS + 597_000).toISOString().slice(0, 19).replace(/:00$/, ''),
@@ -443,6 +446,16 @@ describe('every page', () => {
     await visit.dialog.waitFor()
     expect(await visit.violations()).toEqual([])
   })
+})
+
+it('has a menu in a narrow window, and remembers the chosen theme', async () => {
+  await using other = await Visit.open(browser, shop.url, 'analyst')
+  await other.page.setViewportSize({ width: 380, height: 800 })
+  for (const name of ['Menu', 'Use the dark theme', 'Groups']) await other.click(name)
+  await other.page.reload()
+  await other.see('reports')
+  expect(await other.page.evaluate('document.documentElement.style.colorScheme')).toBe('dark')
+  expect(other.takeProblems()).toEqual([])
 })
 
 describe('when a broker is killed', () => {

@@ -1,7 +1,11 @@
 /** Logins, cookies, CSRF checks, read-only mode, and what each user may see. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { consoleLimits } from '../../../src/services/console/limits.ts'
 import { serviceContext } from '../support.ts'
@@ -121,6 +125,29 @@ describe('a session', () => {
     expect((await sessions[1].get('topics')).status).toBe(401)
   })
 
+  it('can start from an OAuth token, which the broker validates', async ({ onTestFinished }) => {
+    const directory = temporaryDirectory('sluice-console-')
+    onTestFinished(() => directory.remove())
+    const [trusted, other] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')]
+    const file = join(directory.path, 'jwks.json')
+    writeFileSync(file, JSON.stringify({ keys: [{ ...(await exportJWK(trusted.publicKey)), kid: 'k' }] }))
+    const configs = {
+      'sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
+      'sasl.oauthbearer.jwks.endpoint.url': `file://${file}`,
+    }
+    await using oauth = await startCluster({ users: {}, configs })
+    await using own = await startConsole(serviceContext(oauth))
+    const api = await consoleClient(own.url)
+    const logIn = async ({ privateKey }) => {
+      const claims = new SignJWT({ sub: 'mia' })
+        .setProtectedHeader({ alg: 'ES256', kid: 'k' })
+        .setExpirationTime('1h')
+      return api.logIn('', await claims.sign(privateKey), 'oauthbearer')
+    }
+    expect((await logIn(other)).status).toBe(401)
+    expect((await logIn(trusted)).body).toMatchObject({ state: 'logged-in', user: 'mia' })
+  })
+
   it('logs who changed what, and no password', async () => {
     const api = await loggedIn('ada')
     await api.post('user/set', { user: 'eve', mechanism: 'scram-sha-256', password: 'eve-secret' })
@@ -172,6 +199,16 @@ describe("a user's ACLs", () => {
 })
 
 describe('the configs', () => {
+  it('are named in the error if they lack the login that the cluster needs', async () => {
+    const context = serviceContext(cluster)
+    await using own = await startConsole({
+      ...context,
+      connection: { ...context.connection, sasl: undefined },
+    })
+    const { body } = await (await consoleClient(own.url)).get('users')
+    expect(body.message).toMatch(/kafka.security.protocol to SASL_SSL/)
+  })
+
   it('make every command fail in read-only mode', async () => {
     await using own = await startConsole(
       serviceContext(cluster, { 'read.only': true, 'schema.registry.url': cluster.registryUrl }),

@@ -2,6 +2,7 @@
 import { sharedAbortController } from '../../../client/abort.ts'
 import { Client } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/cluster.ts'
+import type { Remedies } from '../../../client/network/remedies.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { connectCluster, type KafkaConnection } from '../../common/service.ts'
@@ -9,6 +10,14 @@ import { Monitor } from '../monitoring/monitor.ts'
 
 /** A page waits for these, so they are shorter than the client's defaults. */
 const TIMING = { connectTimeoutMs: 3_000, requestTimeoutMs: 15_000, retryMs: 5_000 }
+const REMEDIES: Remedies = {
+  enableTls: "set the console's kafka.security.protocol to SSL or SASL_SSL",
+  disableTls: "set the console's kafka.security.protocol to PLAINTEXT or SASL_PLAINTEXT",
+  trustCa: "add the broker's CA to the console's kafka.ssl.truststore.location",
+  supplyCertificate: "check the console's kafka.ssl.keystore.location",
+  enableSasl: (usesTls) =>
+    `set the console's kafka.security.protocol to ${usesTls ? 'SASL_SSL' : 'SASL_PLAINTEXT'}, which enables its login`,
+}
 
 export class Session {
   /** Null if the cluster needs no login. */
@@ -20,7 +29,7 @@ export class Session {
 
   constructor(connection: KafkaConnection, user: string | null, log: Log) {
     this.user = user
-    this.cluster = connectCluster({ ...connection, ...TIMING, clientId: 'sluice-console' })
+    this.cluster = connectCluster({ ...connection, ...TIMING, clientId: 'sluice-console' }, REMEDIES)
     this.client = new Client(this.cluster)
     this.monitor = new Monitor(this.cluster, log)
   }

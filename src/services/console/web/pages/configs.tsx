@@ -44,6 +44,7 @@ function EditConfig({
         label="Value"
         name="value"
         type={sensitive ? 'password' : 'text'}
+        required={sensitive}
         isCode
         defaultValue={value ?? ''}
       />

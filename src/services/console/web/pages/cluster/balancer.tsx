@@ -52,7 +52,7 @@ function shareColumns({ brokers }: BalancerView): Column<BalancerView['brokers']
   return [
     { title: 'Broker', width: 110, cell: ({ id }) => `Broker ${id}` },
     column('Replicas', 'replicas', count),
-    column('Leaders', 'leaders', count),
+    column('Preferred leaders', 'leaders', count),
     column('Data', 'bytes', bytes),
   ]
 }
