@@ -1,11 +1,10 @@
 /** Logins, cookies, CSRF checks, read-only mode, and what each user may see. */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { consoleLimits } from '../../../src/services/console/limits.ts'
 import { serviceContext } from '../support.ts'
@@ -125,15 +124,14 @@ describe('a session', () => {
     expect((await sessions[1].get('topics')).status).toBe(401)
   })
 
-  it('can start from an OAuth token, which the broker validates', async ({ onTestFinished }) => {
-    const directory = temporaryDirectory('sluice-console-')
-    onTestFinished(() => directory.remove())
+  it('can start from an OAuth token, which the broker validates', async () => {
     const [trusted, other] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')]
-    const file = join(directory.path, 'jwks.json')
-    writeFileSync(file, JSON.stringify({ keys: [{ ...(await exportJWK(trusted.publicKey)), kid: 'k' }] }))
+    const jwks = JSON.stringify({ keys: [{ ...(await exportJWK(trusted.publicKey)), kid: 'k' }] })
+    await using provider = createServer((_request, response) => response.end(jwks)).listen(0, '127.0.0.1')
+    await once(provider, 'listening')
     const configs = {
       'sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
-      'sasl.oauthbearer.jwks.endpoint.url': `file://${file}`,
+      'sasl.oauthbearer.jwks.endpoint.url': `http://127.0.0.1:${provider.address().port}`,
     }
     await using oauth = await startCluster({ users: {}, configs })
     await using own = await startConsole(serviceContext(oauth))
