@@ -89,6 +89,13 @@ export interface SinkTaskContext extends TaskContext {
   resume(partitions: readonly TopicPartition[]): void
   /** Commits after the current `put`, without waiting for `offset.flush.interval.ms`. */
   requestCommit(): void
+  /**
+   * Commits now, with each offset's `metadata`, for a sink that must record a decision before it acts on it. Resolves to false if
+   * the group is rebalancing or has moved a partition. The worker's next commit for a partition replaces the metadata.
+   */
+  commit(offsets: readonly PartitionOffset[]): Promise<boolean>
+  /** The group's offsets with their metadata. A partition without one is omitted. */
+  committed(partitions: readonly TopicPartition[]): Promise<readonly PartitionOffset[]>
 }
 
 export interface SinkTask {

@@ -40,6 +40,8 @@ export interface SourceHarness extends Harness {
 export interface SinkHarness extends Harness {
   readonly errors: readonly { readonly record: SinkRecord; readonly error: Error }[]
   readonly seeks: readonly PartitionOffset[]
+  /** What the task passed to `context.commit`, by `TOPIC-PARTITION`. Pass it to the next harness to test a restart. */
+  readonly committed: Map<string, PartitionOffset>
   /** Opens new partitions first. The defaults are topic `test`, partition 0 and the next offset. */
   put(records: readonly (Partial<ConnectRecord> & { readonly offset?: number })[]): Promise<void>
   /** Returns the offsets that the worker would commit. */
@@ -128,9 +130,10 @@ export async function testSource<Config>(
 export async function testSink<Config>(
   connector: SinkConnector<Config>,
   properties: Properties,
-  options: HarnessOptions & { readonly toleratesErrors?: boolean } = {},
+  options: HarnessOptions &
+    Partial<Pick<SinkHarness, 'committed'>> & { readonly toleratesErrors?: boolean } = {},
 ): Promise<SinkHarness> {
-  const { toleratesErrors = false } = options
+  const { toleratesErrors = false, committed = new Map<string, PartitionOffset>() } = options
   const { config, context, lifecycle } = await prepare(connector, properties, options, {
     readOffset: async () => null,
   })
@@ -151,12 +154,19 @@ export async function testSink<Config>(
     pause() {},
     resume() {},
     requestCommit() {},
+    async commit(offsets: readonly PartitionOffset[]) {
+      for (const offset of offsets) committed.set(nameOf(offset), offset)
+      return true
+    },
+    committed: async (partitions: readonly TopicPartition[]) =>
+      partitions.flatMap((one) => committed.get(nameOf(one)) ?? []),
   })
   const task = await connector.startTask(config, sinkContext)
   return {
     ...lifecycle(task),
     errors,
     seeks,
+    committed,
     async put(inputs) {
       const records: SinkRecord[] = []
       for (const input of inputs) {

@@ -81,6 +81,11 @@ export class SinkRunner {
       requestCommit: () => {
         this.#commitDueMs = 0
       },
+      commit: async (offsets) => {
+        await this.#deadLetters.flush()
+        return await this.#commitOffsets(offsets)
+      },
+      committed: (partitions) => this.#consumer.committed(partitions, { signal: this.#env.run.abandon }),
     }
   }
 
@@ -140,7 +145,6 @@ export class SinkRunner {
   }
 
   async #commit(names: readonly string[], isClosing: boolean): Promise<void> {
-    const { run, metrics } = this.#env
     const safe = await this.#call(async (task) => {
       const current = names.flatMap((name) => this.#current.get(name) ?? [])
       if (current.length === 0) return []
@@ -153,14 +157,21 @@ export class SinkRunner {
       const name = partitionName(one)
       return one.offset <= (this.#current.get(name)?.offset ?? -1) && one.offset !== this.#committed.get(name)
     })
-    if (offsets.length === 0) return
+    if (offsets.length > 0) await this.#commitOffsets(offsets)
+  }
+
+  /** Returns false if the commit may succeed later. */
+  async #commitOffsets(offsets: readonly PartitionOffset[]): Promise<boolean> {
+    const { run, metrics } = this.#env
     try {
       await this.#consumer.commit(offsets, { signal: run.abandon })
       for (const one of offsets) this.#committed.set(partitionName(one), one.offset)
+      return true
     } catch (error) {
       metrics.count('commit_failures_total')
       if (!isRetriable(error) && !isMembershipError(error)) throw error
       run.log.warn(`Could not commit offsets, so records may be delivered again: ${(error as Error).message}`)
+      return false
     }
   }
 
