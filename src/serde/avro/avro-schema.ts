@@ -69,6 +69,10 @@ class AvroSchema implements ParsedSchema {
     this.recordName = isNamed(root) ? root.fullName : undefined
   }
 
+  get root(): AvroType {
+    return this.#root
+  }
+
   normalized(): string {
     return this.#print({ referenced: this.#referenced, normalize: true })
   }
@@ -134,4 +138,9 @@ class AvroSchema implements ParsedSchema {
       throw error
     }
   }
+}
+
+/** For Connect's converter. `schema` must be of type AVRO. */
+export function avroTypeOf(schema: ParsedSchema): AvroType {
+  return (schema as AvroSchema).root
 }

@@ -1,5 +1,12 @@
 /** `ParsedSchema` for Protobuf, from a .proto file or from a FileDescriptorProto in base64. */
-import { type DescFile, type DescMessage, type FileRegistry, toBinary } from '@bufbuild/protobuf'
+import {
+  type DescField,
+  type DescFile,
+  type DescMessage,
+  type FileRegistry,
+  getOption,
+  toBinary,
+} from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
@@ -93,6 +100,15 @@ class ProtobufSchema implements ParsedSchema {
     declareProtobuf([this.#message(undefined), ...this.#described().messages.slice(1)], declarations)
   }
 
+  describe(name: string | undefined): DescribedMessage {
+    const meta = this.#types().getExtension('confluent.field_meta')
+    return {
+      message: this.#message(name),
+      parametersOf: (field) =>
+        (meta && (getOption(field, meta) as { params?: Record<string, string> }).params) ?? {},
+    }
+  }
+
   #message(name: string | undefined): DescMessage {
     const [file, types] = [this.#described(), this.#types()]
     const message =
@@ -123,4 +139,15 @@ class ProtobufSchema implements ParsedSchema {
       normalize,
     ).print()
   }
+}
+
+export interface DescribedMessage {
+  readonly message: DescMessage
+  /** The `params` of the field's option `confluent.field_meta`. */
+  parametersOf(field: DescField): Readonly<Record<string, string>>
+}
+
+/** For Connect's converter. `schema` must be of type PROTOBUF. */
+export function describeMessage(schema: ParsedSchema, name: string | undefined): DescribedMessage {
+  return (schema as ProtobufSchema).describe(name)
 }

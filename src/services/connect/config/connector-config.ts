@@ -166,7 +166,11 @@ class Inspector {
     const inherits =
       Object.hasOwn(plugin.config.keys as object, 'schema.registry.url') && !given['schema.registry.url']
     const properties = inherits ? { ...this.#worker.registry, ...given } : given
-    const config = this.#parse(`${key}.`, key, plugin.config, properties, (own) => own === 'plugin.version')
+    // Key and trust stores are files, which only the worker's config may name.
+    const isForeign = (own: string): boolean =>
+      own === 'plugin.version' ||
+      (own.startsWith('schema.registry.ssl.') && this.#properties[`${key}.${own}`] === undefined)
+    const config = this.#parse(`${key}.`, key, plugin.config, properties, isForeign)
     return { plugin, config, properties }
   }
 

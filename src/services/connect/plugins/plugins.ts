@@ -4,6 +4,9 @@ import type { ConverterPlugin, PredicatePlugin, TransformPlugin } from '../api/t
 import { BUILT_IN_CONNECTORS } from '../connectors/built-in.ts'
 import { jsonConverter } from '../converters/json.ts'
 import { bytesConverter, headerConverter, numberConverters, stringConverter } from '../converters/simple.ts'
+import { FIELD_TRANSFORMS } from '../transforms/fields.ts'
+import { PREDICATES, RECORD_TRANSFORMS } from '../transforms/records.ts'
+import { VALUE_TRANSFORMS } from '../transforms/values.ts'
 
 interface PluginsByKind {
   readonly connector: Connector
@@ -33,6 +36,22 @@ export function kindOf({ type }: PluginEntry): PluginKind {
 const BUILT_IN: readonly PluginEntry[] = [
   ...BUILT_IN_CONNECTORS,
   ...[jsonConverter, stringConverter, bytesConverter, headerConverter, ...numberConverters].map(entryOf),
+  {
+    type: 'converter',
+    names: ['io.confluent.connect.avro.AvroConverter'],
+    load: async () => (await import('../converters/registry/avro.ts')).avroConverter,
+  },
+  {
+    type: 'converter',
+    names: ['io.confluent.connect.protobuf.ProtobufConverter'],
+    load: async () => (await import('../converters/registry/protobuf.ts')).protobufConverter,
+  },
+  {
+    type: 'converter',
+    names: ['io.confluent.connect.json.JsonSchemaConverter'],
+    load: async () => (await import('../converters/registry/json-schema.ts')).jsonSchemaConverter,
+  },
+  ...[...FIELD_TRANSFORMS, ...VALUE_TRANSFORMS, ...RECORD_TRANSFORMS, ...PREDICATES].map(entryOf),
 ]
 
 function shortNames(name: string): string[] {

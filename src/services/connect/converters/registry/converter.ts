@@ -1,0 +1,130 @@
+/** What Confluent's Avro, Protobuf and JSON Schema converters share: configs, subjects, framing and caches. */
+import { schemaOfFrame } from '../../../../serde/decode-record.ts'
+import { readFrame, writeFrame } from '../../../../serde/framing.ts'
+import type { RegistryClient } from '../../../../serde/registry/client.ts'
+import type { ParsedSchema, SchemaType } from '../../../../serde/schema.ts'
+import { ServiceConfig } from '../../../common/config.ts'
+import { registryClientOf } from '../../../common/registry-client.ts'
+import {
+  type ConfigOf,
+  type Converter,
+  type ConverterPlugin,
+  type Data,
+  DataError,
+  defineConfig,
+  defineConverter,
+  key,
+  type Schema,
+  type SchemaAndValue,
+} from '../../api/index.ts'
+import { NULL_VALUE } from '../simple.ts'
+import { cached, perSchema } from '../values.ts'
+
+export type Decode = (payload: Buffer) => SchemaAndValue
+
+export interface Format {
+  readonly schemaType: SchemaType
+  /** `toValue` converts to what the format's codec encodes. */
+  writer(schema: Schema): { readonly text: string; toValue(data: Data): unknown }
+  reader(writer: ParsedSchema): Decode
+}
+
+const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'].map(
+  (name) => `io.confluent.kafka.serializers.subject.${name}`,
+)
+const strategy = key.choice(STRATEGIES, { doc: 'How subjects are named.', default: STRATEGIES[0] as string })
+
+const definition = defineConfig(
+  {
+    'schema.registry.url': key.string({ doc: "The default is the worker's.", importance: 'HIGH' }),
+    'auto.register.schemas': key.boolean({
+      doc: 'Registers a schema that its subject lacks.',
+      default: true,
+    }),
+    'use.latest.version': key.boolean({
+      doc: "Without registering, encodes with the subject's latest schema.",
+      default: false,
+    }),
+    'normalize.schemas': key.boolean({ doc: 'Normalizes schemas to register or look up.', default: false }),
+    'key.subject.name.strategy': strategy,
+    'value.subject.name.strategy': strategy,
+  },
+  {
+    accepted: [
+      /^(schema\.registry\.)?basic\.auth\.(credentials\.source|user\.info)$/,
+      /^schemas\.(enable|cache\.(size|config))$/,
+      'max.schemas.per.subject',
+    ],
+    unsupported: {
+      'enhanced.avro.schema.support': { reason: 'an enum is read as a string', allowed: ['false'] },
+      'connect.meta.data': { reason: "Connect's names and types are always kept", allowed: ['true'] },
+    },
+  },
+)
+
+class RegistryConverter implements Converter {
+  readonly #format: Format
+  readonly #registry: RegistryClient
+  readonly #config: ConfigOf<typeof definition>
+  readonly #field: 'key' | 'value'
+  readonly #encoders = perSchema((_schema: Schema) => new Map<string, (data: Data) => Buffer>())
+  readonly #decoders = new Map<number | string, Decode>()
+
+  constructor(format: Format, registry: RegistryClient, config: ConfigOf<typeof definition>, isKey: boolean) {
+    this.#format = format
+    this.#registry = registry
+    this.#config = config
+    this.#field = isKey ? 'key' : 'value'
+  }
+
+  serialize(topic: string, schema: Schema | null, value: Data): Buffer | Promise<Buffer> | null {
+    if (value === null) return null
+    if (schema === null)
+      throw new DataError(`${this.#format.schemaType} needs a schema, and the record has none`)
+    const encoders = this.#encoders(schema)
+    return (
+      encoders.get(topic)?.(value) ??
+      this.#encoder(topic, schema).then((encode) => cached(encoders, topic, () => encode)(value))
+    )
+  }
+
+  deserialize(topic: string, bytes: Buffer | null): SchemaAndValue | Promise<SchemaAndValue> {
+    if (bytes === null) return NULL_VALUE
+    const { id, payload } = readFrame(bytes)
+    return (
+      this.#decoders.get(id)?.(payload) ??
+      schemaOfFrame(this.#registry, id, `${topic}-${this.#field}`).then((writer) => {
+        if (writer.schemaType !== this.#format.schemaType)
+          throw new DataError(`Schema ${id} is of type ${writer.schemaType}, not ${this.#format.schemaType}`)
+        return cached(this.#decoders, id, () => this.#format.reader(writer))(payload)
+      })
+    )
+  }
+
+  async #encoder(topic: string, schema: Schema): Promise<(data: Data) => Buffer> {
+    const { text, toValue } = this.#format.writer(schema)
+    const source = { schemaType: this.#format.schemaType, schema: text }
+    const { 'auto.register.schemas': register, 'normalize.schemas': normalize } = this.#config
+    const index = STRATEGIES.indexOf(this.#config[`${this.#field}.subject.name.strategy`])
+    const recordName = index === 0 ? this.#field : (await this.#registry.parse(source)).recordName
+    if (recordName === undefined) throw new DataError('The subject name strategy needs a named struct')
+    const subject = index === 1 ? recordName : `${topic}-${recordName}`
+    const resolved = await (!register && this.#config['use.latest.version']
+      ? this.#registry.resolveVersion(subject)
+      : this.#registry.resolveSchema(subject, source, { register, normalize }))
+    const codec = resolved.schema.codec()
+    return (data) => writeFrame(resolved.id, codec.encode(toValue(data)))
+  }
+}
+
+export function registryConverter(name: string, format: Format): ConverterPlugin {
+  return defineConverter({
+    name,
+    config: definition,
+    async create(config, { isKey, properties }) {
+      const registry = await registryClientOf(new ServiceConfig(Object.entries(properties)))
+      if (registry === null) throw new Error('schema.registry.url: must not be empty')
+      return new RegistryConverter(format, registry, config, isKey)
+    },
+  })
+}
