@@ -6,14 +6,31 @@
  */
 import { createHash } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
-import type { RocksDatabase } from '@harperfast/rocksdb-js'
 import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, toBuffer } from '../encoding/bytes.ts'
 import { StateError } from '../errors.ts'
 import type { Backend, Checkpoint, Entry, Write } from '../state/backend.ts'
 import type { KeyRange } from '../state/sorted-map.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 
-export type RocksBinding = typeof RocksDatabase
+/** npm skips this optional package before Node.js 22.18. The build must work there too, so the compiler may not resolve it. */
+const BINDING_PACKAGE: string = '@harperfast/rocksdb-js'
+
+interface RocksDatabase {
+  getBinarySync(key: Buffer): Buffer | undefined
+  getRange(bounds: {
+    start: Buffer
+    end: Buffer
+    reverse?: boolean
+  }): Iterable<{ key: Buffer; value: Buffer }>
+  putSync(key: Buffer, value: Buffer): void
+  removeSync(key: Buffer): void
+  close(): void
+}
+
+export interface RocksBinding {
+  config(options: object): void
+  open(path: string, options: object): RocksDatabase
+}
 
 /** No keyspace of a store starts with this byte. */
 const CHECKPOINT_KEY = toBuffer('\0checkpoint')
@@ -27,7 +44,7 @@ const MiB = 1024 * 1024
 /** All stores of the process share the memory for memtables and blocks. */
 export async function loadRocksDb(): Promise<RocksBinding> {
   try {
-    const { RocksDatabase } = await import('@harperfast/rocksdb-js')
+    const { RocksDatabase }: { RocksDatabase: RocksBinding } = await import(BINDING_PACKAGE)
     RocksDatabase.config({ blockCacheSize: 32 * MiB, writeBufferManagerSize: 64 * MiB })
     return RocksDatabase
   } catch (cause) {
@@ -85,7 +102,7 @@ export class RocksBackend implements Backend {
 
   get(key: Bytes): Bytes | undefined {
     try {
-      const stored = this.#opened.getBinarySync(storedKeyOf(key)) as Buffer | undefined
+      const stored = this.#opened.getBinarySync(storedKeyOf(key))
       return stored && entryOf(key, stored.toString('latin1'))[1]
     } catch (error) {
       throw this.#failure('read', error)
@@ -152,7 +169,7 @@ export class RocksBackend implements Backend {
       maxWriteBufferNumber: 3,
       maxLogFileSize: MiB,
     })
-    const stored = this.#database.getBinarySync(CHECKPOINT_KEY) as Buffer | undefined
+    const stored = this.#database.getBinarySync(CHECKPOINT_KEY)
     const { version = STATE_FORMAT_VERSION, ...checkpoint } =
       stored === undefined ? {} : JSON.parse(stored.toString())
     if (version !== STATE_FORMAT_VERSION) throw new Error(`it has format version ${version}`)
@@ -174,7 +191,7 @@ export class RocksBackend implements Backend {
     let groupHead: Bytes | null = null
     let hasLongKeys = false
     for (const { key, value } of this.#opened.getRange(bounds)) {
-      const entry = entryOf((key as Buffer).toString('latin1'), (value as Buffer).toString('latin1'))
+      const entry = entryOf(key.toString('latin1'), value.toString('latin1'))
       const head = entry[0].length < HEAD_SIZE ? null : entry[0].slice(0, HEAD_SIZE)
       if (entries.length >= limit && (head === null || head !== groupHead)) break
       groupHead = head
