@@ -16,6 +16,7 @@ import { addConfigCommands } from './cluster/config.ts'
 import { addNodeCommands } from './cluster/node.ts'
 import { addRecoverCommand, type Recover } from './cluster/recover.ts'
 import { addCompletionCommand } from './completion.ts'
+import { addConnectorCommands } from './connector/connector.ts'
 import { type CliContext, type CliWorld, fail, withConnectionFlags } from './context.ts'
 import { addExplainCommands } from './explain/explain.ts'
 import { addGroupCommands } from './groups/group.ts'
@@ -87,6 +88,7 @@ export async function runProgram(
   addProduceCommand(program, context)
   addConsumeCommand(program, context)
   addSchemaCommands(program, context)
+  addConnectorCommands(program, context)
   addGroupCommands(program, context)
   addStreamsCommands(program, context)
   addTransactionCommands(program, context)

@@ -3,7 +3,7 @@ import type { TlsClientOptions } from './tls.ts'
 
 export interface HttpRequest {
   readonly url: string
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   /** For an https URL. Requests with the same object share connections. */

@@ -19,7 +19,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
-import { ConfigError } from './api/index.ts'
+import { ConfigError, validateConfig } from './api/index.ts'
 import { WorkerGroup } from './cluster/worker-group.ts'
 import { AllowedDirectories } from './config/allowed-directories.ts'
 import { ConfigProviders } from './config/providers.ts'
@@ -59,10 +59,15 @@ async function connectionsOf(context: ServiceContext) {
 }
 
 async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): Promise<void> {
-  for (const [role, { name }] of Object.entries(converters))
-    await plugins.load('converter', name).catch((error: Error) => {
+  for (const [role, { name, properties }] of Object.entries(converters)) {
+    const plugin = await plugins.load('converter', name).catch((error: Error) => {
       throw new ConfigError(`${role}.converter`, error.message)
     })
+    // A missing key may still come from a connector.
+    for (const [key, problem] of validateConfig(plugin.config, properties).problems)
+      if (key in properties && !key.startsWith('schema.registry.ssl.'))
+        throw new ConfigError(`${role}.converter.${key}`, problem)
+  }
 }
 
 function readConnectorFile(path: string): ReturnType<typeof creationOf> {

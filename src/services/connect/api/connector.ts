@@ -17,7 +17,10 @@ export interface PluginContext {
   /** Every config as text, with the placeholders of config providers resolved. A task's include those from `taskConfigs`. */
   readonly properties: Properties
   readonly log: Log
-  /** Aborts when the worker wants the connector or task to stop, or gives up on a validation. */
+  /**
+   * Aborts when the worker wants the connector or task to stop, or gives up on a validation. A sink task's aborts only after its
+   * last commit, or when the time for a graceful stop is over.
+   */
   readonly signal: AbortSignal
   /** For the worker's own cluster. The worker closes it, with its producers and consumers, after `stop`. */
   readonly client: Client

@@ -2,7 +2,7 @@
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'
 import { inspectConnector } from '../config/connector-config.ts'
-import type { Secrets } from '../config/secrets.ts'
+import { HIDDEN, type Secrets } from '../config/secrets.ts'
 import { secretsOf } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import {
@@ -78,6 +78,8 @@ export class Connectors {
         `Connector name configuration (${submitted.name}) doesn't match connector name in the URL (${name})`,
       )
     const properties = await this.withPasswords(name, { ...submitted, name })
+    const hidden = Object.keys(properties).find((key) => properties[key]?.includes(HIDDEN))
+    if (hidden !== undefined) throw new HttpError(400, `${hidden}: replace ${HIDDEN} with the password`)
     requireNoProblems(await validateConnector(this.#worker, properties))
     let isNew = false
     await configLog.write(term, () => {

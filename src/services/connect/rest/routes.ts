@@ -176,7 +176,7 @@ function addPluginRoutes(router: Router, connectors: Connectors, worker: WorkerC
   )
   router.read('GET /connector-plugins/:name/config', "Describe a plugin's configs", async ({ name }) => {
     const entry = plugins.entry(name)
-    if (entry === undefined) throw new HttpError(404, `Unknown plugin ${name}.`)
+    if (entry === undefined) throw new HttpError(400, `Unknown plugin ${name}.`)
     return keysOf((await entry.load()).config).map(([own, key]) => describeKey(own, key))
   })
   router.read(
@@ -192,7 +192,7 @@ function addPluginRoutes(router: Router, connectors: Connectors, worker: WorkerC
           `Included connector type ${submitted['connector.class']} does not match request type ${name}`,
         )
       const properties = await connectors.withPasswords(submitted.name ?? '', submitted)
-      return describeValidation(entry.names[0], submitted, await validateConnector(worker, properties))
+      return describeValidation(name, submitted, await validateConnector(worker, properties))
     },
   )
 }

@@ -1,6 +1,6 @@
 /** Consumes for a sink task, and commits only the offsets that the task has flushed. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { abortable } from '../../../client/abort.ts'
+import { abortable, sharedAbortController } from '../../../client/abort.ts'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import type { ConsumerBatch, ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import { isMembershipError } from '../../../client/group/membership.ts'
@@ -30,6 +30,8 @@ export class SinkRunner {
   /** After the records that the task has accepted. */
   readonly #current = new Map<string, PartitionOffset>()
   readonly #committed = new Map<string, number>()
+  /** The task's signal. It aborts only after the last commit, because the last flush still needs the task's connections. */
+  readonly #ended = sharedAbortController()
   #task: SinkTask | null = null
   /** A rebalance callback can run while an idle task is called, so all calls to the task queue here. */
   #queue: Promise<unknown> = Promise.resolve()
@@ -55,6 +57,7 @@ export class SinkRunner {
 
   async run(plugin: SinkConnector): Promise<void> {
     const { config, run } = this.#env
+    run.abandon.addEventListener('abort', () => this.#ended.abort())
     await abortable(this.#deadLetters.createTopic(), run.signal)
     const task = await plugin.startTask(config.config, this.#taskContext())
     this.#task = task
@@ -62,6 +65,7 @@ export class SinkRunner {
     await this.#consume().catch(run.fail)
     await this.#onRemoved(this.#consumer.assignment, true).catch(run.fail)
     this.#task = null
+    this.#ended.abort()
     await Promise.all([task.stop?.(), this.#consumer.close()])
   }
 
@@ -70,6 +74,7 @@ export class SinkRunner {
     const step = { stage: 'TASK_PUT', className: config.plugin.name }
     return {
       ...context,
+      signal: this.#ended.signal,
       toleratesErrors: errors.toleratesErrors,
       reportError: ({ original }, error) => this.#deadLetters.report(original, step, error),
       seek: (position) => {

@@ -180,9 +180,10 @@ export class Worker {
     const exists = stored !== undefined && (spec.task ?? -1) < stored.tasks.length
     const owner = this.#context.statuses.statuses.get(key)?.worker_id ?? this.#workerId
     if (status === null || (exists && owner !== this.#workerId)) return
-    const isRestarting = this.#units
-      .get(key)
-      ?.spec.inputs.every((input, index) => input === spec.inputs[index])
+    const successor = this.#units.get(key)?.spec
+    // A paused or stopped successor publishes its own state at once.
+    if (successor !== undefined && successor.target !== 'STARTED') return
+    const isRestarting = successor?.inputs.every((input, index) => input === spec.inputs[index])
     const state = isRestarting ? 'RESTARTING' : 'UNASSIGNED'
     const published = this.#publish(key, exists ? { ...status, state, trace: null } : null)
     await abortable(published, AbortSignal.timeout(STATUS_CHECK_MS)).catch(() => {})

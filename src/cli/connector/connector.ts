@@ -1,0 +1,239 @@
+/** `sluice connector`: the commands for Connect's REST API. */
+import type { Command } from 'commander'
+import { parseProperties } from '../../runtime/properties.ts'
+import { type CliContext, collectPair, outputOption } from '../context.ts'
+import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
+import { readText } from '../schema/schema-file.ts'
+import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
+
+interface Flags extends ConnectFlags {
+  readonly output: OutputFormat
+  readonly file?: string
+  readonly set?: Readonly<Record<string, string>>
+  readonly failed?: boolean
+  readonly all?: boolean
+}
+
+interface Call extends CliContext {
+  readonly connect: CallConnect
+  readonly flags: Flags
+}
+
+interface State {
+  readonly id?: number
+  readonly state: string
+  readonly worker_id: string
+  readonly trace?: string
+}
+
+interface Status {
+  readonly name: string
+  readonly type: string
+  readonly connector: State
+  readonly tasks: readonly State[]
+}
+
+const FILE_BYTES_MAX = 1_000_000
+
+const pathOf = (name: string, part = ''): string => `/connectors/${encodeURIComponent(name)}${part}`
+
+function report({ terminal, flags }: Call, name: string, action: string, sentence: string): Promise<void> {
+  return printResult(terminal, flags.output, sentence, { name, action })
+}
+
+/** A file has a body of `POST /connectors`, a JSON config, or properties. */
+async function configOf(
+  { terminal, flags }: Call,
+  name: string | undefined,
+): Promise<Record<string, string> & { name: string }> {
+  const text = flags.file === undefined ? '' : await readText(terminal, flags.file, 'auto', FILE_BYTES_MAX)
+  let parsed: { name?: string; config?: object }
+  try {
+    parsed = /^\s*\{/.test(text)
+      ? JSON.parse(text)
+      : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
+  } catch {
+    // The parser's message would quote the file, which may hold a password.
+    throw new Error(`${flags.file} is neither valid JSON nor a properties file`)
+  }
+  const own = name ?? flags.set?.name ?? parsed.name
+  if (own === undefined) throw new Error('name the connector, as an argument or in its file')
+  return Object.assign({}, parsed.config ?? parsed, flags.set, { name: own })
+}
+
+async function list({ terminal, connect, flags }: Call): Promise<void> {
+  const all: Record<string, { status: Status }> = JSON.parse(
+    await connect('GET', '/connectors?expand=status'),
+  )
+  const rows = Object.values(all).map(({ status: { name, type, connector, tasks } }): Row => {
+    const count = (...states: string[]): number => tasks.filter(({ state }) => states.includes(state)).length
+    return {
+      name,
+      type,
+      state: connector.state,
+      tasks: tasks.length,
+      running: count('RUNNING'),
+      failing: count('FAILED', 'RESTARTING'),
+    }
+  })
+  await printRows(terminal, flags.output, rows, ['name', 'type', 'state', 'tasks', 'running', 'failing'])
+}
+
+async function status({ terminal, connect, flags }: Call, name: string): Promise<void> {
+  const { connector, tasks }: Status = JSON.parse(await connect('GET', pathOf(name, '/status')))
+  const rows = [connector, ...tasks].map(({ id, state, worker_id: worker, trace = null }) => ({
+    part: id === undefined ? 'connector' : `task ${id}`,
+    state,
+    worker,
+    error: trace?.split('\n')[0] ?? null,
+    trace,
+  }))
+  await printRows(terminal, flags.output, rows, ['part', 'state', 'worker', 'error'])
+  if (rows.some(({ state }) => state === 'FAILED')) terminal.setExitCode(1)
+}
+
+async function showConfig({ terminal, connect, flags }: Call, name: string): Promise<void> {
+  const config: Record<string, string> = JSON.parse(await connect('GET', pathOf(name, '/config')))
+  await printResult(
+    terminal,
+    flags.output,
+    Object.entries(config).map((entry) => entry.join('=')),
+    config,
+  )
+}
+
+async function create(call: Call, name?: string): Promise<void> {
+  const config = await configOf(call, name)
+  await call.connect('POST', '/connectors', JSON.stringify({ name: config.name, config }))
+  await report(call, config.name, 'create', `Created connector ${config.name}.`)
+}
+
+async function update(call: Call, name?: string): Promise<void> {
+  const config = await configOf(call, name)
+  await call.connect(
+    call.flags.file === undefined ? 'PATCH' : 'PUT',
+    pathOf(config.name, '/config'),
+    JSON.stringify(config),
+  )
+  await report(call, config.name, 'update', `Updated connector ${config.name}.`)
+}
+
+async function validate(call: Call, name?: string): Promise<void> {
+  const config = await configOf(call, name)
+  const plugin = config['connector.class']
+  if (plugin === undefined) throw new Error('connector.class: is required')
+  const path = `/connector-plugins/${encodeURIComponent(plugin)}/config/validate`
+  const { configs }: { configs: { value: { errors: string[] } | null }[] } = JSON.parse(
+    await call.connect('PUT', path, JSON.stringify(config)),
+  )
+  const errors = configs.flatMap(({ value }) => value?.errors ?? [])
+  await printResult(call.terminal, call.flags.output, errors.length > 0 ? errors : 'The config is valid.', {
+    name: config.name,
+    errors,
+  })
+  if (errors.length > 0) call.terminal.setExitCode(1)
+}
+
+async function plugins({ terminal, connect, flags }: Call, plugin?: string): Promise<void> {
+  const path =
+    plugin === undefined ? `?connectorsOnly=${!flags.all}` : `/${encodeURIComponent(plugin)}/config`
+  const columns =
+    plugin === undefined ? ['class', 'type', 'version'] : ['name', 'type', 'default_value', 'documentation']
+  await printRows(
+    terminal,
+    flags.output,
+    JSON.parse(await connect('GET', `/connector-plugins${path}`)),
+    columns,
+  )
+}
+
+/** A change that needs only the connector's name. */
+function simple(method: 'PUT' | 'DELETE', part: string, action: string, past: string) {
+  return async (call: Call, name: string): Promise<void> => {
+    await call.connect(method, pathOf(name, part))
+    await report(call, name, action, `${past} connector ${name}.`)
+  }
+}
+
+async function restart(call: Call, name: string): Promise<void> {
+  await call.connect(
+    'POST',
+    pathOf(name, `/restart?includeTasks=true&onlyFailed=${call.flags.failed === true}`),
+  )
+  await report(call, name, 'restart', `Restarting connector ${name}.`)
+}
+
+async function showOffsets({ terminal, connect }: Call, name: string): Promise<void> {
+  await terminal.write(`${escapeControls(await connect('GET', pathOf(name, '/offsets')))}\n`)
+}
+
+async function setOffsets(call: Call, name: string, file: string): Promise<void> {
+  await call.connect(
+    'PATCH',
+    pathOf(name, '/offsets'),
+    await readText(call.terminal, file, 'auto', FILE_BYTES_MAX),
+  )
+  await report(call, name, 'set-offsets', `Altered the offsets of connector ${name}.`)
+}
+
+export function addConnectorCommands(program: Command, context: CliContext): void {
+  const connector = program.command('connector').description('manage the connectors of a Connect cluster')
+  const add = (
+    usage: string,
+    description: string,
+    run: (call: Call, first: string, second: string) => Promise<void>,
+  ): Command => {
+    const command = withConnectFlags(connector.command(usage).description(description)).addOption(
+      outputOption(),
+    )
+    return command.action(() => {
+      const flags = command.opts<Flags>()
+      return run(
+        { ...context, flags, connect: connectOf(context, flags) },
+        ...(command.args as [string, string]),
+      )
+    })
+  }
+  add('list', 'list the connectors, with the states of their tasks', list)
+  add(
+    'status <name>',
+    "show the states and errors of a connector's tasks; exits with 1 if one has failed",
+    status,
+  )
+  add('config <name>', "show a connector's config", showConfig)
+  for (const command of [
+    add('create [name]', 'create a connector', create),
+    add(
+      'update [name]',
+      'change configs with --set, or replace or create the whole config with --file',
+      update,
+    ),
+    add('validate [name]', 'check a config without storing it', validate),
+  ])
+    command
+      .option('-f, --file <path>', 'JSON or properties; - is standard input')
+      .option('--set <key=value>', 'set a config, repeatable; overrides the file', collectPair)
+  add('pause <name>', 'pause the tasks', simple('PUT', '/pause', 'pause', 'Pausing'))
+  add('resume <name>', 'resume a paused or stopped connector', simple('PUT', '/resume', 'resume', 'Resuming'))
+  add(
+    'stop <name>',
+    'remove the tasks, so that offsets can be changed',
+    simple('PUT', '/stop', 'stop', 'Stopping'),
+  )
+  add('restart <name>', 'restart a connector and its tasks', restart).option(
+    '--failed',
+    'only what has failed',
+  )
+  add('delete <name>', 'delete a connector, and keep its offsets', simple('DELETE', '', 'delete', 'Deleted'))
+  add('offsets <name>', 'print the offsets as JSON', showOffsets)
+  add('set-offsets <name> <file>', 'alter the offsets of a stopped connector, from such JSON', setOffsets)
+  add(
+    'reset-offsets <name>',
+    'make a stopped connector start over',
+    simple('DELETE', '/offsets', 'reset-offsets', 'Reset the offsets of'),
+  )
+  add('plugins [plugin]', "list the connector plugins, or one plugin's configs", plugins).option(
+    '--all',
+    'also converters, transforms and predicates',
+  )
+}

@@ -1,0 +1,73 @@
+/**
+ * Gives the same transform chains and REST calls to Kafka's Connect worker and to Sluice's, and prints the differences.
+ *
+ *   KAFKA_CLASSPATH='libs/*' node test/interop/connect/main.ts [BOOTSTRAP]
+ *
+ * Without a cluster, it compares only the transforms.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { parseExactJson } from '../../../src/services/connect/converters/exact-json.ts'
+import { spawnWorker } from '../../services/connect/support.ts'
+import { kafkaClasspath, spawnJavaWorker } from './java-worker.ts'
+import { runRestCalls } from './rest-calls.ts'
+import { applyInSluice, CASES } from './transform-cases.ts'
+
+function report(title: string, rows): void {
+  const different = rows.filter(
+    ({ java, sluice, normalize = (result) => result }) =>
+      !isDeepStrictEqual(normalize(java), normalize(sluice)),
+  )
+  for (const { name, java, sluice } of different)
+    console.log(`${name}\n  Java:   ${JSON.stringify(java)}\n  Sluice: ${JSON.stringify(sluice)}`)
+  console.log(`${title}: ${rows.length - different.length} of ${rows.length} are equal`)
+  // Sluice accepts some records on which Java throws.
+  if (different.some(({ java }) => java !== 'error')) process.exitCode = 1
+}
+
+async function compareTransforms(): Promise<void> {
+  const program = join(import.meta.dirname, 'Transforms.java')
+  const java = JSON.parse(
+    execFileSync('java', ['-Dorg.slf4j.simpleLogger.defaultLogLevel=off', '-cp', kafkaClasspath(), program], {
+      input: JSON.stringify(CASES),
+    }).toString(),
+  )
+  const sluice = await Promise.all(CASES.map((test) => applyInSluice(test).catch(() => 'error')))
+  // Java orders the fields of an object without a schema by their hashes.
+  const normalize = (result) =>
+    Array.isArray(result)
+      ? result.map((part, index) => (part && [1, 2].includes(index) ? parseExactJson(part) : part))
+      : result
+  report(
+    'Transforms',
+    CASES.map(({ name }, index) => ({ name, java: java[index], sluice: sluice[index], normalize })),
+  )
+}
+
+async function compareRestCalls(bootstrap: string): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'connect-'))
+  const [javaId, sluiceId] = [`j${Date.now()}`, `s${Date.now()}`]
+  await using javaWorker = await spawnJavaWorker(bootstrap, directory, {
+    'group.id': javaId,
+    'offset.flush.interval.ms': 500,
+  })
+  await using worker = await spawnWorker([bootstrap], {
+    'group.id': sluiceId,
+    'allowed.directories': directory,
+  })
+  const [java, sluice] = await Promise.all([
+    runRestCalls(javaWorker, directory, javaId),
+    runRestCalls(worker, directory, sluiceId),
+  ])
+  report(
+    'REST calls',
+    java.map(({ name, result }, index) => ({ name, java: result, sluice: sluice[index].result })),
+  )
+  rmSync(directory, { recursive: true })
+}
+
+await compareTransforms()
+if (process.argv[2]) await compareRestCalls(process.argv[2])

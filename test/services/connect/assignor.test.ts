@@ -1,0 +1,31 @@
+/** Incremental assignment of tasks to workers. */
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { assignTasks } from '../../../src/services/connect/cluster/assignor.ts'
+
+it('balances in two rounds, and never hands a task straight to another worker', () => {
+  const owners = fc.array(fc.integer({ min: -1, max: 5 }), { maxLength: 40 })
+  fc.assert(
+    fc.property(owners, fc.integer({ min: 1, max: 5 }), (ownerOf, workerCount) => {
+      const tasks = ownerOf.map((_, index) => `c-${index}`)
+      const members = Array.from({ length: workerCount }, (_, worker) => ({
+        memberId: `m${worker}`,
+        owned: tasks.filter((_, index) => ownerOf[index] === worker),
+      }))
+      const first = assignTasks(tasks, members)
+      for (const [memberId, assigned] of first)
+        expect(
+          members.filter(
+            (other) => other.memberId !== memberId && other.owned.some((task) => assigned.includes(task)),
+          ),
+        ).toEqual([])
+      const second = assignTasks(
+        tasks,
+        [...first].map(([memberId, owned]) => ({ memberId, owned })),
+      )
+      const counts = [...second.values()].map(({ length }) => length)
+      expect([...second.values()].flat().sort()).toEqual(tasks.toSorted())
+      expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1)
+    }),
+  )
+})
