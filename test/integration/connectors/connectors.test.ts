@@ -1,13 +1,18 @@
 /** One file, so that the slow servers start once. */
-import { afterAll, beforeAll, describe } from 'vitest'
+import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
 import { jdbcCases } from './jdbc-suite.ts'
+import { runPipeline } from './pipeline.ts'
+import { s3Cases } from './s3-suite.ts'
 import { searchCases } from './search-suite.ts'
-import { startMysql, startPostgres, startSearch } from './servers.ts'
+import { startMysql, startPostgres, startS3, startSearch } from './servers.ts'
+
+// The S3 sink gets its keys from its config, and must never look for an instance's.
+process.env.AWS_EC2_METADATA_DISABLED = 'true'
 
 const authorities = { right: new Authority(), wrong: new Authority() }
 const { certificate: cert, key } = authorities.right.issue('database', 'IP:127.0.0.1')
-const STARTERS = { mysql: startMysql, postgres: startPostgres, search: startSearch }
+const STARTERS = { mysql: startMysql, postgres: startPostgres, search: startSearch, s3: startS3 }
 const servers = {}
 
 /** Starts those that are not yet running, so that `-t` starts only what it selects. */
@@ -57,4 +62,18 @@ describe('JDBC on PostgreSQL', () => {
 describe('the Elasticsearch sink', () => {
   needs('search')
   searchCases(() => servers.search)
+})
+
+describe('the S3 sink', () => {
+  needs('s3')
+  s3Cases(() => servers.s3)
+})
+
+describe('the pipeline', () => {
+  needs('mysql', 'postgres', 'search')
+  it(
+    'copies MySQL to OpenSearch and PostgreSQL exactly while processes are killed',
+    () => runPipeline(servers, 20_000),
+    300_000,
+  )
 })

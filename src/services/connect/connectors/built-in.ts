@@ -37,4 +37,9 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     ],
     load: async () => (await import('./elasticsearch/connector.ts')).elasticsearchSink,
   },
+  {
+    type: 'sink',
+    names: ['io.confluent.connect.s3.S3SinkConnector'],
+    load: async () => (await import('./s3/connector.ts')).s3Sink,
+  },
 ]

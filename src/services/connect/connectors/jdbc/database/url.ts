@@ -78,10 +78,11 @@ class Parameters {
   }
 
   refuseUnread(): void {
-    for (const [lowerCase, { name }] of this.#unread) {
+    for (const [lowerCase, { name, value }] of this.#unread) {
       if (WITHOUT_EFFECT.has(lowerCase)) continue
       // The text after an unescaped & in a password looks like a parameter.
-      const label = /^[a-z.]+$/i.test(name) ? `the parameter ${name}` : 'one of the parameters'
+      const label =
+        value !== '' && /^[a-z.]+$/i.test(name) ? `the parameter ${name}` : 'one of the parameters'
       throw new Error(`${label} is not supported; remove it`)
     }
   }

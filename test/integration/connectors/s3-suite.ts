@@ -1,0 +1,184 @@
+/** The S3 sink against a real store. `test/interop/s3-files.ts` has other tools read its Avro and Parquet files. */
+import { randomBytes } from 'node:crypto'
+import { gunzipSync } from 'node:zlib'
+import avsc from 'avsc'
+import { parquetReadObjects } from 'hyparquet'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { Client } from '../../../src/client/index.ts'
+import { startCluster } from '../../../src/embedded/testing.ts'
+import { schemas, testSink } from '../../../src/services/connect/api/index.ts'
+import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
+import { eventually, spawnWorker } from '../../services/connect/support.ts'
+import { struct } from './jdbc-suite.ts'
+
+const JSON_FORMAT = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
+const range = (start: number, end: number) => Array.from({ length: end - start }, (_, index) => start + index)
+const numbered = (topic: string, start: number, end: number) =>
+  range(start, end).map((n) => ({ topic, offset: n, value: { n } }))
+
+export function s3Cases(server) {
+  const sink = (configs, options = {}) =>
+    testSink(s3Sink, { ...server().config, ...JSON_FORMAT, ...configs }, options)
+  /** The field n of each object's records, by the key after the topic's directory. */
+  const contents = async (topic: string) => {
+    const prefix = `topics/${topic}/`
+    const entries = (await server().list(prefix)).map(async (key) => {
+      const bytes = await server().read(key)
+      const lines = String(key.endsWith('.gz') ? gunzipSync(bytes) : bytes)
+        .trimEnd()
+        .split('\n')
+      return [key.slice(prefix.length), lines.map((line) => JSON.parse(line).n)]
+    })
+    return Object.fromEntries(await Promise.all(entries))
+  }
+
+  it('names objects as Confluent does, and commits only what it has uploaded', async () => {
+    await using writer = await sink(
+      { 'flush.size': '2', 's3.compression.type': 'gzip' },
+      { toleratesErrors: true },
+    )
+    await writer.put([{ topic: 'plain', offset: 0, value: null }, ...numbered('plain', 1, 6)])
+    expect(await contents('plain')).toEqual({
+      'partition=0/plain+0+0000000001.json.gz': [1, 2],
+      'partition=0/plain+0+0000000003.json.gz': [3, 4],
+    })
+    expect(await writer.commit()).toEqual([{ topic: 'plain', partition: 0, offset: 5 }])
+    expect(writer.errors.map(({ record }) => record.offset)).toEqual([0])
+  })
+
+  it('flushes a quiet topic, and after a crash rewrites the same object although the hour has changed', async () => {
+    const configs = { 'flush.size': '100', 'partitioner.class': 'HourlyPartitioner', timezone: 'Asia/Tokyo' }
+    // The store refuses a signature that is 15 minutes off, so only `Date.now` is moved.
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.parse('2024-12-31T14:59:58Z'))
+    onTestFinished(() => clock.mockRestore())
+    await using crashed = await sink({ ...configs, 'rotate.schedule.interval.ms': '1000' })
+    await crashed.put(numbered('hours', 0, 3))
+    clock.mockReturnValue(Date.parse('2024-12-31T14:59:59Z'))
+    await crashed.put([])
+    clock.mockReturnValue(Date.parse('2024-12-31T15:00:01Z'))
+    await using restarted = await sink(configs, { committed: crashed.committed })
+    await restarted.put(numbered('hours', 0, 2))
+    expect(await restarted.commit()).toEqual([])
+    await restarted.put(numbered('hours', 2, 5))
+    clock.mockReturnValue(Date.parse('2024-12-31T15:10:01Z'))
+    await restarted.put([])
+    expect(await contents('hours')).toEqual({
+      'year=2024/month=12/day=31/hour=23/hours+0+0000000000.json': [0, 1, 2],
+      'year=2025/month=01/day=01/hour=00/hours+0+0000000003.json': [3, 4],
+    })
+  })
+
+  it('spools 200 open objects to disk, and keeps a field from choosing its directory', async () => {
+    const configs = {
+      'flush.size': '4000',
+      'partitioner.class': 'FieldPartitioner',
+      'partition.field.name': 'f',
+    }
+    await using writer = await sink(configs)
+    const pad = 'x'.repeat(5000)
+    for (let start = 0; start < 4000; start += 500)
+      await writer.put(
+        range(start, start + 500).map((n) => ({
+          topic: 'many',
+          offset: n,
+          value: { n, pad, f: `../é ${n % 200}` },
+        })),
+      )
+    const objects = await contents('many')
+    expect(Object.keys(objects)).toHaveLength(200)
+    expect(objects['f=..%2Fé 7/many+0+0000000007.json']).toEqual(range(0, 20).map((round) => round * 200 + 7))
+  })
+
+  it('uploads a large object in parts', async () => {
+    await using writer = await sink({ 'flush.size': '3', 'format.class': 'ByteArrayFormat' })
+    const values = range(0, 3).map(() => randomBytes(4_000_000))
+    await writer.put(values.map((value, offset) => ({ topic: 'large', offset, value })))
+    const stored = await server().read('topics/large/partition=0/large+0+0000000000.bin')
+    expect(stored.equals(Buffer.concat(values.flatMap((value) => [value, Buffer.from('\n')])))).toBe(true)
+  })
+
+  const readers = {
+    avro: (bytes) => new avsc.streams.BlockDecoder().end(bytes).toArray(),
+    'snappy.parquet': (bytes) => parquetReadObjects({ file: new Uint8Array(bytes).buffer }),
+  }
+  it.each([
+    ['AvroFormat', 'avro'],
+    ['ParquetFormat', 'snappy.parquet'],
+  ])('starts a new %s file when the schema changes', async (format, extension) => {
+    await using writer = await sink({ 'flush.size': '2', 'format.class': format }, { toleratesErrors: true })
+    const narrow = { valueSchema: struct({ n: schemas.int32() }), value: { n: 1 } }
+    const wide = () => ({
+      valueSchema: struct({ n: schemas.int32(), s: schemas.string() }),
+      value: { n: 2, s: '😀' },
+    })
+    const records = [narrow, { ...narrow, value: { n: 'text' } }, wide(), wide()]
+    await writer.put(records.map((record, offset) => ({ ...record, topic: format, offset })))
+    const read = async (offset: number) =>
+      readers[extension](
+        await server().read(`topics/${format}/partition=0/${format}+0+000000000${offset}.${extension}`),
+      )
+    expect([await read(0), await read(2)]).toEqual([[narrow.value], [wide().value, wide().value]])
+    expect(writer.errors.map(({ record }) => record.offset)).toEqual([1])
+  })
+
+  it('fails on wrong keys', async () => {
+    for (const [configs, code] of [
+      [{ 'aws.secret.access.key': 'wrong' }, 'SignatureDoesNotMatch'],
+      [{ 'aws.access.key.id': 'unknown' }, 'InvalidAccessKeyId'],
+    ]) {
+      await using writer = await sink({ 'flush.size': '1', ...configs })
+      await expect(writer.put(numbered('denied', 0, 1))).rejects.toMatchObject({
+        name: 'Error',
+        message: expect.stringContaining(code),
+      })
+    }
+  })
+
+  it('stores each record once while a worker that rotates by the clock is killed', async () => {
+    await using cluster = await startCluster({
+      topics: [{ name: 'clicks', partitions: 3 }],
+      configs: { 'group.min.session.timeout.ms': 1000 },
+    })
+    const { brokers } = cluster.clientOptions()
+    const configs = {
+      'session.timeout.ms': 1500,
+      'consumer.session.timeout.ms': 1500,
+      'consumer.heartbeat.interval.ms': 200,
+    }
+    let worker = await spawnWorker(brokers, configs)
+    onTestFinished(() => worker[Symbol.asyncDispose]())
+    await worker.create('lake', {
+      ...server().config,
+      ...JSON_FORMAT,
+      'connector.class': 'S3Sink',
+      topics: 'clicks',
+      'value.converter.schemas.enable': false,
+      'flush.size': 1_000_000,
+      'rotate.schedule.interval.ms': 100,
+      'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner',
+      'partition.duration.ms': 1000,
+      'path.format': 'HH/mm/ss',
+    })
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    const producer = client.producer()
+    let count = 0
+    for (let kills = 0; kills < 3; kills++) {
+      const before = (await server().list('topics/clicks/')).length
+      // A kill right after an upload tends to precede its commit.
+      await eventually(async () => {
+        await Promise.all(
+          range(count, count + 30).map((n) =>
+            producer.send('clicks', { key: `${n}`, value: JSON.stringify({ n }) }),
+          ),
+        )
+        count += 30
+        return (await server().list('topics/clicks/')).length > before
+      }).catch(async () => expect.fail(JSON.stringify(await worker.status('lake'))))
+      await worker[Symbol.asyncDispose]()
+      worker = await spawnWorker(brokers, configs)
+    }
+    const stored = async () => Object.values(await contents('clicks')).flat()
+    await eventually(async () => new Set(await stored()).size === count)
+    expect((await stored()).sort((a, b) => a - b)).toEqual(range(0, count))
+  }, 120_000)
+}

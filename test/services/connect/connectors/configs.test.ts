@@ -1,0 +1,105 @@
+/** What the connectors decide without a server. `test/integration/connectors` has the rest. */
+import { describe, expect, it } from 'vitest'
+import { validateConfig } from '../../../../src/services/connect/api/index.ts'
+import { TimeZone } from '../../../../src/services/connect/connectors/common/time-zone.ts'
+import { elasticsearchConfig } from '../../../../src/services/connect/connectors/elasticsearch/config.ts'
+import { parseJdbcUrl } from '../../../../src/services/connect/connectors/jdbc/database/url.ts'
+import { sinkConfig } from '../../../../src/services/connect/connectors/jdbc/sink/config.ts'
+import { sourceConfig } from '../../../../src/services/connect/connectors/jdbc/source/config.ts'
+import { IdHorizon } from '../../../../src/services/connect/connectors/jdbc/source/id-horizon.ts'
+import { s3Config } from '../../../../src/services/connect/connectors/s3/config.ts'
+
+describe('JDBC URLs', () => {
+  it.each([
+    [
+      'jdbc:mysql://db/shop?user=u&password=p%26#1',
+      { port: 3306, user: 'u', password: 'p&#1', tlsMode: 'preferred' },
+    ],
+    [
+      'jdbc:mysql://db:1/shop?useSSL=false&allowPublicKeyRetrieval=true&serverTimezone=UTC',
+      { tlsMode: 'disabled' },
+    ],
+    ['jdbc:mysql://db/shop?useSSL=true', { tlsMode: 'required' }],
+    ['jdbc:mysql://db/shop?useSSL=true&verifyServerCertificate=true', { tlsMode: 'verify-ca' }],
+    ['jdbc:mariadb://db/shop?sslMode=VERIFY_IDENTITY', { dialect: 'mysql', tlsMode: 'verify-full' }],
+    ['jdbc:postgresql://[::1]:5433/a%20b?currentSchema=s', { host: '::1', database: 'a b', searchPath: 's' }],
+    ['jdbc:postgresql://db/shop?ssl&socketTimeout=2', { tlsMode: 'verify-full', socketTimeoutMs: 2000 }],
+    ['jdbc:postgresql://db/shop?sslrootcert=ca.pem', { tlsMode: 'verify-ca' }],
+  ])('reads %s', (url, expected) => expect(parseJdbcUrl(url)).toMatchObject(expected))
+
+  it.each([
+    ['jdbc:oracle:thin:u/secret@db', 'expected jdbc:mysql'],
+    ['jdbc:mysql://a,b/shop', 'several hosts'],
+    ['jdbc:mysql://db:port/shop?password=secret', 'malformed'],
+    ['jdbc:mysql://db/shop?sslMode=VERIFY', 'sslmode must be'],
+    ['jdbc:mysql://db/shop?useSSL=ture', 'true or false'],
+    ['jdbc:mysql://db/shop?allowLoadLocalInfile=true', 'allowLoadLocalInfile is not supported'],
+    ['jdbc:mysql://db/shop?password=top&secret', 'not supported'],
+    ['jdbc:postgresql://db/shop?sslmode=disable&sslrootcert=ca.pem', 'disables TLS'],
+    ['jdbc:postgresql://db/shop?channelBinding=require', 'channelBinding is not supported'],
+  ])('refuses %s', (url, reason) => {
+    expect(() => parseJdbcUrl(url)).toThrow(reason)
+    expect(() => parseJdbcUrl(url)).not.toThrow('secret')
+  })
+})
+
+describe('configs', () => {
+  const jdbc = {
+    'connection.url': 'jdbc:mysql://db/shop',
+    'connection.user': 'u',
+    'connection.attempts': '3',
+  }
+  const valid = {
+    source: [sourceConfig, { ...jdbc, mode: 'bulk' }],
+    sink: [sinkConfig, jdbc],
+    search: [elasticsearchConfig, { 'connection.url': 'http://es:9200', 'type.name': '_doc' }],
+    s3: [
+      s3Config,
+      {
+        's3.bucket.name': 'lake',
+        'flush.size': '1',
+        'format.class': 'io.confluent.connect.s3.format.avro.AvroFormat',
+        'storage.class': 'io.confluent.connect.s3.storage.S3Storage',
+      },
+    ],
+  }
+
+  it.each([
+    ['source', { mode: 'timestamp' }, 'timestamp.column.name'],
+    ['source', { query: 'SELECT 1', 'topic.prefix': 't', 'table.whitelist': 'a' }, 'query'],
+    ['source', { 'query.suffix': 'LIMIT 1' }, 'query.suffix'],
+    ['source', { 'db.timezone': 'Mars/Olympus' }, 'db.timezone'],
+    ['source', { 'connection.sslmode': 'maybe' }, 'connection.url'],
+    ['sink', { 'insert.mode': 'upsert' }, 'pk.mode'],
+    ['sink', { 'delete.enabled': 'true', 'pk.mode': 'kafka' }, 'delete.enabled'],
+    ['search', { 'elastic.security.protocol': 'SSL' }, 'connection.url'],
+    ['search', { 'elastic.https.ssl.truststore.location': 'ca.pem' }, 'connection.url'],
+    ['search', { 'data.stream.type': 'logs' }, 'data.stream.type'],
+    ['s3', { 'schema.compatibility': 'BACKWARD' }, 'schema.compatibility'],
+    ['s3', { 'partitioner.class': 'com.example.FieldPartitioner' }, 'partitioner.class'],
+    ['s3', { 'path.format': 'YYYY/MMMM' }, 'path.format'],
+    ['s3', { 'topics.dir': '../other-bucket' }, 'topics.dir'],
+  ])('the %s refuses %j', (name, change, key) => {
+    const [definition, properties] = valid[name]
+    expect([...validateConfig(definition, { ...properties, ...change }).problems.keys()]).toEqual([key])
+  })
+})
+
+it('settles the gaps below an id once the timeout has passed since it was seen', () => {
+  const horizon = new IdHorizon(100)
+  horizon.observe(50n, 0)
+  horizon.observe(90n, 60)
+  horizon.advance(99)
+  expect([horizon.allows(6n, 7n), horizon.allows(6n, 8n)]).toEqual([true, false])
+  horizon.advance(100)
+  expect([horizon.allows(6n, 50n), horizon.allows(50n, 52n)]).toEqual([true, false])
+})
+
+it.each([
+  ['2024-10-27T02:30', '2024-10-27T00:30'],
+  ['2024-10-27T03:30', '2024-10-27T02:30'],
+  ['2024-03-31T02:30', '2024-03-31T01:30'],
+  ['2024-03-31T03:30', '2024-03-31T01:30'],
+])('reads %s in Berlin as %s UTC', (wall, utc) => {
+  expect(new TimeZone('Europe/Berlin').toEpochMs(Date.parse(`${wall}Z`))).toBe(Date.parse(`${utc}Z`))
+})
