@@ -152,6 +152,7 @@ export function s3Cases(server) {
       ...JSON_FORMAT,
       'connector.class': 'S3Sink',
       topics: 'clicks',
+      'key.converter.schemas.enable': false,
       'value.converter.schemas.enable': false,
       'flush.size': 1_000_000,
       'rotate.schedule.interval.ms': 100,

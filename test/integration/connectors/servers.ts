@@ -75,7 +75,13 @@ export async function startMysql(tls?) {
   const mysqld = [installed('bin/mysqld'), '--no-defaults', `--datadir=${directory}/data`, '--skip-log-bin']
   if (process.getuid() === 0) mysqld.push('--user=root')
   await run(mysqld[0], [...mysqld.slice(1), '--initialize-insecure'])
-  const address = { host: '127.0.0.1', port, multipleStatements: true, rowsAsArray: true }
+  const address = {
+    host: '127.0.0.1',
+    port,
+    multipleStatements: true,
+    allowPublicKeyRetrieval: true,
+    rowsAsArray: true,
+  }
   const exact = { supportBigNumbers: true, bigNumberStrings: true, dateStrings: true, jsonStrings: true }
   const connect = async (options = { user: 'app', password: PASSWORD, database: 'shop' }) => {
     const connection = await mysql.createConnection({ ...address, ...exact, ...options })

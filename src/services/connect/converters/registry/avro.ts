@@ -26,7 +26,7 @@ import {
   toPrimitive,
 } from '../../api/index.ts'
 import { parseExactJson, printExactJson } from '../exact-json.ts'
-import { registryConverter } from './converter.ts'
+import { type Format, registryConverter } from './converter.ts'
 import { hasStringKeys, toValue } from './to-value.ts'
 
 const NAMESPACE = 'io.confluent.connect.avro'
@@ -275,13 +275,17 @@ function readerOf(type: AvroType, path: readonly string[]): Reader {
 const toLeaf = (schema: Schema, data: Data): unknown =>
   data instanceof Decimal ? data : toPrimitive(schema, data)
 
-export const avroConverter = registryConverter(`${NAMESPACE}.AvroConverter`, {
-  schemaType: 'AVRO',
-  writer: (schema) => ({
+export function avroWriter(schema: Schema): ReturnType<Format['writer']> {
+  return {
     // A null record is a tombstone, so the top level needs no union.
     text: printExactJson(new AvroWriter().typeOf({ ...schema, optional: false })),
     toValue: (data) => toValue(schema, data, toLeaf),
-  }),
+  }
+}
+
+export const avroConverter = registryConverter(`${NAMESPACE}.AvroConverter`, {
+  schemaType: 'AVRO',
+  writer: avroWriter,
   reader(writer) {
     const reader = readerOf(avroTypeOf(writer), [])
     const codec = writer.codec()

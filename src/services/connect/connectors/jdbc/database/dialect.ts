@@ -43,6 +43,8 @@ export interface Address {
   readonly password: string
   /** PostgreSQL's `search_path`. */
   readonly searchPath: string | undefined
+  /** Without TLS, MySQL may encrypt the password with a key that the server sends unauthenticated. */
+  readonly allowsPublicKeyRetrieval: boolean
   readonly connectTimeoutMs: number
 }
 

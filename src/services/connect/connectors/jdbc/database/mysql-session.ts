@@ -128,6 +128,7 @@ export async function connectMysql(
         verifyIdentity: tls.mode === 'verify-full',
       },
     }),
+    allowPublicKeyRetrieval: address.allowsPublicKeyRetrieval,
     flags: ['-LOCAL_FILES'],
     maxPreparedStatements: 32,
     rowsAsArray: true,

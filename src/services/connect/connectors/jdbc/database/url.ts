@@ -16,6 +16,7 @@ export interface JdbcUrl {
   /** 0 for none. */
   readonly socketTimeoutMs: number
   readonly readsZeroDatesAsNull: boolean
+  readonly allowsPublicKeyRetrieval: boolean
   readonly tlsMode: TlsMode
   /** The stores, as Kafka's `ssl.*` configs. */
   readonly tlsStores: Properties
@@ -125,8 +126,6 @@ function mysqlTls(parameters: Parameters): TlsFields {
   if (uses || requires) implied = 'required'
   if (verifies && implied !== 'disabled') implied = 'verify-ca'
   const tlsMode = explicitTlsMode(parameters) ?? implied
-  if (parameters.flag('allowPublicKeyRetrieval') === false && ['disabled', 'preferred'].includes(tlsMode))
-    throw new Error('allowPublicKeyRetrieval=false needs sslMode=REQUIRED or stricter')
   const path = (name: string): string | undefined => parameters.take(name)?.replace(/^file:(\/\/)?/, '')
   const stores = Object.entries({
     'ssl.truststore.location': path('trustCertificateKeyStoreUrl') ?? path('serverSslCert'),
@@ -174,6 +173,7 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
     searchPath: isMysql ? undefined : parameters.take('currentSchema'),
     connectTimeoutMs: parameters.count('connectTimeout') * timeoutUnitMs || CONNECT_TIMEOUT_MS,
     socketTimeoutMs: parameters.count('socketTimeout') * timeoutUnitMs,
+    allowsPublicKeyRetrieval: isMysql && parameters.flag('allowPublicKeyRetrieval') === true,
     readsZeroDatesAsNull: /null$/i.test(zeroDates),
     ...failClosed(isMysql ? mysqlTls(parameters) : postgresTls(parameters)),
   }
