@@ -49,9 +49,10 @@ async function configOf(
   const text = flags.file === undefined ? '' : await readText(terminal, flags.file, 'auto', FILE_BYTES_MAX)
   let parsed: { name?: string; config?: object }
   try {
-    parsed = /^\s*\{/.test(text)
-      ? JSON.parse(text)
-      : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
+    parsed =
+      flags.file?.endsWith('.json') || /^\s*\{/.test(text)
+        ? JSON.parse(text)
+        : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
   } catch {
     // The parser's message would quote the file, which may hold a password.
     throw new Error(`${flags.file} is neither valid JSON nor a properties file`)

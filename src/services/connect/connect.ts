@@ -71,10 +71,11 @@ async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): 
 }
 
 function readConnectorFile(path: string): ReturnType<typeof creationOf> {
-  const bytes = readConfigFile(path)
-  const parsed = path.endsWith('.json')
-    ? (parseExactJson(bytes.toString()) as Record<string, unknown>)
-    : Object.fromEntries(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
+  const text = decodeProperties(readConfigFile(path)).replace(/^\uFEFF/, '')
+  const parsed =
+    path.endsWith('.json') || /^\s*\{/.test(text)
+      ? (parseExactJson(text) as Record<string, unknown>)
+      : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
   return creationOf(typeof parsed?.config === 'object' ? parsed : { name: parsed?.name, config: parsed })
 }
 

@@ -22,8 +22,7 @@ export function creationOf(body: unknown) {
   if (!isObject(body)) throw new HttpError(400, 'Expected a JSON object with "name" and "config".')
   const state = INITIAL_STATES.get(String(body.initial_state ?? 'RUNNING').toUpperCase())
   if (state === undefined) throw new HttpError(400, 'initial_state must be RUNNING, PAUSED or STOPPED.')
-  if (typeof body.name !== 'string')
-    throw new HttpError(400, 'The connector needs a "name" beside its "config".')
+  if (typeof body.name !== 'string') throw new HttpError(400, 'The connector needs a "name".')
   return { name: body.name.trim(), properties: propertiesOf(body.config), state }
 }
 
