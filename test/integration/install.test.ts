@@ -13,7 +13,8 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const OLDEST_NODE = '20.19.0'
-const INSTALL_MB_MAX = 50
+/** Includes the 23 MB of the optional RocksDB binding. */
+const INSTALL_MB_MAX = 110
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
@@ -181,10 +182,13 @@ describe.each([
     await expectRoundTrip(shell, 'prefix/bin/sluice', bootstrap)
   })
 
-  describe('installed from a tarball', () => {
+  describe('installed from a tarball, without install scripts', () => {
     let shell: Shell
     beforeAll(async () => {
-      shell = await install('tarball', `${documented('npm install --save-dev /')} --engine-strict`)
+      shell = await install(
+        'tarball',
+        `${documented('npm install --save-dev /')} --engine-strict --ignore-scripts`,
+      )
     })
 
     it("serves a record and keeps the project's Node.js", () => expectWorkingInstall(shell))
@@ -205,6 +209,18 @@ describe.each([
       await expectRoundTrip(shell, sluice, bootstrap)
       const { bootstrap: address } = await shell.serve(`${sluice} console start --bootstrap ${bootstrap}`)
       await expectWorkingConsole(`http://${address}`, 'orders')
+    })
+
+    it('runs the trading example, on RocksDB if this Node.js supports it', async () => {
+      for (const file of ['trading.js', 'trading-topology.js'])
+        cpSync(join(ROOT, 'examples/streams', file), join(shell.cwd, 'trading', file))
+      shell.write('trading/package.json', '{ "type": "module" }')
+      const signals = '14:32 buy ACME at 103\n14:34 sell ACME at 99\n14:36 buy ACME at 102'
+      expect(await shell.run('node trading/trading.js memory')).toBe(signals)
+      const onRocksDb = shell.run('node trading/trading.js')
+      if (nodeBin === oldestNodeBin)
+        await expect(onRocksDb).rejects.toThrow(/Node\.js 22\.18.*storage: 'memory'/)
+      else expect(await onRocksDb).toBe(signals)
     })
 
     it('locks the data directory without relying on the pid file', async () => {
@@ -255,11 +271,13 @@ describe.each([
       shell.write(
         file,
         `import { Client, defineTopic, serializers } from 'sluice/client'
+        import { StreamsBuilder } from 'sluice/streams'
         import { startCluster } from 'sluice/testing'
         async function main() {
           await using cluster = await startCluster({ nodes: 3 })
           await using client = new Client({ bootstrap: cluster.bootstrap })
           const sizes = defineTopic('sizes', { value: serializers.json<{ nodes: number }>() })
+          new StreamsBuilder().stream(sizes).nonNull().mapValues(({ nodes }) => nodes.toFixed())
           const { brokers } = await client.admin.describeCluster()
           await client.producer().send(sizes, { value: { nodes: brokers.length } })
           const stop = new AbortController()

@@ -4,6 +4,7 @@ import { defineTopic, StreamsBuilder, serializers, TestDriver, windows } from '.
 const topic = (name: string) => defineTopic(name, { key: serializers.string, value: serializers.json() })
 
 export const PARTITION_COUNT = 3
+export const USER_COUNT = 20
 export const [events, teams] = [topic('events'), topic('teams')]
 /** Every record of these must appear exactly once. */
 const LOGS = ['counts', 'closed-windows', 'pairs', 'first-seen'].map(topic)
@@ -60,7 +61,6 @@ export function topology() {
 
 /** In the order of their timestamps. The last round is much later, and closes every earlier window in every partition. */
 export function inputOf(count: number, below: (limit: number) => number) {
-  const userCount = 20
   const event = (id: number, user: number, timestampMs: number) => ({
     to: events,
     key: `user-${user}`,
@@ -70,11 +70,11 @@ export function inputOf(count: number, below: (limit: number) => number) {
   const records = Array.from({ length: count }, (_, id) =>
     below(20) === 0
       ? { to: teams, key: `team-${below(6)}`, value: below(5) === 0 ? null : id, timestampMs: id * 250 }
-      : event(id, below(userCount), id * 250),
+      : event(id, below(USER_COUNT), id * 250),
   )
   return [
     ...records,
-    ...Array.from({ length: userCount }, (_, user) =>
+    ...Array.from({ length: USER_COUNT }, (_, user) =>
       event(2 * (count + user) + 1, user, count * 250 + 600_000),
     ),
   ]
