@@ -40,6 +40,7 @@ describe('JDBC on MySQL', () => {
     instant: 'TIMESTAMP',
     serial: 'BIGINT AUTO_INCREMENT',
     tls: {
+      off: 'useSSL=false&allowPublicKeyRetrieval=true',
       cipherQuery: "SHOW STATUS LIKE 'Ssl_version'",
       trust: (name) => `trustCertificateKeyStoreUrl=file:${authorities[name].certificate}`,
     },
@@ -53,6 +54,7 @@ describe('JDBC on PostgreSQL', () => {
     instant: 'TIMESTAMPTZ',
     serial: 'BIGSERIAL',
     tls: {
+      off: 'sslmode=disable',
       cipherQuery: 'SELECT version FROM pg_stat_ssl WHERE pid = pg_backend_pid()',
       trust: (name) => `sslrootcert=${authorities[name].certificate}`,
     },
@@ -60,7 +62,8 @@ describe('JDBC on PostgreSQL', () => {
 })
 
 describe('the Elasticsearch sink', () => {
-  needs('search')
+  // SeaweedFS needs 15 s before it takes objects. They pass during these cases.
+  needs('search', 's3')
   searchCases(() => servers.search)
 })
 

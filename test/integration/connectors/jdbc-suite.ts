@@ -249,7 +249,7 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
       })
       return Object.values((await reader.take(1))[0].value).at(-1)
     }
-    expect(await login('sslmode=disable')).toBeFalsy()
+    expect(await login(tls.off)).toBeFalsy()
     expect(await login('')).toMatch(/TLS/)
     expect(await login(`sslmode=verify-full&${tls.trust('right')}`)).toMatch(/TLS/)
     expect(await login(`sslmode=verify-ca&${tls.trust('right')}`, 'localhost')).toMatch(/TLS/)

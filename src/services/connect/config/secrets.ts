@@ -8,7 +8,7 @@ export const HIDDEN = '[hidden]'
 /** For the keys that no definition declares, such as those of clients and converters. */
 const SECRET_NAME =
   /(password|passphrase|secret|secret\.(access\.)?key|token|jaas\.config|user\.info|keystore\.key|api\.key)$/i
-const IN_URL = /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&;](?:ssl)?password=)[^&;\s]+/gi
+const IN_URL = /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&;][a-z]{0,40}password=)[^&;\s]+/gi
 /** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
 const SCRUBBED_LENGTH_MIN = 4
 
