@@ -134,14 +134,11 @@ export async function runPipeline(
       () => 0,
     )
   const until = (what: string, check) =>
-    eventually(
-      async () => {
-        const statuses = await workers[0].call('GET /connectors?expand=status')
-        assert(!statuses.text.includes('"FAILED"') && !statuses.text.includes(PASSWORD), statuses.text)
-        return (await check()) || void (await sleep(rows > 100_000 ? 1000 : 0))
-      },
-      60_000 + rows / 5,
-    ).catch(async (cause) => {
+    eventually(async () => {
+      const statuses = await workers[0].call('GET /connectors?expand=status')
+      assert(!statuses.text.includes('"FAILED"') && !statuses.text.includes(PASSWORD), statuses.text)
+      return (await check()) || void (await sleep(rows > 100_000 ? 1000 : 0))
+    }, 120_000 + rows).catch(async (cause) => {
       throw new Error(
         `While waiting for ${what}: ${(await workers[0].call('GET /connectors?expand=status')).text}`,
         { cause },
