@@ -1,5 +1,5 @@
 /** The layers under every store, against simple models: codecs, the write buffer, and both backends. */
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -153,6 +153,17 @@ it('keeps entries and checkpoint across a restart, and starts empty after corrup
   const reasons = []
   const third = await rocks(path, (reason) => reasons.push(reason))
   expect([third.get('da'), third.checkpoint, reasons.length]).toEqual([undefined, null, 1])
+})
+
+it('opens a store again, empty, whose directory was deleted while it was in use', async () => {
+  const store = join(scratch(), 'store')
+  const path = join(store, '0')
+  const first = await rocks(path)
+  first.write([['da', '1']], checkpoint)
+  rmSync(store, { recursive: true })
+  first.close()
+  const second = await rocks(path)
+  expect([second.get('da'), second.checkpoint]).toEqual([undefined, null])
 })
 
 it.each([

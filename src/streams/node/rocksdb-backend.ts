@@ -25,6 +25,7 @@ interface RocksDatabase {
   putSync(key: Buffer, value: Buffer): void
   removeSync(key: Buffer): void
   close(): void
+  destroy(): void
 }
 
 export interface RocksBinding {
@@ -151,7 +152,18 @@ export class RocksBackend implements Backend {
     try {
       database?.close()
     } catch {
-      // What could not be flushed is in the changelog.
+      // After a failed flush, the binding refuses to open the path again until it is destroyed. The changelog has everything.
+      this.#destroy(database)
+    }
+  }
+
+  #destroy(database: RocksDatabase | null): void {
+    try {
+      // It fails if the directory was deleted.
+      mkdirSync(this.#path, { recursive: true })
+      database?.destroy()
+    } catch {
+      // The next attempt to open the path reports it.
     }
   }
 

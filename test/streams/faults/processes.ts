@@ -159,7 +159,12 @@ export async function runProcessFaults({ kills, bootstrap, log = (_line: string)
   const injected = new AbortController()
   const sent = sendInput(client, injected.signal)
   for (const fault of planOf(kills)) {
-    if (!(await waitUntil(() => machines.every(({ isRunning }) => isRunning), 20)))
+    if (
+      !(await waitUntil(
+        () => report.violations.length > 0 || machines.every(({ isRunning }) => isRunning),
+        20,
+      ))
+    )
       report.violations.push('the instances did not all return to running')
     if (report.violations.length > 0) break
     await sleep(randomInt(1_000))
