@@ -4,17 +4,17 @@
  *
  *   KAFKA_CLASSPATH='libs/*' node bench/connect.ts BOOTSTRAP [LINES]
  */
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../src/client/index.ts'
 import { spawnJavaWorker } from '../test/interop/connect/java-worker.ts'
 import { eventually, spawnWorker } from '../test/services/connect/support.ts'
+import { cpuSeconds, megabytes } from './process-usage.ts'
 
 const [bootstrap, lineCount = '1000000'] = process.argv.slice(2)
 if (bootstrap === undefined) throw new Error('Usage: node bench/connect.ts BOOTSTRAP [LINES]')
-const TICKS_PER_SECOND = 100
 const directory = mkdtempSync(join(tmpdir(), 'connect-bench-'))
 const input = join(directory, 'input')
 writeFileSync(
@@ -23,18 +23,6 @@ writeFileSync(
 )
 const client = new Client({ bootstrap })
 const topics = []
-
-function cpuSeconds({ child }): number {
-  const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1].split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
-}
-
-function megabytes({ child }, field: string): number {
-  return Math.round(
-    Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))[1]) /
-      1_000,
-  )
-}
 
 async function copy(worker): Promise<number> {
   const topic = `bench-${Date.now()}`

@@ -5,6 +5,7 @@
  */
 
 import type { Recover } from './cli/cluster/recover.ts'
+import type { MirrorHost } from './cli/mirror/mirror.ts'
 import { runProgram, type StartBroker } from './cli/program.ts'
 import type { StartService } from './cli/services/services.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
@@ -45,6 +46,11 @@ const startService: StartService = async (name, options) => {
   await startServiceProcess(terminal, name, options)
 }
 
+const mirror: MirrorHost = {
+  run: async (options) => (await import('./mirror-process.ts')).startMirrorProcess(terminal, options),
+  status: async (options, query) => (await import('./mirror-process.ts')).readMirrorStatus(options, query),
+}
+
 const recoverQuorum: Recover = async (options) => {
   const { recover } = await import('./broker/node/recover.ts')
   const { createNodeDisk } = await import('./runtime/node/disk.ts')
@@ -58,4 +64,5 @@ await runProgram(
   recoverQuorum,
   { files: nodePrivateFiles, shellCommand, quote },
   startService,
+  mirror,
 )

@@ -5,7 +5,7 @@
  * configuration or a fatal error gives exit code 1.
  */
 import type { ServiceName, ServiceOptions } from './cli/services/services.ts'
-import { LOG_LEVELS } from './runtime/log.ts'
+import { LOG_LEVELS, type Log } from './runtime/log.ts'
 import { createNodeLog } from './runtime/node/log.ts'
 import { onSupervisorExit } from './runtime/processes.ts'
 import type { Terminal } from './runtime/terminal.ts'
@@ -29,6 +29,17 @@ export async function startServiceProcess(
   if (options.bootstrap !== undefined) overrides.push([definition.bootstrapConfig, options.bootstrap])
   const sources = { file: options.configFile, environment: terminal.environment, overrides }
   const config = ServiceConfig.load(sources, definition.environmentPrefix)
+  await serve(terminal, name, config, (log) =>
+    definition.start({ config, log, connection: options.connection }),
+  )
+}
+
+export async function serve(
+  terminal: Terminal,
+  name: string,
+  config: ServiceConfig,
+  start: (log: Log) => Promise<RunningService>,
+): Promise<void> {
   const level = config.choice(['log.level'], LOG_LEVELS, 'info')
   const log = await createNodeLog({ level }, terminal.errorIsTerminal, { service: name })
   let service: RunningService | undefined
@@ -42,7 +53,7 @@ export async function startServiceProcess(
   terminal.onSignal('SIGINT', stop)
   onSupervisorExit(terminal, stop)
   try {
-    service = await definition.start({ config, log, connection: options.connection })
+    service = await start(log)
   } catch (error) {
     terminal.writeError(`sluice: ${(error as Error).message}\n`)
     terminal.exit(1)

@@ -23,6 +23,7 @@ import { addGroupCommands } from './groups/group.ts'
 import { addTransactionCommands } from './groups/transaction.ts'
 import { addLogCommands } from './inspect/log-dump.ts'
 import { addWireCommands } from './inspect/wire.ts'
+import { addMirrorCommands, type MirrorHost } from './mirror/mirror.ts'
 import { escapeControls } from './output.ts'
 import { addPerfCommands } from './perf/perf.ts'
 import { addConsumeCommand } from './records/consume.ts'
@@ -73,6 +74,7 @@ export async function runProgram(
   recover: Recover,
   securityHost: SecurityHost,
   startService: StartService,
+  mirror: MirrorHost,
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
@@ -89,6 +91,7 @@ export async function runProgram(
   addConsumeCommand(program, context)
   addSchemaCommands(program, context)
   addConnectorCommands(program, context)
+  addMirrorCommands(program, context, mirror)
   addGroupCommands(program, context)
   addStreamsCommands(program, context)
   addTransactionCommands(program, context)

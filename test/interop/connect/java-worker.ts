@@ -6,6 +6,14 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { eventually, workerApi } from '../../services/connect/support.ts'
 
+/** The heap and the collector of connect-distributed.sh and connect-mirror-maker.sh. */
+export const JVM_FLAGS = [
+  '-Xms256M',
+  '-Xmx2G',
+  '-XX:+UseG1GC',
+  '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
+]
+
 export function kafkaClasspath(): string {
   if (!process.env.KAFKA_CLASSPATH) throw new Error("Set KAFKA_CLASSPATH to Kafka's jars, with connect-file")
   return process.env.KAFKA_CLASSPATH
@@ -38,11 +46,9 @@ export async function spawnJavaWorker(bootstrap: string, directory: string, conf
   }
   const file = join(directory, `${group}.properties`)
   writeFileSync(file, [...topics, ...Object.entries(all).map((entry) => entry.join('='))].join('\n'))
-  // The heap and the collector of connect-distributed.sh.
-  const flags = ['-Xms256M', '-Xmx2G', '-XX:+UseG1GC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=off']
   const child = spawn(
     'java',
-    [...flags, '-cp', kafkaClasspath(), 'org.apache.kafka.connect.cli.ConnectDistributed', file],
+    [...JVM_FLAGS, '-cp', kafkaClasspath(), 'org.apache.kafka.connect.cli.ConnectDistributed', file],
     { stdio: 'ignore' },
   )
   const exited = once(child, 'close')

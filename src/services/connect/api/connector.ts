@@ -31,6 +31,13 @@ export interface PluginContext {
 export interface OffsetReader {
   /** The last committed offset, whichever worker committed it. */
   readOffset(partition: SourcePartition): Promise<SourceOffset | null>
+  /** Like `readOffset`, with one round trip for all partitions. */
+  readOffsets(partitions: readonly SourcePartition[]): Promise<(SourceOffset | null)[]>
+}
+
+export interface SourcePosition {
+  readonly partition: SourcePartition
+  readonly offset: SourceOffset
 }
 
 export interface ConnectorContext extends PluginContext, OffsetReader {
@@ -64,6 +71,14 @@ export interface SourceTask {
    * not called while the task is paused or too many records are unacknowledged. After a RetriableError it is called again.
    */
   poll(): Promise<readonly SourceRecord[]>
+  /**
+   * Returns more offsets to store with a batch, for a task whose offsets depend on where its records were written, or advance
+   * without records. Called for each poll, also an empty one, in order; with exactly-once, before the transaction commits.
+   */
+  offsetsOf?(
+    records: readonly SourceRecord[],
+    results: readonly (RecordMetadata | null)[],
+  ): Awaitable<readonly SourcePosition[]>
   /**
    * Called once for each batch, in order, when Kafka has it; with exactly-once, when its transaction has committed. `results[i]`
    * locates `records[i]`, and is null if that was filtered out or skipped. It may run while `poll` is pending.

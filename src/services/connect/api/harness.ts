@@ -101,12 +101,13 @@ export async function testSource<Config>(
   const { offsets = new Map<string, SourceOffset>() } = options
   const { config, context, lifecycle } = await prepare(connector, properties, options, {
     readOffset: async (partition) => offsets.get(sourcePartitionKey(partition)) ?? null,
+    readOffsets: async (partitions) => partitions.map((one) => offsets.get(sourcePartitionKey(one)) ?? null),
   })
   const task = await connector.startTask(config, Object.assign(context, { isExactlyOnce: false }))
   let nextOffset = 0
   const poll = async (): Promise<readonly SourceRecord[]> => {
     const records = await task.poll()
-    if (records.length === 0) return records
+    if (records.length === 0 && task.offsetsOf === undefined) return records
     const results = records.map(({ topic, partition = 0, timestampMs = Date.now() }) => ({
       topic,
       partition,
@@ -116,6 +117,8 @@ export async function testSource<Config>(
     await task.onAcknowledged?.(records, results)
     for (const { sourcePartition, sourceOffset } of records)
       if (sourcePartition && sourceOffset) offsets.set(sourcePartitionKey(sourcePartition), sourceOffset)
+    for (const { partition, offset } of (await task.offsetsOf?.(records, results)) ?? [])
+      offsets.set(sourcePartitionKey(partition), offset)
     await task.onOffsetsCommitted?.()
     return records
   }
@@ -136,6 +139,7 @@ export async function testSink<Config>(
   const { toleratesErrors = false, committed = new Map<string, PartitionOffset>() } = options
   const { config, context, lifecycle } = await prepare(connector, properties, options, {
     readOffset: async () => null,
+    readOffsets: async (partitions) => partitions.map(() => null),
   })
   const errors: SinkHarness['errors'][number][] = []
   const seeks: PartitionOffset[] = []

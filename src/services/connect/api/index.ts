@@ -29,6 +29,7 @@ export {
   type SinkTask,
   type SinkTaskContext,
   type SourceConnector,
+  type SourcePosition,
   type SourceTask,
   type SourceTaskContext,
   type TaskContext,

@@ -20,6 +20,7 @@ export interface TaskMetrics {
 export class ConnectMetrics {
   readonly #registry: Registry
   readonly #counters: ReadonlyMap<string, Counter>
+  readonly #readers = new Map<string, (() => [Properties, number][])[]>()
   readonly #gauges = new Map<string, Gauge>()
 
   constructor(registry: Registry) {
@@ -37,8 +38,11 @@ export class ConnectMetrics {
     )
   }
 
-  /** `read` is called on each scrape. */
+  /** `read` is called on each scrape. The values of several workers in one process are added. */
   observe(name: string, help: string, labelNames: string[], read: () => [Properties, number][]): void {
+    const readers = this.#readers.get(name) ?? []
+    this.#readers.set(name, readers)
+    if (readers.push(read) > 1) return
     new Gauge({
       name: `sluice_connect_${name}`,
       help,
@@ -46,7 +50,7 @@ export class ConnectMetrics {
       registers: [this.#registry],
       collect() {
         this.reset()
-        for (const [labels, value] of read()) this.set(labels, value)
+        for (const [labels, value] of readers.flatMap((one) => one())) this.inc(labels, value)
       },
     })
   }

@@ -54,6 +54,10 @@ export async function withPluginContext<Result>(
         await worker.offsetLog.catchUp(signal)
         return worker.offsets.get(common.name, partition)
       },
+      async readOffsets(partitions) {
+        await worker.offsetLog.catchUp(signal)
+        return partitions.map((partition) => worker.offsets.get(common.name, partition))
+      },
     })
   } finally {
     await client.close({ signal: AbortSignal.abort() }).catch(() => {})

@@ -74,7 +74,7 @@ class SourceRunner {
       if (run.signal.aborted) return
       if (records.length === 0) {
         await pause(EMPTY_POLL_MS, run.signal)
-        continue
+        if (this.#task.offsetsOf === undefined) continue
       }
       metrics.count('records_read_total', records.length)
       const encoded = await errors.convertAll(records, pipeline.encode, onBadRecord)
@@ -94,6 +94,7 @@ class SourceRunner {
     const done = this.#acknowledged.then(async () => {
       await this.#acknowledge(batch)
       this.#collectOffsets(records)
+      await this.#collectTaskOffsets(batch)
       this.#unacknowledged.shift()
     })
     done.catch(this.#env.run.fail)
@@ -174,7 +175,15 @@ class SourceRunner {
       const { sourcePartition: partition, sourceOffset: offset } = records[index] as SourceRecord
       if (partition && offset && !latest.has(partition)) latest.set(partition, { partition, offset })
     }
-    for (const entry of [...latest.values()].reverse()) {
+    this.#addOffsets([...latest.values()].reverse())
+  }
+
+  async #collectTaskOffsets({ records, results }: SentBatch): Promise<void> {
+    if (this.#task.offsetsOf) this.#addOffsets(await this.#task.offsetsOf(records, await results))
+  }
+
+  #addOffsets(entries: readonly OffsetEntry[]): void {
+    for (const entry of entries) {
       const record = this.#env.worker.offsets.recordOf(this.#env.context.connectorName, entry)
       this.#offsets.set(record.key, record)
     }
@@ -205,8 +214,10 @@ class SourceRunner {
     if (this.#open === null) return
     const { transaction, batches } = this.#open
     this.#open = null
+    for (const batch of batches) await this.#collectTaskOffsets(batch)
     // The commit waits for this send, and fails with it.
-    transaction.send(this.#env.worker.config.offsetTopic.name, this.#takeOffsets()).catch(() => {})
+    if (this.#offsets.size > 0)
+      transaction.send(this.#env.worker.config.offsetTopic.name, this.#takeOffsets()).catch(() => {})
     await transaction.commit()
     for (const batch of batches) await this.#acknowledge(batch)
     await this.#task.onOffsetsCommitted?.()

@@ -51,6 +51,10 @@ interface Unit {
 const STATUS_CHECK_MS = 2_000
 
 export class Worker {
+  /** Called when this worker becomes the leader. */
+  onElected: (term: AbortSignal) => void = () => {}
+  /** Called when a connector or task on this worker stays down. */
+  onFailed: (trace: string) => void = () => {}
   readonly #context: WorkerContext
   readonly #workerId: string
   /** By status key. */
@@ -86,7 +90,10 @@ export class Worker {
 
   /** Resolves when what was taken away has stopped. */
   async assign(assignment: Assignment): Promise<void> {
+    const previousTerm = this.#assignment.term
     if (!this.#isClosed) this.#assignment = assignment
+    const { term } = this.#assignment
+    if (term !== null && term !== previousTerm) this.onElected(term)
     const previous = [...this.#units.keys()]
     this.reconcile()
     await Promise.all(previous.map((key) => (this.#units.has(key) ? null : this.#stopping.get(key))))
@@ -145,6 +152,7 @@ export class Worker {
     }
     const report = (state: State, trace: string | null): void => {
       if (state === 'RESTARTING' && task !== null) unit.metrics.count('task_restarts_total')
+      if (state === 'FAILED') this.onFailed(trace ?? '')
       unit.status = {
         state,
         trace,

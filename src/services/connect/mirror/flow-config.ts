@@ -1,0 +1,175 @@
+/** The configs of one replication flow, under MirrorMaker 2's names. */
+import type { KafkaConnection } from '../../common/service.ts'
+import { type ConfigOf, defineConfig, key, type Properties } from '../api/index.ts'
+import { compilePattern, patternProblem } from '../config/patterns.ts'
+
+const POLICY_PACKAGE = 'org.apache.kafka.connect.mirror.'
+export const PREFIX_POLICY = `${POLICY_PACKAGE}DefaultReplicationPolicy`
+export const IDENTITY_POLICY = `${POLICY_PACKAGE}IdentityReplicationPolicy`
+
+const patternsProblem = (patterns: readonly string[]): string | undefined =>
+  patterns.map(patternProblem).find(Boolean)
+
+/** Such a pattern would silently match nothing. */
+const namesProblem = (patterns: readonly string[]): string | undefined =>
+  patterns.some((one) => /[\s"'#;]/.test(one))
+    ? 'has a space, a quote, # or ;. Separate patterns with commas, and put comments on their own lines'
+    : patternsProblem(patterns)
+
+const groupsProblem = (patterns: readonly string[]): string | undefined =>
+  patterns.some((one) => /^["']|\s[#;]/.test(one))
+    ? 'has a quote or a comment. Separate patterns with commas, and put comments on their own lines'
+    : patternsProblem(patterns)
+
+export const aliasProblem = (alias: string): string | undefined =>
+  /^[\w-]{1,100}$/.test(alias) ? undefined : 'a name has 1 to 100 letters, digits, _ and -'
+
+const seconds = (doc: string, preset: number) => key.long({ doc, default: preset, min: 1, max: 2_000_000 })
+const only = (reason: string, ...allowed: string[]) => ({ reason, allowed })
+const javaClass = (name: string) => only('Java classes cannot be loaded', POLICY_PACKAGE + name)
+const bytesOnly = only(
+  'records are copied as bytes',
+  'org.apache.kafka.connect.converters.ByteArrayConverter',
+)
+
+export const FLOW_CONFIG = defineConfig(
+  {
+    enabled: key.boolean({ doc: 'Whether the flow runs.', default: false }),
+    'mirror.name': key.string({
+      doc: "Names the flow's state in the target.",
+      default: null,
+      check: aliasProblem,
+    }),
+    topics: key.list({ doc: 'Patterns of the topics to copy.', default: ['.*'], check: namesProblem }),
+    'topics.exclude': key.list({
+      doc: 'Patterns of the topics to leave out.',
+      default: ['.*\\.replica'],
+      aliases: ['topics.blacklist'],
+      check: namesProblem,
+    }),
+    groups: key.list({ doc: 'Patterns of the groups to follow.', default: ['.*'], check: groupsProblem }),
+    'groups.exclude': key.list({
+      doc: 'Patterns of the groups to leave out.',
+      default: ['console-consumer-.*', 'connect-.*', '__.*'],
+      aliases: ['groups.blacklist'],
+      check: groupsProblem,
+    }),
+    'config.properties.exclude': key.list({
+      doc: 'Patterns of the topic configs to leave out.',
+      default: ['unclean\\.leader\\.election\\.enable', 'min\\.insync\\.replicas'],
+      aliases: ['config.properties.blacklist'],
+      check: namesProblem,
+    }),
+    'replication.policy.class': key.choice([PREFIX_POLICY, IDENTITY_POLICY], {
+      doc: "Whether a copy's name starts with the source's alias.",
+      default: PREFIX_POLICY,
+    }),
+    'replication.policy.separator': key.string({
+      doc: 'Follows the alias.',
+      default: '.',
+      check: (text) => (/^[\w.-]+$/.test(text) ? undefined : 'must be valid in a topic name'),
+    }),
+    'replication.factor': key.int({
+      doc: "Of new topics. -1 is the broker's default.",
+      default: -1,
+      min: -1,
+    }),
+    'tasks.max': key.int({ doc: 'The most tasks to run.', default: 1, min: 1, max: 1_000 }),
+    'refresh.topics.interval.seconds': seconds('How often topics, configs and ACLs are compared.', 10),
+    'sync.topic.configs.enabled': key.boolean({ doc: 'Copies topic configs.', default: true }),
+    'use.defaults.from': key.choice(['target'], {
+      doc: "Leaves out the retention that a topic has from the source's brokers.",
+      default: null,
+    }),
+    'sync.topic.acls.enabled': key.boolean({ doc: 'Copies ACLs.', default: true }),
+    'sync.acls.scope': key.choice(['read', 'all'], { doc: 'Which ACLs are copied.', default: 'read' }),
+    'sync.group.offsets.enabled': key.boolean({ doc: 'Commits translated offsets.', default: false }),
+    'sync.group.offsets.interval.seconds': seconds('How often group offsets are translated.', 5),
+    'offset.map.retention.bytes': key.long({ doc: 'Limits the offset map.', default: 2 ** 30, min: 2 ** 20 }),
+    'on.data.loss': key.choice(['halt', 'skip'], {
+      doc: 'What a partition does if the source has deleted records before they were copied.',
+      default: 'halt',
+    }),
+  },
+  {
+    // These tune work that the mirror does more often than MirrorMaker 2, or topics that it does not need.
+    accepted: [
+      /^(checkpoints|heartbeats|offset-syncs)\.topic\.replication\.factor$/,
+      /^(emit\.(checkpoints|heartbeats)|refresh\.groups|sync\.topic\.(configs|acls))\.interval\.seconds$/,
+      'offset-syncs.topic.location',
+      'offset.lag.max',
+      'emit.offset-syncs.enabled',
+      'replication.policy.internal.topic.separator.enabled',
+      'dedicated.mode.enable.internal.rest',
+      'consumer.poll.timeout.ms',
+      'admin.timeout.ms',
+    ],
+    unsupported: {
+      'emit.heartbeats.enabled': only('there is no heartbeats topic; use the metrics', 'false'),
+      'emit.checkpoints.enabled': only(
+        'there is no checkpoints topic; set sync.group.offsets.enabled',
+        'false',
+      ),
+      'refresh.topics.enabled': only('new topics are always followed; narrow topics instead', 'true'),
+      'refresh.groups.enabled': only('new groups are always followed; narrow groups instead', 'true'),
+      'topic.filter.class': javaClass('DefaultTopicFilter'),
+      'group.filter.class': javaClass('DefaultGroupFilter'),
+      'config.property.filter.class': javaClass('DefaultConfigPropertyFilter'),
+      'forwarding.admin.class': only(
+        'Java classes cannot be loaded',
+        'org.apache.kafka.clients.admin.ForwardingAdmin',
+      ),
+      'metric.reporters': only('scrape /metrics instead'),
+      transforms: only('records are copied unchanged'),
+      'errors.tolerance': only('no record is skipped', 'none'),
+      'key.converter': bytesOnly,
+      'value.converter': bytesOnly,
+      'header.converter': bytesOnly,
+    },
+    check: (config) =>
+      config['sync.acls.scope'] === 'all' && config['replication.policy.class'] !== IDENTITY_POLICY
+        ? { 'sync.acls.scope': 'all needs topics that keep their names' }
+        : {},
+  },
+)
+
+export type FlowConfig = ConfigOf<typeof FLOW_CONFIG>
+
+export interface FlowCluster {
+  readonly alias: string
+  readonly connection: KafkaConnection
+}
+
+export interface Flow {
+  /** Processes with the same name and target share the work. */
+  readonly name: string
+  readonly source: FlowCluster
+  readonly target: FlowCluster
+  readonly config: FlowConfig
+  /** Kafka's configs for the source's consumer, without the prefix. */
+  readonly consumer: Properties
+  /** For the Connect worker in the target, including `producer.*`. */
+  readonly worker: Properties
+}
+
+export const STATE_PREFIX = 'sluice-mirror-'
+
+/** The names of a flow's state in the target. */
+export function namesOf({ name }: Flow) {
+  const groupId = STATE_PREFIX + name
+  return {
+    groupId,
+    connector: name,
+    offsetTopic: `${groupId}-offsets`,
+    pageTopic: `${groupId}-map`,
+    checkpointTopic: `${groupId}-groups`,
+  }
+}
+
+export function matcherOf(
+  included: readonly string[],
+  excluded: readonly string[] = [],
+): (name: string) => boolean {
+  const [includes, excludes] = [included.map(compilePattern), excluded.map(compilePattern)]
+  return (name) => includes.some((one) => one.matches(name)) && !excludes.some((one) => one.matches(name))
+}

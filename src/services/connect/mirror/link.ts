@@ -1,0 +1,44 @@
+/** The two clusters of a flow, and the compacted topics in which it keeps state. */
+import { Client } from '../../../client/client.ts'
+import { ClientError } from '../../../client/client-error.ts'
+import { connectCluster, type KafkaConnection, type Resources } from '../../common/service.ts'
+import { TopicReader } from '../../common/topic-reader.ts'
+import type { Flow } from './flow-config.ts'
+
+export interface Link {
+  readonly flow: Flow
+  readonly source: Client
+  readonly target: Client
+}
+
+const READ_TIMEOUT_MS = 60_000
+
+export function openClient(connection: KafkaConnection, resources: Resources): Client {
+  const client = new Client(resources.add(connectCluster({ ...connection, clientId: 'sluice-mirror' })))
+  resources.add({ close: () => client.close({ signal: AbortSignal.abort() }).catch(() => {}) })
+  return client
+}
+
+/** For a `catch` that turns one error code into an empty list. */
+export function noneIf(code: string): (error: unknown) => never[] {
+  return (error) => {
+    if (error instanceof ClientError && error.code === code) return []
+    throw error
+  }
+}
+
+/** The latest committed value of each key. A topic that does not exist has none. */
+export async function readTable(client: Client, topic: string): Promise<Map<string, string>> {
+  const table = new Map<string, string>()
+  const [details] = await client.admin.describeTopics([topic]).catch(noneIf('UNKNOWN_TOPIC_OR_PARTITION'))
+  if (details === undefined) return table
+  const reader = new TopicReader(
+    client,
+    topic,
+    ({ key, value }) =>
+      void (value === null ? table.delete(String(key)) : table.set(String(key), String(value))),
+    details.partitions.length,
+  )
+  await reader.catchUp(AbortSignal.timeout(READ_TIMEOUT_MS)).finally(() => reader.close())
+  return table
+}

@@ -1,0 +1,80 @@
+/** Compares the configs of topics with those of their copies. */
+import type { ResourceConfigs } from '../../../client/admin/configs.ts'
+import { type FlowConfig, matcherOf } from './flow-config.ts'
+import type { Link } from './link.ts'
+import { type CopiedTopic, reportTo } from './topics.ts'
+
+/** They name the source's brokers, or would replace or refuse the timestamps of old records. */
+const NEVER_COPIED = /\.replication\.throttled\.replicas$|^message\.timestamp\./
+/** A copy would lose or refuse records if these came from other defaults than the source's. */
+const INHERITED =
+  /^(cleanup\.policy|retention\.(ms|bytes)|delete\.retention\.ms|min\.compaction\.lag\.ms|max\.message\.bytes)$/
+
+export interface ConfigDifference {
+  readonly topic: string
+  /** Null restores the default. */
+  readonly changes: ReadonlyMap<string, string | null>
+}
+
+type Configs = ResourceConfigs['configs']
+
+function changesOf(
+  config: FlowConfig,
+  isCopied: (name: string) => boolean,
+  source: Configs,
+  target: Configs,
+): Map<string, string | null> {
+  const wanted = new Map<string, string | null>()
+  for (const [name, entry] of Object.entries(target))
+    if (entry.source === 'topic' && isCopied(name)) wanted.set(name, null)
+  for (const [name, entry] of Object.entries(source)) {
+    const isInherited = INHERITED.test(name) && config['use.defaults.from'] === null
+    if (isCopied(name) && (entry.source === 'topic' || isInherited)) wanted.set(name, entry.value)
+  }
+  wanted.set('message.timestamp.type', 'CreateTime')
+  return new Map([...wanted].filter(([name, value]) => value !== (target[name]?.value ?? null)))
+}
+
+export async function configDifferences(
+  { flow: { config }, source, target }: Link,
+  topics: readonly CopiedTopic[],
+): Promise<ConfigDifference[]> {
+  const isEnabled = config['sync.topic.configs.enabled']
+  const isIncluded = matcherOf(['.*'], config['config.properties.exclude'])
+  const verdicts = new Map<string, boolean>()
+  const isCopied = (name: string): boolean => {
+    if (!verdicts.has(name)) verdicts.set(name, isEnabled && !NEVER_COPIED.test(name) && isIncluded(name))
+    return verdicts.get(name) === true
+  }
+  const [sources, targets] = await Promise.all([
+    isEnabled ? source.admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name }))) : [],
+    target.admin.describeConfigs(topics.map(({ targetName: name }) => ({ type: 'topic', name }))),
+  ])
+  return targets
+    .map(({ name, configs }, index) => ({
+      topic: name,
+      changes: changesOf(config, isCopied, sources[index]?.configs ?? {}, configs),
+    }))
+    .filter(({ changes }) => changes.size > 0)
+}
+
+export async function syncConfigs(
+  link: Link,
+  topics: readonly CopiedTopic[],
+  problems: string[],
+): Promise<void> {
+  for (const { topic, changes } of await configDifferences(link, topics)) {
+    const alter = (entries: readonly (readonly [string, string | null])[]): Promise<void> => {
+      const set = Object.fromEntries(
+        entries.flatMap(([name, value]) => (value === null ? [] : [[name, value]])),
+      )
+      const removed = entries.flatMap(([name, value]) => (value === null ? [name] : []))
+      return link.target.admin.alterConfigs([{ type: 'topic', name: topic, set, delete: removed }])
+    }
+    // One config that the target does not know must not keep the others out.
+    await alter([...changes]).catch(async () => {
+      for (const change of changes)
+        await alter([change]).catch(reportTo(problems, `Cannot set ${change[0]} on topic ${topic}`))
+    })
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Selects the topics of a flow, and creates their copies.
+ *
+ * To prevent loops, a mirror records in its target which topics each copy descends from. No mirror copies a topic to a cluster
+ * that has one of its ancestors. That also holds for topics that keep their names, and for rings of any length.
+ */
+import type { TopicDetails } from '../../../client/admin/topics.ts'
+import type { Client } from '../../../client/client.ts'
+import { ClientError } from '../../../client/client-error.ts'
+import type { Producer } from '../../../client/producer/producer.ts'
+import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import { type Flow, matcherOf, PREFIX_POLICY, STATE_PREFIX } from './flow-config.ts'
+import { type Link, readTable } from './link.ts'
+
+export const ORIGIN_TOPIC = `${STATE_PREFIX}origins`
+/** The state of brokers, of mirrors and of MirrorMaker 2. */
+const INTERNAL = new RegExp(`^(__|${STATE_PREFIX}|mm2-.*\\.internal$)|\\.checkpoints\\.internal$`)
+
+export interface ClusterTopic {
+  /** Differs after the topic is deleted and created again, unless the brokers have no topic ids. */
+  readonly id: string
+  readonly partitionCount: number
+}
+
+export interface MirroredTopic {
+  readonly name: string
+  readonly targetName: string
+  readonly source: ClusterTopic
+  readonly target: ClusterTopic | undefined
+  /** The ids of the source topic and of those that it was copied from. */
+  readonly lineage: readonly string[]
+}
+
+export type CopiedTopic = MirroredTopic & { readonly target: ClusterTopic }
+
+/** The value in `ORIGIN_TOPIC`, whose key is the name of the copy. */
+interface Origin {
+  readonly id: string
+  readonly ancestors: readonly string[]
+}
+
+export const isCopied = (topic: MirroredTopic): topic is CopiedTopic =>
+  (topic.target?.partitionCount ?? 0) >= topic.source.partitionCount
+
+function namingOf({ config, source, target }: Flow) {
+  const separator = config['replication.policy.separator']
+  const isPrefixed = config['replication.policy.class'] === PREFIX_POLICY
+  return {
+    targetNameOf: (name: string): string => (isPrefixed ? source.alias + separator + name : name),
+    /** MirrorMaker 2's rule, for the copies that it has made. */
+    cameFromTarget: (name: string): boolean =>
+      isPrefixed && name.split(separator).slice(0, -1).includes(target.alias),
+  }
+}
+
+async function topicsOf({ admin }: Client): Promise<Map<string, ClusterTopic>> {
+  const described = await admin.describeTopics(await admin.listTopics())
+  const { clusterId } = await admin.describeCluster()
+  const idOf = ({ name, topicId }: TopicDetails): string =>
+    topicId && topicId !== ZERO_UUID ? topicId : `${clusterId}/${name}`
+  return new Map(
+    described.map((topic) => [topic.name, { id: idOf(topic), partitionCount: topic.partitions.length }]),
+  )
+}
+
+/** `looping` has the names that match, but would return to the cluster that they came from. */
+export async function selectTopics({
+  flow,
+  source,
+  target,
+}: Link): Promise<{ topics: MirroredTopic[]; looping: string[] }> {
+  const [sources, targets] = await Promise.all([topicsOf(source), topicsOf(target)])
+  const origins = sources.has(ORIGIN_TOPIC)
+    ? await readTable(source, ORIGIN_TOPIC)
+    : new Map<string, string>()
+  const targetIds = new Set([...targets.values()].map(({ id }) => id))
+  const matches = matcherOf(flow.config.topics, flow.config['topics.exclude'])
+  const { targetNameOf, cameFromTarget } = namingOf(flow)
+  const topics: MirroredTopic[] = []
+  const looping: string[] = []
+  for (const [name, topic] of sources) {
+    if (INTERNAL.test(name) || !matches(name)) continue
+    const origin: Origin | null = JSON.parse(origins.get(name) ?? 'null')
+    const lineage = [topic.id, ...(origin?.id === topic.id ? origin.ancestors : [])]
+    const targetName = targetNameOf(name)
+    if (cameFromTarget(name) || lineage.some((id) => targetIds.has(id))) looping.push(name)
+    else topics.push({ name, targetName, source: topic, target: targets.get(targetName), lineage })
+  }
+  return { topics, looping }
+}
+
+/** Rethrows an outage. Any other refusal concerns one object, and must not hold up the rest. */
+export function reportTo(problems: string[], what: string): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof ClientError) || error.retriable) throw error
+    problems.push(`${what}: ${error.message}`)
+  }
+}
+
+/** Creates the missing topics and partitions. */
+export async function createCopies(
+  { flow, target: { admin } }: Link,
+  topics: readonly MirroredTopic[],
+  problems: string[],
+): Promise<void> {
+  const replicationFactor = flow.config['replication.factor']
+  for (const { targetName: name, source, target } of topics.filter((topic) => !isCopied(topic))) {
+    const count = source.partitionCount
+    const topic = { name, partitions: count, ...(replicationFactor > 0 && { replicationFactor }) }
+    await (target === undefined
+      ? admin.createTopics([topic], { ifNotExists: true })
+      : admin.createPartitions([{ topic: name, count }])
+    ).catch(reportTo(problems, `Cannot create topic ${name} with ${count} partitions`))
+  }
+}
+
+/**
+ * Records the ancestors of the copies, and returns whether any were new.
+ *
+ * A topic that already has records gets no origin here, because the mirror refuses to write to it.
+ */
+export async function recordOrigins(
+  { target }: Link,
+  producer: Producer,
+  topics: readonly CopiedTopic[],
+): Promise<boolean> {
+  const stored = await readTable(target, ORIGIN_TOPIC)
+  const records: { key: string; value: string }[] = []
+  for (const {
+    targetName: key,
+    target: { id },
+    lineage,
+  } of topics) {
+    const known: Origin | null = JSON.parse(stored.get(key) ?? 'null')
+    const ancestors = known?.id === id ? known.ancestors : []
+    if (lineage.every((one) => ancestors.includes(one))) continue
+    if (ancestors.length === 0) {
+      const ends = await target.admin.listOffsets([key], 'latest')
+      const starts = await target.admin.listOffsets([key], 'earliest')
+      if (ends.every(({ offset }, index) => offset > (starts[index]?.offset ?? 0))) continue
+    }
+    records.push({
+      key,
+      value: JSON.stringify({ id, ancestors: [...new Set([...ancestors, ...lineage])] } satisfies Origin),
+    })
+  }
+  if (records.length > 0) await producer.send(ORIGIN_TOPIC, records)
+  return records.length > 0
+}

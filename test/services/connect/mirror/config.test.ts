@@ -1,0 +1,86 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'mirror-config-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const BASE = `clusters = A, B
+A.bootstrap.servers = a1:9092, a2:9092
+B.bootstrap.servers = b1:9092
+A->B.enabled = true
+`
+
+function read(text: string | Buffer, selection = {}) {
+  const configFile = join(directory, 'mm2.properties')
+  writeFileSync(configFile, text)
+  return readMirrorConfig({ configFile, overrides: [], ...selection })
+}
+
+describe('mm2.properties', () => {
+  it('lets a flow override a cluster, and a cluster the global configs', async () => {
+    writeFileSync(join(directory, 'secrets'), 'password=s3cret')
+    const text = `${BASE}B->A.enabled=true
+      topics = orders.*, payments
+      B->A.topics.blacklist = orders-test
+      B->A.topics = orders.*
+      replication.factor=1
+      checkpoints.topic.replication.factor=1
+      offset.storage.replication.factor=1
+      B.offset.storage.replication.factor=2
+      B.exactly.once.source.support=enabled
+      B.producer.compression.type=lz4
+      A.consumer.max.poll.records=7
+      A.consumer.isolation.level=read_committed
+      config.providers=file
+      config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+      A.security.protocol=SASL_PLAINTEXT
+      A.sasl.mechanism=PLAIN
+      A.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
+        username="ada" password="\${file:${directory}/secrets:password}";`
+    expect((await read(text)).flows).toMatchObject([
+      {
+        name: 'A',
+        source: { connection: { bootstrap: ['a1:9092', 'a2:9092'], sasl: { password: 's3cret' } } },
+        target: { connection: { bootstrap: ['b1:9092'], sasl: undefined } },
+        config: { topics: ['orders.*', 'payments'], 'sync.group.offsets.enabled': false },
+        consumer: { 'max.poll.records': '7' },
+        worker: { 'offset.storage.replication.factor': '2', 'producer.compression.type': 'lz4' },
+      },
+      {
+        name: 'B',
+        config: { topics: ['orders.*'], 'topics.exclude': ['orders-test'] },
+        worker: { 'offset.storage.replication.factor': '1' },
+      },
+    ])
+    expect((await read(text, { to: 'A' })).flows.map(({ name }) => name)).toEqual(['B'])
+  })
+
+  it('reads a file that Windows has saved', async () => {
+    const { flows } = await read(Buffer.from(`\uFEFF${BASE.replaceAll('\n', ' \r\n')}`, 'utf16le'))
+    expect(flows).toMatchObject([{ target: { connection: { bootstrap: ['b1:9092'] } } }])
+  })
+
+  it.each([
+    ['A->B.topic = orders', 'A->B.topic: is unknown'],
+    ['A->C.enabled = true', 'A->C.enabled: must start with'],
+    ['A.topics = orders', 'A.topics: belongs to a flow'],
+    ['topics = orders # only these', 'topics: has a space'],
+    ['topics = (?!a).*', 'without lookaround'],
+    ['A->B.enabled = yes', 'A->B.enabled: expected one of true, false'],
+    ['A->B.enabled = false', 'No flow is enabled'],
+    ['replication.policy.class = com.example.Policy', 'replication.policy.class: expected one of'],
+    ['A->B.transforms = route', 'A->B.transforms: is not supported'],
+    ['emit.heartbeats.enabled = true', 'emit.heartbeats.enabled: is not supported'],
+    ['A.consumer.auto.offset.reset = latest', 'it is always earliest'],
+    ['A.consumer.sasl.mechanism = PLAIN', 'set ALIAS.sasl.mechanism'],
+    ['B.producer.acks = 1', 'B.producer.acks: is not supported'],
+    ['B.ssl.truststore.location = x', 'security.protocol is not set'],
+    ['B.bootstrap.servers =', 'B.bootstrap.servers: is required'],
+    ['sync.acls.scope = all', 'needs topics that keep their names'],
+  ])('refuses %s', async (line, message) => {
+    await expect(read(BASE + line)).rejects.toThrow(message)
+  })
+})
