@@ -16,6 +16,7 @@ const SERVICES: Readonly<Record<ServiceName, () => Promise<ServiceDefinition>>> 
   registry: async () => (await import('./services/registry/registry.ts')).registryService,
   rest: async () => (await import('./services/rest/rest.ts')).restService,
   connect: async () => (await import('./services/connect/connect.ts')).connectService,
+  sql: async () => (await import('./services/sql/sql.ts')).sqlService,
   console: async () => (await import('./services/console/console.ts')).consoleService,
 }
 

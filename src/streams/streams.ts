@@ -6,7 +6,7 @@ import { Cluster } from '../client/cluster.ts'
 import { optionRemedies } from '../client/network/remedies.ts'
 import { createNodeClientWorld } from '../client/node-world.ts'
 import { StoreUnavailableError } from './errors.ts'
-import type { QueryTransport } from './queries/raw-query.ts'
+import type { QueryTransport, RawQuery, RawRow } from './queries/raw-query.ts'
 import { StoreQuery } from './queries/store-query.ts'
 import { Instance, type TaskMetrics } from './runtime/instance.ts'
 import {
@@ -162,12 +162,14 @@ export class Streams implements AsyncDisposable {
   }
 
   async #serveQueries(): Promise<QueryTransport | null> {
-    if (this.#config.queries === undefined) return null
-    const { startQueryServer } = await import('./node/query-server.ts')
-    return await startQueryServer(this.#config.queries, (query) => {
+    const { queries, queryTransport } = this.#config
+    const execute = (query: RawQuery): RawRow[] => {
       if (this.#instance === null) throw new StoreUnavailableError('The instance is not running')
       return this.#instance.executeLocally(query)
-    })
+    }
+    if (queries === undefined) return queryTransport?.(execute) ?? null
+    const { startQueryServer } = await import('./node/query-server.ts')
+    return await startQueryServer(queries, execute)
   }
 
   #setState(state: StreamsState): void {

@@ -21,6 +21,8 @@ export interface TestDriverOptions {
   readonly onError?: FailurePolicy | undefined
   /** The start of the driver's clock, which also stamps records without a timestamp. Default: 0. */
   readonly wallMs?: number | undefined
+  /** Takes over this driver's stores by name, and its offsets, to test an upgrade of a topology. */
+  readonly continues?: TestDriver | undefined
 }
 
 export interface TestRecord<Key, Value> {
@@ -67,15 +69,19 @@ export class TestDriver {
   readonly #processor: TaskProcessor
   readonly #inputs: ReadonlyMap<string, { readonly source: Source; readonly queue: Input[] }>
   readonly #unread = new Map<string, ConsumerRecord[]>()
-  readonly #endOffsets = new Map<string, number>()
+  readonly #endOffsets: Map<string, number>
+  readonly #bytes: ReadonlyMap<string, BufferedStore>
   #wallMs: number
   #onAsyncSettled = (): void => {}
 
-  constructor(topology: Topology, { applicationId = 'test', onError, wallMs = 0 }: TestDriverOptions = {}) {
+  constructor(topology: Topology, options: TestDriverOptions = {}) {
+    const { applicationId = 'test', onError, wallMs = 0, continues } = options
     const { nodes, sources, stores } = topology.graph
-    const bytes = new Map(
-      [...stores.values()].map((store) => [store, new BufferedStore(new MemoryBackend())]),
+    const kept = continues === undefined ? null : continues.#bytes
+    this.#bytes = new Map(
+      [...stores.keys()].map((name) => [name, kept?.get(name) ?? new BufferedStore(new MemoryBackend())]),
     )
+    this.#endOffsets = new Map(continues === undefined ? [] : continues.#endOffsets)
     this.#topology = topology
     this.#wallMs = wallMs
     this.#inputs = new Map(
@@ -87,7 +93,7 @@ export class TestDriver {
       partition: 0,
       counts: this.counts,
       partitionCountOf: () => 1,
-      bytesOf: (store: StoreDefinition) => bytes.get(store) as BufferedStore,
+      bytesOf: (store: StoreDefinition) => this.#bytes.get(store.name) as BufferedStore,
       wallMs: () => this.#wallMs,
       onAsyncSettled: () => this.#onAsyncSettled(),
     }

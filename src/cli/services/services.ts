@@ -9,6 +9,7 @@ const SERVICES = {
   registry: { title: 'the Schema Registry', port: 8081, usesRegistry: false },
   rest: { title: 'the REST Proxy', port: 8082, usesRegistry: true },
   connect: { title: 'a Connect worker', port: 8083, usesRegistry: true },
+  sql: { title: 'a SQL server', port: 8088, usesRegistry: true },
   console: { title: 'the web console', port: 8080, usesRegistry: true },
 } as const
 

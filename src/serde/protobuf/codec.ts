@@ -19,10 +19,17 @@ import { fromMessage } from './from-message.ts'
 import { readMessageIndexes, writeMessageIndexes } from './message-indexes.ts'
 import { toMessage } from './to-message.ts'
 
+export interface ProtobufCodec extends Codec {
+  readonly type: DescMessage
+  readonly registry: Registry
+}
+
 /** Encodes `type`. Decodes the message that the payload's indexes name, or `type` if it has none. */
-export function protobufCodec(type: DescMessage, registry: Registry): Codec {
+export function protobufCodec(type: DescMessage, registry: Registry): ProtobufCodec {
   const indexes = writeMessageIndexes(type)
   return {
+    type,
+    registry,
     message: type.typeName,
     encode: (value) =>
       attempt(`encode the value as ${type.typeName}`, () =>

@@ -42,7 +42,7 @@ function environmentEntries(environment: ConfigSources['environment'], prefix: s
 /** Remembers which configs were read, so that the others can be reported. Errors never contain a value. */
 export class ServiceConfig {
   readonly #values: ReadonlyMap<string, string>
-  readonly #read = new Set<string>()
+  #read = new Set<string>()
 
   constructor(entries: Iterable<readonly [string, string]>) {
     this.#values = new Map(entries)
@@ -54,6 +54,13 @@ export class ServiceConfig {
       ...environmentEntries(environment, environmentPrefix),
       ...overrides,
     ])
+  }
+
+  /** A view in which the configs that start with `prefix` also go by the rest of their name. */
+  alsoWithout(prefix: string, pattern: RegExp): ServiceConfig {
+    const view = new ServiceConfig([...this.#values, ...this.section(prefix, pattern)])
+    view.#read = this.#read
+    return view
   }
 
   /** The value of the first name that is set. An empty value is returned as it is. */

@@ -3,7 +3,7 @@ import { backoffMs } from '../../client/group/condition.ts'
 import { partitionOfKey } from '../../client/producer/partitioner.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { checkedInteger, StoreUnavailableError, TopologyError } from '../errors.ts'
-import type { Windowed } from '../record.ts'
+import type { Timestamped, Windowed } from '../record.ts'
 import type { Row } from '../state/codecs.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { TimeRange } from '../state/window-store.ts'
@@ -58,6 +58,11 @@ export class StoreQuery<Key, Value> {
   ): Promise<Value | null> {
     const [row] = await this.#run<Key>(false, key, { toMs: options.asOfMs }, options)
     return row?.value ?? null
+  }
+
+  async getTimestamped(key: Key, options: QueryOptions = {}): Promise<Timestamped<Value> | null> {
+    const [row] = await this.#run<Key>(false, key, {}, options)
+    return row === undefined ? null : { value: row.value, timestampMs: row.timestampMs }
   }
 
   /** The rows of a key-value store in the order of their encoded keys. Both bounds are inclusive. */

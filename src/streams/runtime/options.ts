@@ -3,6 +3,7 @@ import type { ClientOptions } from '../../client/client-options.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from '../../client/options.ts'
 import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { FailurePolicy } from '../tasks/failures.ts'
@@ -67,6 +68,8 @@ export interface StreamsOptions {
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
   /** @internal Replaces the disk, in a simulation. */
   readonly stateDirectory?: StateDirectory | undefined
+  /** @internal Replaces `queries`, for a service that has a listener already. */
+  readonly queryTransport?: ((execute: (query: RawQuery) => RawRow[]) => QueryTransport) | undefined
 }
 
 const SECRET_LENGTH_MIN = 16
@@ -93,6 +96,7 @@ const RULES: OptionRules<StreamsOptions> = {
   queries: rule.object,
   onEvent: rule.function,
   stateDirectory: rule.object,
+  queryTransport: rule.function,
 }
 
 const QUERY_RULES: OptionRules<QueryEndpoint> = {

@@ -32,7 +32,7 @@ export class BrowserGuard {
 
   /** Throws if the request is refused. Returns true if it was a CORS preflight, which needs no further handling. */
   check(request: FastifyRequest, reply: FastifyReply): boolean {
-    const { origin, host = '' } = request.headers
+    const { origin, host = String(request.headers[':authority'] ?? '') } = request.headers
     if (this.#hosts !== null) {
       const name = host.replace(/:\d*$|^\[|\](:\d*)?$/g, '').toLowerCase()
       if (!this.#hosts.has(name) && isIP(name) === 0)

@@ -9,6 +9,7 @@ import type { ServiceContext } from '../service.ts'
 import { type Authenticator, credentialsOf, openAuthenticator } from './authentication.ts'
 import { BrowserGuard } from './browser-guard.ts'
 import { HttpError, toHttpError } from './errors.ts'
+import { serveHttp2 } from './http2.ts'
 import { addressOf, type HttpListener, isLoopback, listenerOf } from './listener.ts'
 import { addOperationsRoutes, HEALTH_PATHS } from './operations.ts'
 
@@ -23,6 +24,10 @@ export interface HttpServerOptions {
   readonly hasStreamedRequests?: boolean
   /** Precedes the listener's `ssl.*` configs, for a service whose Kafka client has the plain names. */
   readonly tlsPrefix?: string
+  /** The port also speaks HTTP/2, without TLS too. */
+  readonly servesHttp2?: boolean
+  /** The path of a route that checks its own credentials. */
+  readonly internalPath?: string
   readonly rewriteUrl?: (url: string) => string
   /** Translates the service's own errors. */
   readonly mapError?: (error: unknown) => HttpError | null
@@ -72,6 +77,7 @@ function createApp(
     ...material,
     requestCert: clientAuth !== 'none',
     rejectUnauthorized: clientAuth === 'required',
+    ...(options.servesHttp2 && { ALPNProtocols: ['h2', 'http/1.1'] }),
   }
   const app = fastify<Server>({
     ...(tls !== null && { https }),
@@ -108,11 +114,16 @@ function handleErrors(app: FastifyInstance, log: Log, { mapError }: HttpServerOp
   })
 }
 
-function guardRequests(app: FastifyInstance, guard: BrowserGuard, authenticator: Authenticator | null): void {
+function guardRequests(
+  app: FastifyInstance,
+  guard: BrowserGuard,
+  authenticator: Authenticator | null,
+  openPaths: readonly string[],
+): void {
   app.addHook('onRequest', (request: FastifyRequest, reply, done) => {
     reply.header('x-content-type-options', 'nosniff')
     if (guard.check(request, reply)) void reply.code(204).send()
-    else if (authenticator === null || HEALTH_PATHS.includes(request.url)) done()
+    else if (authenticator === null || openPaths.includes(request.url)) done()
     else
       authenticator.authenticate(credentialsOf(request.headers.authorization)).then(
         () => done(),
@@ -134,7 +145,11 @@ export async function createHttpServer(
   const guard = new BrowserGuard(config, listener)
   const authenticator = await openAuthenticator(config, log)
   handleErrors(app, log, options)
-  guardRequests(app, guard, authenticator)
+  guardRequests(app, guard, authenticator, [
+    ...HEALTH_PATHS,
+    ...(options.internalPath ? [options.internalPath] : []),
+  ])
+  const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
   const metrics = await addOperationsRoutes(app, options.title)
   const { host, tls } = listener
   const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
@@ -161,7 +176,11 @@ export async function createHttpServer(
     async close() {
       // A connection that was busy when the server closed would otherwise stay until its keep-alive timeout.
       const idle = setInterval(() => app.server.closeIdleConnections(), 50)
-      const late = setTimeout(() => app.server.closeAllConnections(), DRAIN_TIMEOUT_MS)
+      http2?.drain()
+      const late = setTimeout(() => {
+        app.server.closeAllConnections()
+        http2?.destroy()
+      }, DRAIN_TIMEOUT_MS)
       await app.close().finally(() => {
         clearInterval(idle)
         clearTimeout(late)

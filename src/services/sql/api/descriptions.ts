@@ -1,0 +1,186 @@
+/** Streams, tables and queries in the JSON of ksqlDB's API. */
+import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
+import type { Source, SourceColumn } from '../catalog/source.ts'
+import { inputsOf, type Step } from '../planner/plan.ts'
+import type { Engine } from '../server/engine.ts'
+import { printExpression } from '../syntax/expressions.ts'
+import { type Field, printField, type SqlType } from '../types/sql-types.ts'
+
+export type Entity = Readonly<Record<string, unknown>>
+
+export function schemaInfo(type: SqlType): Entity {
+  const member = type.kind === 'ARRAY' ? type.item : type.kind === 'MAP' ? type.value : null
+  return {
+    type: type.kind,
+    fields: type.kind === 'STRUCT' ? type.fields.map(fieldInfo) : null,
+    memberSchema: member && schemaInfo(member),
+    ...(type.kind === 'DECIMAL' && { parameters: { precision: type.precision, scale: type.scale } }),
+    ...(type.kind === 'MAP' && { keySchema: schemaInfo(type.key) }),
+  }
+}
+
+export function fieldInfo({ name, type, role, headerKey }: Field & Partial<SourceColumn>): Entity {
+  return {
+    name,
+    schema: schemaInfo(type),
+    type: role === 'key' ? 'KEY' : role === 'headers' ? 'HEADER' : undefined,
+    headerKey,
+  }
+}
+
+export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }: Source): Entity {
+  return {
+    type: kind,
+    name,
+    topic,
+    keyFormat: keyFormat.name,
+    valueFormat: valueFormat.name,
+    isWindowed: window !== null,
+  }
+}
+
+/** The state is that on this server. `sources` is an addition, for drawing the graph of queries. */
+export function runningQuery(
+  { id, statement, plan, reads, writes }: PersistentQuery,
+  { queries }: Engine,
+): Entity {
+  const state = queries.runs.get(id)?.state ?? 'RUNNING'
+  const sinks =
+    plan.sink === null
+      ? { sinks: [], sinkKafkaTopics: [] }
+      : { sinks: [writes], sinkKafkaTopics: [plan.sink.topic] }
+  return {
+    id,
+    queryString: statement,
+    ...sinks,
+    sources: reads,
+    statusCount: { [state]: 1 },
+    queryType: 'PERSISTENT',
+    state,
+  }
+}
+
+async function offsetSummary(query: PersistentQuery, { client, applications }: Engine): Promise<Entity> {
+  const groupId = applications.idOf(query)
+  const byTopic = Map.groupBy(await client.admin.listGroupLag(groupId), ({ topic }) => topic)
+  const topicSummaries = [...byTopic].map(([kafkaTopic, partitions]) => ({
+    kafkaTopic,
+    offsets: partitions.map(({ partition, offset, endOffset }) => ({
+      partition,
+      logEndOffset: endOffset,
+      consumerOffset: offset,
+    })),
+  }))
+  return { groupId, topicSummaries }
+}
+
+export async function sourceDescription(
+  source: Source,
+  isExtended: boolean,
+  catalog: Catalog,
+  engine: Engine,
+): Promise<Entity> {
+  const { name, kind, topic, window, columns, timestamp, statement } = source
+  const [readers, writers] = [queriesReading(catalog, name), queriesWriting(catalog, name)]
+  const details = isExtended ? await engine.topics.describe(topic) : null
+  const runs = isExtended ? writers.flatMap(({ id }) => engine.queries.runs.get(id) ?? []) : []
+  const total = (counts: number[]): number => counts.reduce((sum, count) => sum + count, 0)
+  return {
+    name,
+    type: kind,
+    topic,
+    statement,
+    windowType: window?.kind ?? null,
+    fields: columns.map(fieldInfo),
+    keyFormat: source.keyFormat.name,
+    valueFormat: source.valueFormat.name,
+    timestamp: timestamp?.column ?? '',
+    readQueries: readers.map((query) => runningQuery(query, engine)),
+    writeQueries: writers.map((query) => runningQuery(query, engine)),
+    sourceConstraints: readers.map(({ writes }) => writes),
+    extended: isExtended,
+    partitions: details?.partitions ?? 0,
+    replication: details?.replicas ?? 0,
+    statistics:
+      runs.length === 0
+        ? ''
+        : `consumer-total-messages: ${total(runs.map(({ streams }) => streams?.metrics().processed ?? 0))}`,
+    errorStats:
+      runs.length === 0
+        ? ''
+        : `consumer-failed-messages: ${total(runs.map(({ processingLog }) => processingLog.count))}`,
+    queryOffsetSummaries: isExtended
+      ? await Promise.all(writers.map((query) => offsetSummary(query, engine)))
+      : [],
+    clusterStatistics: [],
+    clusterErrorStats: [],
+  }
+}
+
+function detailOf(step: Step): string {
+  switch (step.kind) {
+    case 'source':
+      return step.source.name
+    case 'filter':
+      return printExpression(step.predicate)
+    case 'project':
+      return step.columns.map(printField).join(', ')
+    case 'flatten':
+      return step.calls.map(printExpression).join(', ')
+    case 'rekey':
+      return step.keys.map(printExpression).join(', ') || 'NULL'
+    case 'aggregate':
+      return `${step.calls.map(printExpression).join(', ')} by ${step.groupBy.map(printExpression).join(', ')}${step.windows ? `, ${step.windows.kind} ${step.windows.sizeMs} ms with a grace of ${step.windows.graceMs} ms` : ''}`
+    default:
+      return 'type' in step ? `${step.type}, ${step.name}` : step.name
+  }
+}
+
+export function executionPlan(step: Step, indent = ''): string {
+  return `${indent} > [ ${step.kind.toUpperCase()} ] | ${detailOf(step)}\n${inputsOf(step)
+    .map((input) => executionPlan(input, `${indent}  `))
+    .join('')}`
+}
+
+/** For each query, the servers that are members of its group. */
+export async function hostsOf(
+  queries: readonly PersistentQuery[],
+  { client, applications }: Engine,
+): Promise<string[][]> {
+  // A group does not exist until the query has started.
+  const groups = await Promise.all(
+    queries.map((query) => client.admin.describeGroups([applications.idOf(query)]).catch(() => [])),
+  )
+  return groups.map(
+    ([group]) => group?.members.map(({ clientId }) => clientId.replace(/^\w+:\/\//, '')) ?? [],
+  )
+}
+
+/** `processingLog` and `tasks` are additions. A task's stream time shows why a window is still open. */
+export async function queryDescription(
+  query: PersistentQuery,
+  topology: string,
+  engine: Engine,
+): Promise<Entity> {
+  const { id, statement, plan, reads, properties } = query
+  const run = engine.queries.runs.get(id)
+  const [hosts = []] = run === undefined ? [] : await hostsOf([query], engine)
+  return {
+    id,
+    statementText: statement,
+    windowType: plan.root.window?.kind ?? null,
+    fields: (plan.sink?.columns ?? plan.root.columns).map(fieldInfo),
+    sources: reads,
+    sinks: plan.sink === null ? [] : [plan.sink.name],
+    topology,
+    executionPlan: executionPlan(plan.root),
+    overriddenProperties: properties,
+    ksqlHostQueryStatus: Object.fromEntries(hosts.map((host) => [host, 'RUNNING'])),
+    queryType: query.writes === '' ? 'PUSH' : 'PERSISTENT',
+    state: run?.state,
+    queryErrors: run?.errors ?? [],
+    consumerGroupId: run && engine.applications.idOf(query),
+    processingLog: run?.processingLog.latest ?? [],
+    tasks: run?.streams?.metrics().tasks ?? [],
+  }
+}

@@ -1,0 +1,129 @@
+/** `POST /inserts-stream`: a line with the target, and then a row per line. Each row is acknowledged once it is stored. */
+import type { Readable } from 'node:stream'
+import type { FastifyInstance } from 'fastify'
+import type { Log } from '../../../runtime/log.ts'
+import { isJsonObject, type Json } from '../../../serde/json.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { isObject, parseJsonBody } from '../../common/http/json-body.ts'
+import { requireSource } from '../catalog/catalog.ts'
+import type { Source } from '../catalog/source.ts'
+import { SqlError } from '../errors.ts'
+import { SQL_LENGTH_MAX } from '../limits.ts'
+import { type InsertedRow, insertableColumn, insertedRow } from '../planner/insert-values.ts'
+import { Cursor } from '../syntax/cursor.ts'
+import { jsonReader, readJson } from '../types/json.ts'
+import type { Services } from './context.ts'
+import { errorBody } from './errors.ts'
+import { DELIMITED } from './query-routes.ts'
+import { JsonStream, lifetimeOf } from './streaming.ts'
+
+const NEWLINE = 0x0a
+
+/** The lines that each chunk completes. */
+async function* linesOf(body: Readable): AsyncGenerator<Buffer[]> {
+  let rest: Buffer = Buffer.alloc(0)
+  for await (const chunk of body.iterator({ destroyOnReturn: false })) {
+    rest = Buffer.concat([rest, chunk as Buffer])
+    const lines: Buffer[] = []
+    for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {
+      lines.push(rest.subarray(0, end))
+      rest = rest.subarray(end + 1)
+    }
+    yield lines
+    if (rest.length > SQL_LENGTH_MAX)
+      throw new HttpError(41_300, `A line is longer than ${SQL_LENGTH_MAX} bytes.`)
+  }
+  yield [rest]
+}
+
+/** A name is in upper case unless it has quotes, or a column has exactly that name. */
+function rowOf(json: Json, source: Source): InsertedRow {
+  if (!isJsonObject(json)) throw new SqlError('A row must be a JSON object')
+  const values = Object.entries(json).map(([written, value]) => {
+    const isExact = source.columns.some(({ name }) => name === written)
+    const { name, type } = insertableColumn(
+      source,
+      isExact ? written : (/^([`"])(.*)\1$/.exec(written)?.[2] ?? written.toUpperCase()),
+    )
+    return [name, jsonReader(type)(value)] as const
+  })
+  return insertedRow(source, new Map(values))
+}
+
+async function openTarget(line: Buffer, { engine }: Services): Promise<(json: Json) => Promise<unknown>> {
+  const options = parseJsonBody(line)
+  if (!isObject(options) || typeof options.target !== 'string')
+    throw new HttpError(40_000, 'The first line must be a JSON object with a "target".')
+  const source = requireSource(await engine.commands.catchUp(), new Cursor(options.target).peek().text)
+  const write = await engine.writerOf(source)
+  return (json) => write(rowOf(json, source))
+}
+
+/** Stops at the first invalid row. Returns the acknowledgements, and whether all rows were stored. */
+async function insertAll(
+  lines: readonly Buffer[],
+  insert: (json: Json) => Promise<unknown>,
+  firstSeq: number,
+  log: Log,
+): Promise<{ acks: string[]; isOk: boolean }> {
+  const failed = (seq: number, error: unknown): object => ({
+    status: 'error',
+    seq,
+    ...errorBody(error, log).body,
+  })
+  const outcomes: (object | Promise<object>)[] = []
+  for (const line of lines) {
+    const seq = firstSeq + outcomes.length
+    try {
+      outcomes.push(
+        insert(parseJsonBody(line, readJson) as Json).then(
+          () => ({ status: 'ok', seq }),
+          (error: unknown) => failed(seq, error),
+        ),
+      )
+    } catch (error) {
+      outcomes.push(failed(seq, error))
+      break
+    }
+  }
+  const acks = await Promise.all(outcomes)
+  return { acks: acks.map((ack) => JSON.stringify(ack)), isOk: acks.every((ack) => !('message' in ack)) }
+}
+
+export async function addInsertsRoute(parent: FastifyInstance, services: Services, log: Log): Promise<void> {
+  await parent.register(async (app) => {
+    app.removeAllContentTypeParsers()
+    app.addContentTypeParser(/^application\/(json|vnd\.ksql)/, (_request, body, done) => done(null, body))
+    app.post('/inserts-stream', async (request, reply) => {
+      const isArray = request.headers.accept === 'application/json'
+      let insert: ((json: Json) => Promise<unknown>) | undefined
+      let stream: JsonStream | undefined
+      let seq = 0
+      try {
+        for await (const all of linesOf(request.raw)) {
+          const lines = all.filter((line) => line.toString().trim() !== '')
+          if (insert === undefined && lines.length === 0) continue
+          insert ??= await openTarget(lines.shift() as Buffer, services)
+          stream ??= new JsonStream(
+            reply,
+            isArray ? 'application/json' : DELIMITED,
+            isArray,
+            lifetimeOf(reply).signal,
+          )
+          const { acks, isOk } = await insertAll(lines, insert, seq, log)
+          seq += acks.length
+          await stream.write(acks)
+          if (!isOk) break
+        }
+        if (stream === undefined) throw new HttpError(40_000, 'The body is empty.')
+        stream.end()
+      } catch (error) {
+        if (stream === undefined) throw error
+        if (!request.raw.destroyed || request.raw.complete)
+          stream.end([JSON.stringify({ status: 'error', seq, ...errorBody(error, log).body })])
+      } finally {
+        request.raw.resume()
+      }
+    })
+  })
+}

@@ -1,0 +1,264 @@
+/** SHOW, DESCRIBE and EXPLAIN. */
+import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
+import { SqlError } from '../errors.ts'
+import { buildTopology } from '../execution/topology.ts'
+import type { SqlFunction } from '../functions/definition.ts'
+import { BUILT_IN_FUNCTIONS } from '../functions/library.ts'
+import { parseSignature } from '../functions/signature.ts'
+import { planCommand, plannerInput } from '../planner/commands.ts'
+import { planPull } from '../planner/pull.ts'
+import { planSelect, sourceNamesOf } from '../planner/select.ts'
+import { PROPERTIES } from '../session.ts'
+import type { Listing, SourceKind, Statement } from '../syntax/ast.ts'
+import type { StatementContext } from './context.ts'
+import {
+  type Entity,
+  queryDescription,
+  runningQuery,
+  schemaInfo,
+  sourceDescription,
+  sourceInfo,
+} from './descriptions.ts'
+
+/** What applies to a property that neither the session nor the server sets. */
+const PRESETS: Readonly<Record<string, string>> = {
+  'auto.offset.reset': 'latest',
+  'processing.guarantee': 'exactly_once_v2',
+  'commit.interval.ms': '100',
+  'ksql.persistence.default.format.key': 'KAFKA',
+}
+const HIDDEN_TOPICS = /^(_sluice-sql-|_confluent|__|_schemas$|connect-(configs|offsets|status(es)?)$)/
+
+/** Without the sink, whose serializers would register schemas. */
+async function describeQuery(query: PersistentQuery, { engine }: StatementContext): Promise<Entity> {
+  const { functions, schemas } = engine
+  const topology = await buildTopology(
+    { ...query.plan, sink: null },
+    { functions, schemas, config: new Map(Object.entries(query.properties)), report: () => {} },
+  )
+  return await queryDescription(query, topology.describe(), engine)
+}
+
+export async function describeSources(
+  kind: SourceKind,
+  isExtended: boolean,
+  { engine }: StatementContext,
+): Promise<Entity> {
+  const sources = [...engine.catalog.sources.values()].filter((source) => source.kind === kind)
+  return {
+    '@type': 'source_descriptions',
+    sourceDescriptions: await Promise.all(
+      sources.map((source) => sourceDescription(source, isExtended, engine.catalog, engine)),
+    ),
+  }
+}
+
+export async function describeSource(
+  name: string,
+  isExtended: boolean,
+  { engine }: StatementContext,
+): Promise<Entity> {
+  return {
+    '@type': 'sourceDescription',
+    sourceDescription: await sourceDescription(
+      requireSource(engine.catalog, name),
+      isExtended,
+      engine.catalog,
+      engine,
+    ),
+  }
+}
+
+async function listQueries(isExtended: boolean, context: StatementContext): Promise<Entity> {
+  const { engine, transient } = context
+  const queries = [...engine.catalog.queries.values()]
+  if (isExtended)
+    return {
+      '@type': 'query_descriptions',
+      queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context))),
+    }
+  const pushed = [...transient.running].map(([id, { text, reads }]) => ({
+    id,
+    queryString: text,
+    sinks: [],
+    sinkKafkaTopics: [],
+    sources: reads,
+    statusCount: { RUNNING: 1 },
+    queryType: 'PUSH',
+    state: 'RUNNING',
+  }))
+  return { '@type': 'queries', queries: [...queries.map((query) => runningQuery(query, engine)), ...pushed] }
+}
+
+async function listTopics(
+  showsAll: boolean,
+  isExtended: boolean,
+  { engine: { client } }: StatementContext,
+): Promise<Entity> {
+  const names = (await client.admin.listTopics({ includeInternal: true }))
+    .filter((name) => showsAll || !HIDDEN_TOPICS.test(name))
+    .sort()
+  const details = names.length === 0 ? [] : await client.admin.describeTopics(names)
+  const groupIds = isExtended ? (await client.admin.listGroups()).map(({ groupId }) => groupId) : []
+  const groups = groupIds.length === 0 ? [] : await client.admin.describeGroups(groupIds)
+  const topics = details.map(({ name, partitions }) => {
+    const readers = groups.map(
+      ({ members }) =>
+        members.filter(({ assignment }) => assignment.some(({ topic }) => topic === name)).length,
+    )
+    const counts = {
+      consumerCount: readers.reduce((sum, count) => sum + count, 0),
+      consumerGroupCount: readers.filter((count) => count > 0).length,
+    }
+    return { name, replicaInfo: partitions.map(({ replicas }) => replicas.length), ...(isExtended && counts) }
+  })
+  return { '@type': isExtended ? 'kafka_topics_extended' : 'kafka_topics', topics }
+}
+
+function listProperties({ engine, session }: StatementContext): Entity {
+  const { config } = session
+  const properties = [...PROPERTIES.keys()].map((name) => ({
+    name,
+    scope: 'KSQL',
+    value: config.get(name) ?? PRESETS[name] ?? null,
+    editable: true,
+    level: 'QUERY',
+  }))
+  return {
+    '@type': 'properties',
+    properties: [
+      {
+        name: 'ksql.service.id',
+        scope: 'KSQL',
+        value: engine.config.serviceId,
+        editable: false,
+        level: 'SERVER',
+      },
+      ...properties,
+    ],
+    overwrittenProperties: [...session.properties.keys()],
+    defaultProperties: [...PROPERTIES.keys()].filter((name) => !config.has(name)),
+  }
+}
+
+function categoryOf(definition: SqlFunction): string {
+  return (
+    Object.entries(BUILT_IN_FUNCTIONS).find(([, functions]) => functions.includes(definition))?.[0] ??
+    'User-defined'
+  )
+}
+
+export async function show(
+  listing: Exclude<Listing, `${string}CONNECTOR${string}`>,
+  isExtended: boolean,
+  context: StatementContext,
+): Promise<Entity> {
+  const { catalog, functions } = context.engine
+  switch (listing) {
+    case 'STREAMS':
+    case 'TABLES': {
+      const [kind, name] = [listing === 'STREAMS' ? 'STREAM' : 'TABLE', listing.toLowerCase()] as const
+      if (isExtended) return await describeSources(kind, true, context)
+      return {
+        '@type': name,
+        [name]: [...catalog.sources.values()].filter((source) => source.kind === kind).map(sourceInfo),
+      }
+    }
+    case 'QUERIES':
+      return await listQueries(isExtended, context)
+    case 'TOPICS':
+    case 'ALL TOPICS':
+      return await listTopics(listing === 'ALL TOPICS', isExtended, context)
+    case 'FUNCTIONS':
+      return {
+        '@type': 'function_names',
+        functions: functions.all.map((definition) => ({
+          name: definition.name,
+          type: definition.kind,
+          category: categoryOf(definition),
+        })),
+      }
+    case 'TYPES':
+      return {
+        '@type': 'type_list',
+        types: Object.fromEntries([...catalog.types].map(([name, type]) => [name, schemaInfo(type)])),
+      }
+    case 'PROPERTIES':
+      return listProperties(context)
+    case 'VARIABLES':
+      return {
+        '@type': 'variables',
+        variables: [...context.session.variables].map(([name, value]) => ({ name, value })),
+      }
+  }
+}
+
+export function describeFunction({
+  name,
+  description,
+  kind,
+  path = 'internal',
+  overloads,
+}: SqlFunction): Entity {
+  const functions = overloads.map(({ signature }) => {
+    const { parameters, resultText } = parseSignature(signature)
+    const described = parameters.map((parameter) => ({
+      name: parameter.name,
+      type: parameter.text,
+      description: parameter.count === 'optional' ? 'optional' : '',
+      isVariadic: parameter.count === 'many',
+    }))
+    return { arguments: described, returnType: resultText, description: '' }
+  })
+  return {
+    '@type': 'describe_function',
+    name,
+    description,
+    author: '',
+    version: '',
+    path,
+    type: kind,
+    functions,
+  }
+}
+
+async function explained(
+  target: string | Statement,
+  text: string,
+  { engine, session }: StatementContext,
+): Promise<PersistentQuery | undefined> {
+  if (typeof target === 'string') return engine.catalog.queries.get(target)
+  const { catalog, functions, topics, schemas } = engine
+  const input = { text, catalog, functions, topics, schemas, config: session.config }
+  if (target.kind === 'create-as-select' || target.kind === 'insert-into')
+    return (await planCommand(target, input)).query
+  if (target.kind !== 'query') return undefined
+  const planning = await plannerInput(target.query, input)
+  const { step: root } =
+    target.query.emit === null ? planPull(target.query, planning) : planSelect(target.query, true, planning)
+  return {
+    id: '',
+    epoch: 0,
+    statement: text,
+    plan: { root, sink: null },
+    reads: sourceNamesOf(target.query),
+    writes: '',
+    properties: Object.fromEntries(input.config),
+    isPaused: false,
+  }
+}
+
+export async function explain(
+  target: string | Statement,
+  text: string,
+  context: StatementContext,
+): Promise<Entity> {
+  const query = await explained(target, text.replace(/^EXPLAIN\s*/i, ''), context)
+  if (query === undefined)
+    throw new SqlError(
+      typeof target === 'string'
+        ? `There is no persistent query ${target}. SHOW QUERIES lists them.`
+        : 'EXPLAIN needs a statement with a query, or the id of one',
+    )
+  return { '@type': 'queryDescription', queryDescription: await describeQuery(query, context) }
+}

@@ -1,0 +1,49 @@
+/** Sends a response piece by piece, no faster than its client reads. */
+import { once } from 'node:events'
+import type { FastifyReply } from 'fastify'
+
+/** Keeps proxies from closing a quiet push query, and finds a client that has gone. */
+const KEEP_ALIVE_MS = 20_000
+
+/** Aborts when the response has ended, or its client has left. */
+export function lifetimeOf(reply: FastifyReply): AbortController {
+  const stop = new AbortController()
+  reply.raw.once('close', () => stop.abort())
+  return stop
+}
+
+/** One JSON text per line, either bare or as the items of an array. */
+export class JsonStream {
+  readonly #response: FastifyReply['raw']
+  readonly #isArray: boolean
+  readonly #signal: AbortSignal
+  #isEmpty = true
+
+  constructor(reply: FastifyReply, type: string, isArray: boolean, signal: AbortSignal) {
+    this.#response = reply.hijack().raw
+    this.#isArray = isArray
+    this.#signal = signal
+    this.#response.writeHead(200, { ...(reply.getHeaders() as Record<string, string>), 'content-type': type })
+    // Clients of the format with lines would take an empty one for a row.
+    const timer = isArray ? setInterval(() => this.#response.write('\n'), KEEP_ALIVE_MS) : undefined
+    this.#response.once('close', () => clearInterval(timer))
+    signal.addEventListener('abort', () => clearInterval(timer))
+  }
+
+  async write(items: readonly string[]): Promise<void> {
+    if (items.length > 0 && !this.#response.write(this.#textOf(items)))
+      await once(this.#response, 'drain', { signal: this.#signal }).catch(() => {})
+  }
+
+  end(items: readonly string[] = []): void {
+    const text = items.length > 0 ? this.#textOf(items) : ''
+    this.#response.end(this.#isArray ? `${text}${this.#isEmpty ? '[' : ''}]` : text)
+  }
+
+  #textOf(items: readonly string[]): string {
+    if (!this.#isArray) return `${items.join('\n')}\n`
+    const opening = this.#isEmpty ? '[' : ',\n'
+    this.#isEmpty = false
+    return opening + items.join(',\n')
+  }
+}

@@ -1,0 +1,109 @@
+/** The aggregate step. A key's aggregate is one state per call. */
+import type { KGroupedStream, KStream, KTable } from '../../../streams/dsl/fluent.ts'
+import { type Windows, windows } from '../../../streams/windows.ts'
+import { compileAggregate } from '../expressions/calls.ts'
+import { compile } from '../expressions/compiler.ts'
+import type { AggregateFunction } from '../functions/definition.ts'
+import type { StepOf } from '../planner/plan.ts'
+import type { Row } from '../types/sql-types.ts'
+import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
+import { type Environment, guarded, projection, scopeOf } from './rows.ts'
+
+export type States = unknown[]
+/** The arguments of each call. They are all that is repartitioned. */
+type Inputs = Row[]
+
+export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Environment) {
+  const compiled = step.calls.map((call) => {
+    const definition = environment.functions.require(call.name) as AggregateFunction
+    const { inputs, accumulator } = compileAggregate(
+      call,
+      definition,
+      environment.config,
+      scopeOf(step.input, environment),
+      compile,
+    )
+    return { accumulator, inputs: inputs.map(({ evaluate }) => guarded(evaluate, call, environment)) }
+  })
+  const applying =
+    (method: 'add' | 'remove') =>
+    (_key: unknown, inputs: Inputs, states: States): States =>
+      compiled.map(({ accumulator }, index) =>
+        accumulator[method]?.(states[index], ...(inputs[index] as never[])),
+      )
+  return {
+    inputsOf: (row: Row): Inputs => compiled.map(({ inputs }) => inputs.map((evaluate) => evaluate(row))),
+    initial: (): States => compiled.map(({ accumulator }) => accumulator.initial()),
+    add: applying('add'),
+    remove: applying('remove'),
+    merge: (_key: unknown, a: States, b: States): States =>
+      compiled.map(({ accumulator }, index) => accumulator.merge(a[index], b[index])),
+    /** Turns what the step's store holds into the step's row. */
+    rowOf: (states: States, key: Key): Row => [
+      ...rowOfKey(key, step),
+      ...compiled.map(({ accumulator }, index) => accumulator.result(states[index])),
+      ...(step.window === null ? [] : boundsOfKey(key)),
+    ],
+  }
+}
+
+function windowsOf({
+  kind,
+  sizeMs,
+  advanceMs,
+  graceMs,
+  retentionMs,
+}: NonNullable<StepOf<'aggregate'>['windows']>): Windows {
+  const lifetime = { graceMs, retentionMs: retentionMs ?? undefined }
+  return kind === 'SESSION'
+    ? windows.session({ gapMs: sizeMs, ...lifetime })
+    : windows.hopping({ sizeMs, advanceMs, ...lifetime })
+}
+
+/** A row with a null in its group is ignored. */
+function grouping(step: StepOf<'aggregate'>, environment: Environment): (row: Row) => Key {
+  const select = projection(step.groupBy, step.input, environment)
+  return (row) => {
+    const key = select(row)
+    return key.includes(null) ? null : keyOfRow(key)
+  }
+}
+
+export function aggregateTable(
+  step: StepOf<'aggregate'>,
+  table: KTable<Key, Row>,
+  environment: Environment,
+): KTable<Key, Row> {
+  const { name } = step
+  const [{ inputsOf, initial, add, remove, rowOf }, keyOf] = [
+    aggregateFunctions(step, environment),
+    grouping(step, environment),
+  ]
+  const aggregated = table
+    .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
+    .aggregate(initial, add, remove, { name })
+  return aggregated.mapValues(rowOf) as KTable<Key, Row>
+}
+
+export function aggregateStream(
+  step: StepOf<'aggregate'>,
+  stream: KStream<Key, Row | null>,
+  environment: Environment,
+): KTable<Key, Row> {
+  const { name } = step
+  const [{ inputsOf, initial, add, merge, rowOf }, keyOf] = [
+    aggregateFunctions(step, environment),
+    grouping(step, environment),
+  ]
+  const rows = stream.filter((_key, row): row is Row => row !== null)
+  const grouped = (step.keepsKey ? rows : rows.selectKey((_key, row) => keyOf(row)))
+    .mapValues(inputsOf)
+    .groupByKey({ name })
+  const windowed = (step.windows === null
+    ? grouped
+    : grouped.windowedBy(windowsOf(step.windows))) as unknown as KGroupedStream<Key, Inputs>
+  const aggregated = windowed.aggregate(initial, add, { name, merge })
+  return (
+    step.emitsFinal ? aggregated.suppress({ until: 'window-closes', name: `${name}-final` }) : aggregated
+  ).mapValues(rowOf)
+}

@@ -1,0 +1,199 @@
+/** The steps that need no state, as functions of a row. Topologies, push queries and pull queries all use them. */
+import type { RecordHeaders } from '../../../client/types.ts'
+import type { Config } from '../catalog/declared-source.ts'
+import { columnsOf, type Source } from '../catalog/source.ts'
+import { EvaluationError } from '../errors.ts'
+import { compileCall } from '../expressions/calls.ts'
+import type { Column, Evaluator, Scope } from '../expressions/compiled.ts'
+import { compile } from '../expressions/compiler.ts'
+import type { ScalarFunction } from '../functions/definition.ts'
+import type { FunctionLibrary } from '../functions/library.ts'
+import { TimePattern } from '../functions/time-patterns.ts'
+import type { Output, Step, StepOf } from '../planner/plan.ts'
+import type { Expression } from '../syntax/ast.ts'
+import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syntax/expressions.ts'
+import type { Row, SqlValue } from '../types/sql-types.ts'
+import { UTC } from '../types/time-zones.ts'
+import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
+
+export interface Environment {
+  readonly functions: FunctionLibrary
+  readonly config: Config
+  /** Receives each entry of the processing log. */
+  report(message: string): void
+}
+
+export interface InputRecord {
+  readonly key: Key
+  /** The value columns. */
+  readonly value: Row | null
+  readonly timestampMs: number
+  readonly headers: RecordHeaders
+}
+
+export interface Position {
+  readonly partition: number
+  readonly offset: number
+}
+
+export function scopeOf({ columns }: Pick<Output, 'columns'>, { functions, report }: Environment): Scope {
+  return { columns, functions, report }
+}
+
+/** A failure gives null, and an entry in the processing log. */
+export function guarded(evaluate: Evaluator, expression: Expression, { report }: Environment): Evaluator {
+  if (expression.kind === 'column') return evaluate
+  const text = printExpression(expression)
+  return (row) => {
+    try {
+      return evaluate(row)
+    } catch (error) {
+      report(`Failed to evaluate ${text}: ${(error as Error).message}`)
+      return null
+    }
+  }
+}
+
+export function evaluatorOf(
+  expression: Expression,
+  input: Pick<Output, 'columns'>,
+  environment: Environment,
+): Evaluator {
+  return guarded(compile(expression, scopeOf(input, environment)).evaluate, expression, environment)
+}
+
+export function projection(
+  values: readonly Expression[],
+  input: Pick<Output, 'columns'>,
+  environment: Environment,
+): (row: Row) => Row {
+  const evaluators = values.map((value) => evaluatorOf(value, input, environment))
+  return (row) => evaluators.map((evaluate) => evaluate(row))
+}
+
+type ColumnReader = (record: InputRecord, key: Row, position: Position | null) => SqlValue
+
+const SYSTEM_READERS: ReadonlyMap<string, ColumnReader> = new Map<string, ColumnReader>([
+  ['ROWTIME', ({ timestampMs }) => BigInt(timestampMs)],
+  ['ROWPARTITION', (_record, _key, position) => position?.partition ?? null],
+  ['ROWOFFSET', (_record, _key, position) => position && BigInt(position.offset)],
+  ['WINDOWSTART', ({ key }) => boundsOfKey(key)[0] ?? null],
+  ['WINDOWEND', ({ key }) => boundsOfKey(key)[1] ?? null],
+])
+
+function columnReader(source: Source, name: string): ColumnReader {
+  const column = source.columns.find((candidate) => candidate.name === name)
+  if (column === undefined) return SYSTEM_READERS.get(name) as ColumnReader
+  const index = columnsOf(source, column.role).indexOf(column)
+  if (column.role === 'key') return (_record, key) => key[index] ?? null
+  if (column.role === 'value') return ({ value }) => value?.[index] ?? null
+  if (column.headerKey === undefined)
+    return ({ headers }) => headers.map(({ key, value }) => ({ KEY: key, VALUE: value }))
+  return ({ headers }) => headers.findLast(({ key }) => key === column.headerKey)?.value ?? null
+}
+
+/** Builds the row of the given columns from a record of the source. */
+export function rowReader(
+  source: Source,
+  columns: readonly Pick<Column, 'name'>[],
+): (record: InputRecord, position: Position | null) => Row {
+  const readers = columns.map(({ name }) => columnReader(source, name))
+  const layout = { keyTypes: columnsOf(source, 'key').map(({ type }) => type), window: source.window }
+  return (record, position) => {
+    const key = rowOfKey(record.key, layout)
+    return readers.map((read) => read(record, key, position))
+  }
+}
+
+export class TimestampError extends EvaluationError {}
+
+/** Null if the source uses the record's own timestamp. A tombstone keeps that. */
+export function timestampReader(source: Source): ((record: InputRecord) => number) | null {
+  if (source.timestamp === null) return null
+  const { column: name, pattern } = source.timestamp
+  const [read, parser] = [rowReader(source, [{ name }]), pattern === null ? null : new TimePattern(pattern)]
+  return (record) => {
+    const [value = null] = read(record, null)
+    if (value === null && record.value === null) return record.timestampMs
+    try {
+      const ms = parser !== null && value !== null ? parser.parse(value as string, UTC) : Number(value ?? -1)
+      if (ms < 0 || !Number.isSafeInteger(ms)) throw new EvaluationError(`it is ${value}`)
+      return ms
+    } catch (error) {
+      throw new TimestampError(`Column ${name} is not a valid timestamp: ${(error as Error).message}`)
+    }
+  }
+}
+
+/** Several calls are zipped: the result has as many rows as the longest, and the others end in nulls. */
+export function flattening(
+  { calls, input }: StepOf<'flatten'>,
+  environment: Environment,
+): (row: Row) => Row[] {
+  const evaluators = calls.map((call) => {
+    const definition = environment.functions.require(call.name) as ScalarFunction
+    return guarded(
+      compileCall(call, definition, scopeOf(input, environment), compile).evaluate,
+      call,
+      environment,
+    )
+  })
+  return (row) => {
+    const lists = evaluators.map((evaluate) => (evaluate(row) ?? []) as SqlValue[])
+    return Array.from({ length: Math.max(...lists.map(({ length }) => length)) }, (_, index) => [
+      ...row,
+      ...lists.map((list) => list[index] ?? null),
+    ])
+  }
+}
+
+export function rekeying(
+  { keys, oldKeys, input }: StepOf<'rekey'>,
+  environment: Environment,
+): (key: Key, row: Row | null) => Key {
+  const select = projection(keys, input, environment)
+  const positionOf = (reference: Expression): number =>
+    oldKeys.findIndex((old) => old !== null && sameExpression(old, reference))
+  const fromKey = projection(
+    keys.map((key) => (columnsIn(key).some((reference) => positionOf(reference) < 0) ? NULL_LITERAL : key)),
+    input,
+    environment,
+  )
+  const positions = input.columns.map(({ source, name }) => positionOf({ kind: 'column', source, name }))
+  return (key, row) => {
+    if (row !== null) return keyOfRow(select(row))
+    const old = rowOfKey(key, input)
+    return keyOfRow(fromKey(positions.map((position) => old[position] ?? null)))
+  }
+}
+
+/** What a filter or a projection makes of a row: null if it is filtered out. */
+export function rowFunction(
+  step: StepOf<'filter' | 'project'>,
+  environment: Environment,
+): (row: Row) => Row | null {
+  if (step.kind === 'project') return projection(step.values, step.input, environment)
+  const test = evaluatorOf(step.predicate, step.input, environment)
+  return (row) => (test(row) === true ? row : null)
+}
+
+/** The last step that reads a topic or has a store. Only steps without state follow it. */
+export function baseOf(step: Step): Step & { readonly name: string } {
+  return 'name' in step ? step : baseOf(step.input)
+}
+
+/** The rows that the steps after `baseOf(step)` make of one of its rows. */
+export function rowsAfterBase(step: Step, environment: Environment): (row: Row) => Row[] {
+  if ('name' in step) return (row) => [row]
+  const before = rowsAfterBase(step.input, environment)
+  if (step.kind === 'rekey') return before
+  if (step.kind === 'flatten') {
+    const flatten = flattening(step, environment)
+    return (row) => before(row).flatMap(flatten)
+  }
+  const apply = rowFunction(step, environment)
+  return (row) =>
+    before(row)
+      .map(apply)
+      .filter((result) => result !== null)
+}

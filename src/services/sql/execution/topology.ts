@@ -1,0 +1,258 @@
+/** Compiles a plan to a topology of `sluice/streams`. */
+import { partitionOfKey } from '../../../client/producer/partitioner.ts'
+import type { Serializer, Topic } from '../../../client/topic.ts'
+import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
+import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
+import type { RecordError } from '../../../streams/errors.ts'
+import type { Windowed } from '../../../streams/record.ts'
+import type { FailureAction } from '../../../streams/tasks/failures.ts'
+import type { Topology } from '../../../streams/topology/topology.ts'
+import type { Source } from '../catalog/source.ts'
+import type { SchemaStore } from '../formats/schema-store.ts'
+import { openReader } from '../formats/serializers.ts'
+import type { Plan, Step, StepOf } from '../planner/plan.ts'
+import type { Row, SqlValue } from '../types/sql-types.ts'
+import { DAY_MS } from '../types/time-zones.ts'
+import { aggregateStream, aggregateTable } from './aggregation.ts'
+import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
+import {
+  baseOf,
+  type Environment,
+  evaluatorOf,
+  flattening,
+  type InputRecord,
+  rekeying,
+  rowFunction,
+  rowReader,
+  TimestampError,
+  timestampReader,
+} from './rows.ts'
+import { readableTopic, recordValue, writableTopic } from './topics.ts'
+
+export type RowStream = KStream<Key, Row | null>
+type RowTable = KTable<Key, Row>
+
+export interface TopologyEnvironment extends Environment {
+  readonly schemas: SchemaStore
+}
+
+class Compiler {
+  readonly builder = new StreamsBuilder()
+  readonly #environment: TopologyEnvironment
+  /** The step whose store serves pull queries. */
+  readonly #queryable: Step | null
+
+  constructor(environment: TopologyEnvironment, queryable: Step | null) {
+    this.#environment = environment
+    this.#queryable = queryable
+  }
+
+  /** Of a table, its updates. */
+  stream(step: Step): RowStream {
+    if (step.isTable) return this.table(step).toStream()
+    const environment = this.#environment
+    switch (step.kind) {
+      case 'source':
+        return this.#read(step)
+      case 'filter':
+      case 'project': {
+        const [input, apply] = [this.stream(step.input), rowFunction(step, environment)]
+        return step.kind === 'filter'
+          ? input.filter((_key, row) => row !== null && apply(row) !== null)
+          : input.mapValues((row) => row && apply(row))
+      }
+      case 'flatten': {
+        const flatten = flattening(step, environment)
+        return this.stream(step.input).flatMapValues<Row | null>((row) => (row === null ? [] : flatten(row)))
+      }
+      case 'rekey':
+        return this.stream(step.input).selectKey(rekeying(step, environment))
+      case 'repartition':
+        return this.#repartition(step)
+      default:
+        return this.#joinStream(step as StepOf<'join'>)
+    }
+  }
+
+  table(step: Step): RowTable {
+    const environment = this.#environment
+    switch (step.kind) {
+      case 'source':
+      case 'repartition':
+        return (step.kind === 'source' ? this.#read(step) : this.#repartition(step)).toTable({
+          name: step.name,
+        }) as RowTable
+      case 'filter':
+      case 'project': {
+        const [input, apply] = [this.table(step.input), rowFunction(step, environment)]
+        return step.kind === 'filter'
+          ? input.filter((_key, row) => apply(row) !== null)
+          : input.mapValues(apply)
+      }
+      case 'aggregate':
+        return step.input.isTable
+          ? aggregateTable(step, this.table(step.input), environment)
+          : aggregateStream(step, this.stream(step.input), environment)
+      default:
+        return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>)
+    }
+  }
+
+  #read({ source, columns }: StepOf<'source'>): RowStream {
+    const { schemas } = this.#environment
+    const [read, timestamp] = [rowReader(source, columns), timestampReader(source) ?? undefined]
+    return this.builder
+      .stream<Key, Row | null>(readableTopic(source, schemas), { timestamp })
+      .processValues<Row | null>((context) => ({
+        process: (record) =>
+          context.forward({ key: record.key, value: record.value && read(record, context.source) }),
+      }))
+  }
+
+  #repartition({ name, input, format, keyTypes, window }: StepOf<'repartition'>): RowStream {
+    const fields = keyTypes.map((type) => ({ name: 'KEY', type }))
+    const key =
+      format === null
+        ? undefined
+        : keySerializer(
+            openReader({ format, fields, subject: name }, this.#environment.schemas),
+            fields.length,
+            null,
+          )
+    const sizeMs = window?.sizeMs ?? null
+    // Windows of different sizes join by their start.
+    const resize = (old: Key): Key =>
+      old && { ...(old as Windowed<SqlValue>), endMs: (old as Windowed<SqlValue>).startMs + (sizeMs ?? 0) }
+    return (sizeMs === null ? this.stream(input) : this.stream(input).selectKey(resize)).repartition({
+      name,
+      key: key as Serializer<NonNullable<Key>>,
+    })
+  }
+
+  #joinStream(step: StepOf<'join'>): RowStream {
+    const { left, right, type, within, name } = step
+    const [first, join] = [this.stream(left), joinerOf(step)]
+    if (within === null) {
+      const table = this.table(right) as KTable<NonNullable<Key>, Row>
+      return type === 'INNER'
+        ? (first.join<Row, Row | null>(table, join) as RowStream)
+        : first.leftJoin<Row, Row | null>(table, join)
+    }
+    const { beforeMs, afterMs } = within
+    // Without GRACE PERIOD, ksqlDB keeps records for a day and emits an unmatched one at once.
+    const options = {
+      name,
+      beforeMs,
+      afterMs,
+      graceMs: within.graceMs ?? Math.max(0, DAY_MS - beforeMs - afterMs),
+      emitUnmatched: within.graceMs === null ? 'at-once' : 'on-close',
+    } as const
+    const second = this.stream(right)
+    if (type === 'RIGHT')
+      return second.leftJoin<Row | null, Row | null>(first, (b, a, key) => join(a, b, key), {
+        ...options,
+        beforeMs: afterMs,
+        afterMs: beforeMs,
+      })
+    if (type === 'INNER') return first.join<Row | null, Row | null>(second, join, options) as RowStream
+    return type === 'LEFT'
+      ? first.leftJoin<Row | null, Row | null>(second, join, options)
+      : first.outerJoin<Row | null, Row | null>(second, join, options)
+  }
+
+  #joinTables(step: StepOf<'join' | 'foreign-key-join'>): RowTable {
+    const { type, name } = step
+    const [left, right, join] = [this.table(step.left), this.table(step.right), joinerOf(step)]
+    if (step.kind === 'foreign-key-join') {
+      const foreignKey = evaluatorOf(step.foreignKey, step.left, this.#environment)
+      return type === 'INNER'
+        ? left.joinOnForeignKey(right, foreignKey, join, { name })
+        : left.leftJoinOnForeignKey(right, foreignKey, join, { name })
+    }
+    const options = step === this.#queryable ? { name } : {}
+    if (type === 'RIGHT') return right.leftJoin(left, (b, a, key) => join(a, b, key), options)
+    if (type === 'INNER') return left.join(right, join, options)
+    return type === 'LEFT' ? left.leftJoin(right, join, options) : left.outerJoin(right, join, options)
+  }
+}
+
+function joinerOf(
+  step: StepOf<'join' | 'foreign-key-join'>,
+): (left: Row | null, right: Row | null, key: Key) => Row {
+  const filled =
+    ({ columns }: Step) =>
+    (row: Row | null): Row =>
+      row?.length === columns.length ? row : columns.map((_, index) => row?.[index] ?? null)
+  const [fillLeft, fillRight] = [filled(step.left), filled(step.right)]
+  return (left, right, key) => [
+    ...fillLeft(left),
+    ...fillRight(right),
+    ...(step.kind === 'join' ? rowOfKey(key, step) : []),
+  ]
+}
+
+function throwsOnInvalidTimestamps({ config }: Environment): boolean {
+  return config.get('ksql.timestamp.throw.on.invalid') === 'true'
+}
+
+async function writeTo(
+  rows: RowStream,
+  root: Step,
+  sink: Source,
+  environment: TopologyEnvironment,
+): Promise<void> {
+  const choice = sink.isDerived ? 'own' : 'latest'
+  const topic = (await writableTopic(sink, environment.schemas, choice)) as Topic<NonNullable<Key>, Row>
+  const timestampOf = timestampReader(sink)
+  const stamped = rows.processValues<Row | null>((context) => ({
+    process(record) {
+      try {
+        context.forward({
+          key: record.key,
+          value: recordValue(sink, record.value),
+          timestampMs: timestampOf?.(record as InputRecord) ?? record.timestampMs,
+        })
+      } catch (error) {
+        if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
+        environment.report(error.message)
+      }
+    },
+  }))
+  if (root.window === null) return stamped.to(topic)
+  // All windows of a key go to one partition, as in Kafka Streams.
+  const { key: inner } = await writableTopic({ ...sink, window: null }, environment.schemas, choice)
+  const partitioner = (key: Key, _row: unknown, count: number): number =>
+    key === null
+      ? 0
+      : partitionOfKey(
+          inner.serialize(keyOfRow(rowOfKey(key, root)), { topic: sink.topic, field: 'key' }) as Buffer,
+          count,
+        )
+  stamped.to(topic, { partitioner })
+}
+
+/** A record that cannot be read is logged and skipped, as in ksqlDB. Any other failure stops the query, and loses nothing. */
+export function failurePolicy(environment: Environment): (error: RecordError) => FailureAction {
+  return ({ stage, cause, message }) => {
+    const isFatal =
+      cause instanceof TimestampError
+        ? throwsOnInvalidTimestamps(environment)
+        : environment.config.get('ksql.fail.on.deserialization.error') === 'true'
+    if (stage !== 'decode' || isFatal) return 'fail'
+    environment.report(message)
+    return 'skip'
+  }
+}
+
+/** `consume` receives the results of a push query. */
+export async function buildTopology(
+  { root, sink }: Plan,
+  environment: TopologyEnvironment,
+  consume?: (rows: RowStream) => void,
+): Promise<Topology> {
+  const compiler = new Compiler(environment, root.isTable && consume === undefined ? baseOf(root) : null)
+  const rows = compiler.stream(root)
+  consume?.(rows)
+  if (sink !== null) await writeTo(rows, root, sink, environment)
+  return compiler.builder.build()
+}

@@ -1,0 +1,87 @@
+/** How the key or the value of a stream or table is serialized. */
+import type { Serializer } from '../../../client/topic.ts'
+import type { SchemaType } from '../../../serde/schema.ts'
+import { SqlError } from '../errors.ts'
+import {
+  type Field,
+  printField,
+  type Row,
+  type SqlType,
+  type SqlValue,
+  type Struct,
+  structType,
+  typesIn,
+} from '../types/sql-types.ts'
+
+export const FORMAT_NAMES = [
+  'KAFKA',
+  'NONE',
+  'DELIMITED',
+  'JSON',
+  'JSON_SR',
+  'AVRO',
+  'PROTOBUF',
+  'PROTOBUF_NOSR',
+] as const
+export type FormatName = (typeof FORMAT_NAMES)[number]
+export type Side = 'key' | 'value'
+
+export interface Format {
+  readonly name: FormatName
+  /** A single column is written as itself, and not as the field of a record. */
+  readonly isUnwrapped: boolean
+  readonly delimiter?: string | undefined
+  /** The full name of the Avro record or the Protobuf message. */
+  readonly schemaName?: string | undefined
+  /** Records are written with this registered schema. */
+  readonly schemaId?: number | undefined
+  /** How Protobuf tells null from zero. */
+  readonly nullable?: 'OPTIONAL' | 'WRAPPER' | undefined
+}
+
+/** A row that is null is a tombstone, or the absence of a key. */
+export type RowSerializer = Serializer<Row | null>
+
+export function schemaTypeOf({ name }: Pick<Format, 'name'>): SchemaType | null {
+  return name === 'JSON_SR' ? 'JSON' : name === 'AVRO' || name === 'PROTOBUF' ? name : null
+}
+
+/** The types of records that a format can write for a single column. */
+export function wrappingsOf(name: FormatName): { readonly wrapped: boolean; readonly unwrapped: boolean } {
+  return {
+    wrapped: !['KAFKA', 'NONE', 'DELIMITED'].includes(name),
+    unwrapped: name !== 'NONE' && !name.startsWith('PROTOBUF'),
+  }
+}
+
+/** The one value that a record holds for its columns, and the conversions between it and a row. */
+export function wrappingOf(
+  format: Format,
+  fields: readonly Field[],
+): { type: SqlType; toRow(value: SqlValue): Row | null; fromRow(row: Row): SqlValue } {
+  const [first] = fields
+  if (format.isUnwrapped && first !== undefined)
+    return {
+      type: first.type,
+      toRow: (value) => (value === null ? null : [value]),
+      fromRow: ([value = null]) => value,
+    }
+  return {
+    type: structType(fields),
+    toRow: (struct) => (struct === null ? null : fields.map(({ name }) => (struct as Struct)[name] ?? null)),
+    fromRow: (row) => Object.fromEntries(fields.map(({ name }, index) => [name, row[index] ?? null])),
+  }
+}
+
+export function refuseTypes(
+  format: Format,
+  fields: readonly Field[],
+  what: string,
+  isRefused: (type: SqlType) => boolean,
+): void {
+  const field = fields.find(({ type }) => [...typesIn(type)].some(isRefused))
+  if (field !== undefined)
+    throw new SqlError(
+      `The format ${format.name} does not support ${what}, as in column ${printField(field)}`,
+    )
+}

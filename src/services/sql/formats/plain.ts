@@ -1,0 +1,133 @@
+/** The formats that need no schema: KAFKA, DELIMITED, JSON and NONE. */
+import { parse } from 'csv-parse/sync'
+import { isFramed, readFrame } from '../../../serde/framing.ts'
+import { JsonNumber } from '../../../serde/json.ts'
+import { EvaluationError, SqlError } from '../errors.ts'
+import { jsonReader, jsonWriter, objectReader, objectWriter, readJson } from '../types/json.ts'
+import {
+  type Field,
+  isNested,
+  isTemporal,
+  type Row,
+  type SqlType,
+  type SqlValue,
+} from '../types/sql-types.ts'
+import { parseBoolean, printValue } from '../types/text.ts'
+import { type Format, type RowSerializer, refuseTypes } from './format.ts'
+
+interface Primitive {
+  write(value: never): Buffer
+  read(bytes: Buffer): SqlValue
+}
+
+function fixedSize<T extends SqlValue>(
+  size: number,
+  write: (bytes: Buffer, value: T) => void,
+  read: (bytes: Buffer) => T,
+): Primitive {
+  return {
+    write(value: T) {
+      const bytes = Buffer.allocUnsafe(size)
+      write(bytes, value)
+      return bytes
+    },
+    read(bytes) {
+      if (bytes.length !== size)
+        throw new EvaluationError(`Expected ${size} bytes in the format KAFKA, but found ${bytes.length}`)
+      return read(bytes)
+    },
+  }
+}
+
+/** What Java's own serializers write. */
+const PRIMITIVES: Readonly<Record<string, Primitive>> = {
+  INTEGER: fixedSize<number>(
+    4,
+    (bytes, value) => bytes.writeInt32BE(value),
+    (bytes) => bytes.readInt32BE(),
+  ),
+  BIGINT: fixedSize<bigint>(
+    8,
+    (bytes, value) => bytes.writeBigInt64BE(value),
+    (bytes) => bytes.readBigInt64BE(),
+  ),
+  DOUBLE: fixedSize<number>(
+    8,
+    (bytes, value) => bytes.writeDoubleBE(value),
+    (bytes) => bytes.readDoubleBE(),
+  ),
+  TIMESTAMP: fixedSize<number>(
+    8,
+    (bytes, value) => bytes.writeBigInt64BE(BigInt(value)),
+    (bytes) => Number(bytes.readBigInt64BE()),
+  ),
+  STRING: { write: (text: string) => Buffer.from(text), read: (bytes) => bytes.toString() },
+  BYTES: { write: (bytes: Buffer) => bytes, read: (bytes) => Buffer.from(bytes) },
+}
+
+export const noColumns: RowSerializer = { serialize: () => Buffer.alloc(0), deserialize: () => null }
+
+export function kafkaSerializer(format: Format, fields: readonly Field[]): RowSerializer {
+  refuseTypes(format, fields, 'this type', ({ kind }) => !(kind in PRIMITIVES))
+  if (fields.length > 1)
+    throw new SqlError(
+      `The format KAFKA holds one column, but there are ${fields.length}. Use another format, such as JSON.`,
+    )
+  const { write, read } = PRIMITIVES[fields[0]?.type.kind ?? ''] as Primitive
+  return { serialize: (row) => write(row?.[0] as never), deserialize: (bytes) => [read(bytes)] }
+}
+
+function cellReader(type: SqlType): (text: string) => SqlValue {
+  const read = jsonReader(type)
+  if (type.kind === 'BOOLEAN') return (text) => parseBoolean(text) ?? false
+  return isTemporal(type) || type.kind === 'DECIMAL' ? (text) => read(new JsonNumber(text)) : read
+}
+
+export function delimitedSerializer(format: Format, fields: readonly Field[]): RowSerializer {
+  refuseTypes(format, fields, 'ARRAY, MAP and STRUCT', isNested)
+  const { delimiter = ',' } = format
+  const readers = fields.map(({ type }) => cellReader(type))
+  const printCell = (value: SqlValue, index: number): string => {
+    if (value === null) return ''
+    const { type } = fields[index] as Field
+    const text = isTemporal(type) ? String(value) : printValue(value, type)
+    // The rules of Commons CSV, so that a key has the same bytes, and partition, as with ksqlDB.
+    const needsQuotes =
+      text.includes(delimiter) ||
+      /^[\0-#]|["\r\n]|[\0- ]$/.test(text) ||
+      (index === 0 && !/^[\da-z]/i.test(text))
+    return needsQuotes ? `"${text.replaceAll('"', '""')}"` : text
+  }
+  return {
+    serialize: (row) => Buffer.from((row as Row).map(printCell).join(delimiter)),
+    deserialize(bytes) {
+      const text = bytes.toString()
+      const cells = /["\r\n]/.test(text)
+        ? (parse(text, { delimiter, relax_quotes: true, to: 1 })[0] ?? [])
+        : text.split(delimiter)
+      if (cells.length !== fields.length)
+        throw new EvaluationError(`Expected ${fields.length} fields, but found ${cells.length}`)
+      return readers.map((read, index) => (cells[index] === '' ? null : read(cells[index] as string)))
+    },
+  }
+}
+
+/** It also reads JSON_SR, whose frame cannot be the start of JSON. */
+export function jsonSerializer(format: Format, fields: readonly Field[]): RowSerializer {
+  refuseTypes(
+    format,
+    fields,
+    'maps whose keys are not STRING',
+    (type) => type.kind === 'MAP' && type.key.kind !== 'STRING',
+  )
+  const single = format.isUnwrapped ? fields[0]?.type : undefined
+  const [readValue, writeValue] = single ? [jsonReader(single), jsonWriter(single, 'numbers')] : []
+  const [readRow, writeRow] = [objectReader(fields), objectWriter(fields, 'numbers')]
+  return {
+    serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
+    deserialize(bytes) {
+      const json = readJson((isFramed(bytes) ? readFrame(bytes).payload : bytes).toString())
+      return json === null ? null : readValue ? [readValue(json)] : readRow(json)
+    },
+  }
+}

@@ -1,0 +1,221 @@
+/** Maps between Protobuf and SQL as Kafka Connect's converter does, which ksqlDB uses. */
+import { type DescField, type DescMessage, getOption, type Registry, ScalarType } from '@bufbuild/protobuf'
+import type { ProtobufCodec } from '../../../serde/protobuf/codec.ts'
+import { is64Bit } from '../../../serde/protobuf/from-message.ts'
+import type { Codec } from '../../../serde/schema.ts'
+import type { Timestamp } from '../../../serde/values.ts'
+import { SqlError } from '../errors.ts'
+import {
+  BIGINT,
+  BOOLEAN,
+  BYTES,
+  DATE,
+  DOUBLE,
+  decimalType,
+  type Field,
+  INTEGER,
+  quoteName,
+  type SqlType,
+  STRING,
+  TIME,
+  TIMESTAMP,
+} from '../types/sql-types.ts'
+import { DAY_MS, epochDayOf } from '../types/time-zones.ts'
+import type { Format } from './format.ts'
+import { mapShape, type Shape, type ShapeField } from './shape.ts'
+
+type Fields = Record<string, unknown>
+
+const leaf = (type: SqlType): Shape => ({ kind: 'leaf', type })
+
+function scalarShape(scalar: ScalarType): Shape {
+  if (is64Bit(scalar))
+    return { ...leaf(BIGINT), decode: (value: bigint | string) => BigInt.asIntN(64, BigInt(value)) }
+  if (scalar === ScalarType.UINT32 || scalar === ScalarType.FIXED32)
+    return { ...leaf(BIGINT), decode: BigInt, encode: Number }
+  if (scalar === ScalarType.FLOAT || scalar === ScalarType.DOUBLE) return leaf(DOUBLE)
+  if (scalar === ScalarType.STRING || scalar === ScalarType.BYTES)
+    return leaf(scalar === ScalarType.STRING ? STRING : BYTES)
+  // The keys of a map arrive as text.
+  return scalar === ScalarType.BOOL
+    ? { ...leaf(BOOLEAN), decode: (value) => String(value) === 'true' }
+    : { ...leaf(INTEGER), decode: Number }
+}
+
+const TIME_SHAPES: Readonly<Record<string, Shape>> = {
+  'google.protobuf.Timestamp': {
+    ...leaf(TIMESTAMP),
+    decode: (value: Timestamp) => value.toDate().getTime(),
+    encode: (ms: number) => new Date(ms),
+  },
+  'google.type.Date': {
+    ...leaf(DATE),
+    decode: ({ year, month, day }: Record<'year' | 'month' | 'day', number>) =>
+      epochDayOf(year, month || 1, day || 1),
+    encode(days: number) {
+      const date = new Date(days * DAY_MS)
+      return { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() }
+    },
+  },
+  'google.type.TimeOfDay': {
+    ...leaf(TIME),
+    decode: ({ hours, minutes, seconds, nanos }: Record<'hours' | 'minutes' | 'seconds' | 'nanos', number>) =>
+      ((hours * 60 + minutes) * 60 + seconds) * 1_000 + Math.floor(nanos / 1e6),
+    encode: (ms: number) => ({
+      hours: Math.floor(ms / 3_600_000),
+      minutes: Math.floor(ms / 60_000) % 60,
+      seconds: Math.floor(ms / 1_000) % 60,
+      nanos: (ms % 1_000) * 1e6,
+    }),
+  },
+}
+
+function decimalShape(field: DescField, registry: Registry): Shape {
+  const meta = registry.getExtension('confluent.field_meta')
+  const { params = {} } = (meta ? getOption(field as never, meta as never) : {}) as {
+    params?: Record<string, string>
+  }
+  return leaf(decimalType(Number(params.precision ?? 64), Number(params.scale ?? 0)))
+}
+
+function itemShape(field: DescField, registry: Registry): Shape {
+  const { message } = field
+  if (message === undefined)
+    return field.enum ? { ...leaf(STRING), decode: String } : scalarShape(field.scalar as ScalarType)
+  if (message.typeName === 'confluent.type.Decimal') return decimalShape(field, registry)
+  if (message.file.name !== 'google/protobuf/wrappers')
+    return TIME_SHAPES[message.typeName] ?? messageShape(message, registry)
+  const inner = scalarShape(message.fields[0]?.scalar as ScalarType)
+  return {
+    ...inner,
+    decode: ({ value }: { value: never }) => inner.decode?.(value) ?? value,
+    encode: (value: never) => ({ value: inner.encode?.(value) ?? value }),
+  }
+}
+
+function fieldShape(field: DescField, registry: Registry): ShapeField {
+  const [{ name, message }, item] = [field, itemShape(field, registry)]
+  if (field.fieldKind === 'map') return { name, shape: mapShape(scalarShape(field.mapKey), item) }
+  const isMap =
+    message?.name.endsWith('Entry') === true && message.fields.map((part) => part.name).join() === 'key,value'
+  return { name, shape: field.fieldKind === 'list' ? { kind: 'array', item, isMap } : item }
+}
+
+/** A oneof is a struct, named by its name and its position. */
+function messageShape(message: DescMessage, registry: Registry): Shape {
+  const oneofs = message.oneofs.map(({ name, fields }, index) => ({ name: `${name}_${index}`, fields }))
+  const fields = (): ShapeField[] => [
+    ...oneofs.map(
+      (oneof): ShapeField => ({
+        name: oneof.name,
+        shape: { kind: 'struct', fields: () => oneof.fields.map((field) => fieldShape(field, registry)) },
+      }),
+    ),
+    ...message.fields.filter(({ oneof }) => oneof === undefined).map((field) => fieldShape(field, registry)),
+  ]
+  if (oneofs.length === 0) return { kind: 'struct', fields }
+  return {
+    kind: 'struct',
+    fields,
+    decode: (record: Fields) => ({
+      ...record,
+      ...Object.fromEntries(
+        oneofs.map((oneof) => [oneof.name, oneof.fields.some(({ name }) => name in record) ? record : null]),
+      ),
+    }),
+    encode: (struct: Fields) =>
+      Object.fromEntries(
+        Object.entries(struct).flatMap(([name, value]) =>
+          oneofs.some((oneof) => oneof.name === name) ? Object.entries(value ?? {}) : [[name, value]],
+        ),
+      ),
+  }
+}
+
+export function protobufShape(codec: Codec): Shape {
+  const { type, registry } = codec as ProtobufCodec
+  return messageShape(type, registry)
+}
+
+/** A scalar and its wrapper. */
+const SCALARS: Readonly<Record<string, readonly [string, string]>> = {
+  BOOLEAN: ['bool', 'BoolValue'],
+  INTEGER: ['int32', 'Int32Value'],
+  BIGINT: ['int64', 'Int64Value'],
+  DOUBLE: ['double', 'DoubleValue'],
+  STRING: ['string', 'StringValue'],
+  BYTES: ['bytes', 'BytesValue'],
+}
+
+/** A message and its file. */
+const MESSAGES: Readonly<Record<string, readonly [string, string]>> = {
+  DATE: ['google.type.Date', 'google/type/date.proto'],
+  TIME: ['google.type.TimeOfDay', 'google/type/timeofday.proto'],
+  TIMESTAMP: ['google.protobuf.Timestamp', 'google/protobuf/timestamp.proto'],
+  DECIMAL: ['confluent.type.Decimal', 'confluent/type/decimal.proto'],
+}
+
+export function protobufSchemaText(
+  fields: readonly Field[],
+  { schemaName = 'ConnectDefault1', nullable }: Format,
+): string {
+  const imports = new Set<string>()
+  let messageCount = 1
+  const typeName = (type: SqlType, nested: string[]): string => {
+    if (type.kind === 'ARRAY') throw new SqlError('Protobuf does not support an ARRAY of ARRAY')
+    if (type.kind === 'STRUCT' || type.kind === 'MAP') {
+      const name = `ConnectDefault${++messageCount}${type.kind === 'MAP' ? 'Entry' : ''}`
+      nested.push(
+        message(
+          name,
+          type.kind === 'MAP'
+            ? [
+                { name: 'key', type: type.key },
+                { name: 'value', type: type.value },
+              ]
+            : type.fields,
+        ),
+      )
+      return name
+    }
+    const [scalar = '', wrapper] = SCALARS[type.kind] ?? []
+    if (wrapper !== undefined && nullable !== 'WRAPPER') return scalar
+    const [name, file] = MESSAGES[type.kind] ?? [
+      `google.protobuf.${wrapper}`,
+      'google/protobuf/wrappers.proto',
+    ]
+    imports.add(file)
+    return name
+  }
+  const message = (name: string, members: readonly Field[]): string => {
+    const nested: string[] = []
+    const lines = members.map((field, index) => {
+      if (!/^[A-Za-z_]\w*$/.test(field.name))
+        throw new SqlError(`${quoteName(field.name)} is not a valid name in Protobuf`)
+      const item = field.type.kind === 'ARRAY' ? field.type.item : field.type
+      if (field.type.kind === 'ARRAY' && item.kind === 'MAP')
+        throw new SqlError('Protobuf does not support an ARRAY of MAP')
+      const label =
+        field.type.kind === 'ARRAY' || item.kind === 'MAP'
+          ? 'repeated '
+          : nullable === 'OPTIONAL'
+            ? 'optional '
+            : ''
+      if (item.kind === 'DECIMAL') imports.add('confluent/meta.proto')
+      const options =
+        item.kind === 'DECIMAL'
+          ? ` [(confluent.field_meta) = { params: [{ key: "precision", value: "${item.precision}" }, { key: "scale", value: "${item.scale}" }] }]`
+          : ''
+      return `${label}${typeName(item, nested)} ${field.name} = ${index + 1}${options};`
+    })
+    return `message ${name} {\n${[...lines, ...nested].join('\n')}\n}`
+  }
+  const names = schemaName.split('.')
+  const body = message(names.pop() as string, fields)
+  return [
+    'syntax = "proto3";',
+    ...(names.length > 0 ? [`package ${names.join('.')};`] : []),
+    ...[...imports].map((file) => `import "${file}";`),
+    body,
+  ].join('\n')
+}

@@ -1,0 +1,201 @@
+/** What the three kinds of schema have in common, and the conversions between their values and those of columns. */
+import { EvaluationError, SqlError } from '../errors.ts'
+import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
+import { castOf } from '../types/casts.ts'
+import type { Spelling } from '../types/json.ts'
+import {
+  arrayType,
+  type Field,
+  mapType,
+  printType,
+  type SqlMap,
+  type SqlType,
+  type SqlValue,
+  type Struct,
+  structType,
+} from '../types/sql-types.ts'
+
+type Fields = Record<string, unknown>
+
+export interface ShapeField {
+  readonly name: string
+  readonly shape: Shape
+  /** The schema's default applies if the column is null. */
+  readonly refusesNull?: boolean
+}
+
+/** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
+export type Shape = { decode?(value: never): unknown; encode?(value: never): unknown } & (
+  | { readonly kind: 'leaf'; readonly type: SqlType }
+  /** With `isMap`, its items are structs with a key and a value. */
+  | { readonly kind: 'array'; readonly item: Shape; readonly isMap?: boolean }
+  /** A function, because a schema may be recursive. */
+  | { readonly kind: 'struct'; fields(): readonly ShapeField[] }
+)
+
+/** For a map that the codec has as an object. */
+export function mapShape(key: Shape, value: Shape): Shape {
+  return {
+    kind: 'array',
+    isMap: true,
+    item: {
+      kind: 'struct',
+      fields: () => [
+        { name: 'key', shape: key },
+        { name: 'value', shape: value },
+      ],
+    },
+    decode: (map: Fields) => Object.entries(map).map(([name, item]) => ({ key: name, value: item })),
+    encode: (entries: Fields[]) => Object.fromEntries(entries.map((entry) => [entry.key, entry.value])),
+  }
+}
+
+export function inferType(root: Shape, keepsCase: boolean): SqlType {
+  let size = 0
+  const infer = (shape: Shape, depth: number): SqlType => {
+    if (++size > TYPE_SIZE_MAX || depth > NESTING_MAX)
+      throw new SqlError(
+        'The schema is recursive or too large to infer columns from. Declare the columns that you need.',
+      )
+    if (shape.kind === 'leaf') return shape.type
+    if (shape.kind === 'struct')
+      return structType(
+        shape.fields().map((field) => ({
+          name: keepsCase ? field.name : field.name.toUpperCase(),
+          type: infer(field.shape, depth + 1),
+        })),
+      )
+    const item = infer(shape.item, depth + 1)
+    const [key, value] = shape.isMap && item.kind === 'STRUCT' ? item.fields : []
+    return key && value ? mapType(key.type, value.type) : arrayType(item)
+  }
+  return infer(root, 0)
+}
+
+function entriesType({ key, value }: { key: SqlType; value: SqlType }): SqlType {
+  return arrayType(
+    structType([
+      { name: 'key', type: key },
+      { name: 'value', type: value },
+    ]),
+  )
+}
+
+function fieldFor<Named extends { readonly name: string }>(
+  fields: readonly Named[],
+  name: string,
+): Named | undefined {
+  return (
+    fields.find((field) => field.name === name) ??
+    fields.find((field) => field.name.toUpperCase() === name.toUpperCase())
+  )
+}
+
+/** Only a record that has a value there fails, so that the other columns of a mismatched schema stay usable. */
+function mismatch(shape: Shape, type: SqlType): () => never {
+  return () => {
+    throw new EvaluationError(
+      `The schema's ${shape.kind === 'leaf' ? printType(shape.type) : shape.kind} does not match the column's ${printType(type)}`,
+    )
+  }
+}
+
+/** The numbers of dates and times are also integers. */
+function leafConversion(from: SqlType, to: SqlType): ((value: never) => SqlValue) | null {
+  const pair = `${from.kind} ${to.kind}`
+  if (/^(DATE|TIME|TIMESTAMP) BIGINT$/.test(pair)) return BigInt
+  if (/^(DATE|TIME) INTEGER$|^(INTEGER|BIGINT) (DATE|TIME|TIMESTAMP)$/.test(pair)) return Number
+  const losesData =
+    /^(BIGINT|DOUBLE|DECIMAL) INTEGER$|^(DOUBLE|DECIMAL) BIGINT$/.test(pair) ||
+    (from.kind === 'STRING' && to.kind !== 'STRING')
+  // The scale of a value may differ from its schema's.
+  return losesData
+    ? null
+    : castOf(from.kind === 'DECIMAL' && to.kind === 'DECIMAL' ? { kind: 'STRING' } : from, to)
+}
+
+function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
+  if (shape.kind === 'leaf') return leafConversion(shape.type, type) ?? mismatch(shape, type)
+  if (shape.kind === 'array' && type.kind === 'MAP') {
+    const read = bareReader(shape, entriesType(type))
+    return (entries) =>
+      new Map((read(entries) as Struct[]).map(({ key = null, value = null }) => [key, value]))
+  }
+  if (shape.kind === 'array' && type.kind === 'ARRAY') {
+    const read = readerOf(shape.item, type.item)
+    return (items: unknown[]) => items.map((item) => read(item))
+  }
+  if (shape.kind !== 'struct' || type.kind !== 'STRUCT') return mismatch(shape, type)
+  const written = shape.fields()
+  const readers = type.fields.map((field) => {
+    const source = fieldFor(written, field.name)
+    const read = source && readerOf(source.shape, field.type)
+    return (record: Fields): [string, SqlValue] => [
+      field.name,
+      source && read && Object.hasOwn(record, source.name) ? read(record[source.name]) : null,
+    ]
+  })
+  return (record: Fields) => Object.fromEntries(readers.map((read) => read(record)))
+}
+
+export function readerOf(shape: Shape, type: SqlType): (value: unknown) => SqlValue {
+  const read = bareReader(shape, type)
+  return (value) =>
+    value === null || value === undefined
+      ? null
+      : read((shape.decode ? shape.decode(value as never) : value) as never)
+}
+
+function structWriter(fields: readonly ShapeField[], columns: readonly Field[]): (struct: Struct) => Fields {
+  const writers = columns.map(({ name, type }) => {
+    const target = fieldFor(fields, name)
+    return { name, target, write: target && writerOf(target.shape, type) }
+  })
+  const absent = fields.filter(({ refusesNull }) => !refusesNull).map(({ name }) => [name, null])
+  return (struct) => {
+    const record: Fields = Object.fromEntries(absent)
+    for (const { name, target, write } of writers) {
+      const value = struct[name] ?? null
+      if (value === null) continue
+      if (target === undefined || write === undefined)
+        throw new EvaluationError(`The schema has no field ${name}`)
+      record[target.name] = write(value)
+    }
+    return record
+  }
+}
+
+function bareWriter(shape: Shape, type: SqlType): (value: never) => unknown {
+  if (shape.kind === 'leaf') return leafConversion(type, shape.type) ?? mismatch(shape, type)
+  if (shape.kind === 'array' && type.kind === 'MAP') {
+    const write = bareWriter(shape, entriesType(type))
+    return (map: SqlMap) => write([...map].map(([key, value]) => ({ key, value })) as never)
+  }
+  if (shape.kind === 'array' && type.kind === 'ARRAY') {
+    const write = writerOf(shape.item, type.item)
+    return (items: SqlValue[]) => items.map((item) => write(item))
+  }
+  return shape.kind === 'struct' && type.kind === 'STRUCT'
+    ? structWriter(shape.fields(), type.fields)
+    : mismatch(shape, type)
+}
+
+export function writerOf(shape: Shape, type: SqlType): (value: SqlValue) => unknown {
+  const write = bareWriter(shape, type)
+  return (value) => {
+    if (value === null) return null
+    const written = write(value as never)
+    return shape.encode ? shape.encode(written as never) : written
+  }
+}
+
+export function spellingOf(shape: Shape | undefined): Spelling {
+  return (name) => {
+    if (shape?.kind === 'array')
+      return spellingOf(
+        shape.isMap && shape.item.kind === 'struct' ? shape.item.fields()[1]?.shape : shape.item,
+      )(name)
+    const field = shape?.kind === 'struct' ? fieldFor(shape.fields(), name) : undefined
+    return { name: field?.name ?? name, inner: spellingOf(field?.shape) }
+  }
+}

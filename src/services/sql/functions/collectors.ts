@@ -1,0 +1,168 @@
+/** The aggregates that keep values. */
+import { SqlError } from '../errors.ts'
+import { COLLECTED_ITEMS_DEFAULT } from '../limits.ts'
+import { arrayType, type SqlType, type SqlValue, type Struct, structType } from '../types/sql-types.ts'
+import { compareValues, distinct, equalValues, identityOf } from '../types/values.ts'
+import { type Accumulator, type AggregateFunction, type AggregateSite, aggregate } from './definition.ts'
+
+type List = SqlValue[]
+
+const COLLECTED_ITEMS_MAX = 100_000
+
+function checkedSize(what: string, size: unknown): number {
+  if (Number.isInteger(size) && (size as number) >= 1 && (size as number) <= COLLECTED_ITEMS_MAX)
+    return size as number
+  throw new SqlError(`${what} must be from 1 to ${COLLECTED_ITEMS_MAX}`)
+}
+
+function limitOf({ config }: AggregateSite, name: string): number {
+  const key = `ksql.functions.${name}.limit`
+  return checkedSize(key, Number(config.get(key) ?? COLLECTED_ITEMS_DEFAULT))
+}
+
+/** For a state that is a list, which `normalize` orders and shortens. */
+function listing(
+  normalize: (items: List) => List,
+  itemsOf: (...values: never[]) => List = (value: SqlValue) => [value],
+): Accumulator<List> {
+  return {
+    initial: () => [],
+    add: (items, ...values) => normalize([...items, ...itemsOf(...values)]),
+    merge: (a, b) => normalize([...a, ...b]),
+    result: (items) => items,
+  }
+}
+
+function collectList(limit: number): Accumulator<List> {
+  return {
+    ...listing((items) => items.slice(0, limit)),
+    remove(items, value: SqlValue) {
+      const last = items.findLastIndex((item) => equalValues(item, value))
+      return items.filter((_, index) => index !== last)
+    },
+  }
+}
+
+function topK({ constants: [k], types }: AggregateSite, areDistinct: boolean): Accumulator<List> {
+  const size = checkedSize('k', k)
+  const hasOthers = types.length > 2
+  const rankOf = (item: SqlValue): SqlValue => (hasOthers ? ((item as Struct).sort_col ?? null) : item)
+  return listing(
+    (items) =>
+      (areDistinct ? distinct(items) : items)
+        .sort((a, b) => compareValues(rankOf(b), rankOf(a)))
+        .slice(0, size),
+    (...values: List) =>
+      values[0] === null
+        ? []
+        : hasOthers
+          ? [Object.fromEntries(values.map((value, index) => [rankedFieldName(index), value]))]
+          : values,
+  )
+}
+
+const rankedFieldName = (index: number): string => (index === 0 ? 'sort_col' : `col${index - 1}`)
+
+function rankedType(types: readonly SqlType[]): SqlType {
+  const fields = types.slice(0, -1).map((type, index) => ({ name: rankedFieldName(index), type }))
+  return arrayType(fields.length === 1 ? (types[0] as SqlType) : structType(fields))
+}
+
+/** Each value has its position in the key's input, so that merged sessions keep the order of arrival. */
+type Numbered = [position: number, value: SqlValue][]
+
+/** It starts at the clock, so that values after a restart are later than the stored ones. */
+let nextPosition = Date.now() * 1_000
+
+function byOffset(
+  end: 'earliest' | 'latest',
+  size: number | null,
+  ignoresNulls: boolean,
+): Accumulator<Numbered> {
+  const count = size === null ? 1 : checkedSize('The number of values', size)
+  const keep = (items: Numbered): Numbered =>
+    end === 'earliest' ? items.slice(0, count) : items.slice(-count)
+  return {
+    initial: () => [],
+    add: (items, value: SqlValue) =>
+      value === null && ignoresNulls ? items : keep([...items, [nextPosition++, value]]),
+    merge: (a, b) => keep([...a, ...b].sort(([first], [second]) => first - second)),
+    result: (items) => (size === null ? (items[0]?.[1] ?? null) : items.map(([, value]) => value)),
+  }
+}
+
+function offsetAggregate(end: 'earliest' | 'latest'): AggregateFunction {
+  return aggregate(
+    `${end.toUpperCase()}_BY_OFFSET`,
+    `The ${end} value, or the ${end} n, in the order of arrival. Nulls are ignored by default.`,
+    {
+      signature: '(value T, ignore_nulls CONSTANT BOOLEAN?) T',
+      create: ({ constants: [ignoresNulls] }) => byOffset(end, null, ignoresNulls !== false),
+    },
+    {
+      signature: '(value T, n CONSTANT INT, ignore_nulls CONSTANT BOOLEAN?) ARRAY<T>',
+      create: ({ constants: [size, ignoresNulls] }) => byOffset(end, size as number, ignoresNulls !== false),
+    },
+  )
+}
+
+type Counts = Map<string, [value: SqlValue, count: number]>
+
+function counting(limit: number, result: (counts: [SqlValue, number][]) => SqlValue): Accumulator<Counts> {
+  const adjust = (counts: Counts, value: SqlValue, by: number): Counts => {
+    const identity = identityOf(value)
+    const count = (counts.get(identity)?.[1] ?? 0) + by
+    if (count <= 0) counts.delete(identity)
+    else if (counts.has(identity) || counts.size < limit) counts.set(identity, [value, count])
+    return counts
+  }
+  return {
+    initial: () => new Map(),
+    add: (counts, value: SqlValue) => adjust(counts, value, 1),
+    remove: (counts, value: SqlValue) => adjust(counts, value, -1),
+    merge: (a, b) => [...b.values()].reduce((counts, entry) => adjust(counts, ...entry), a),
+    result: (counts) => result([...counts.values()]),
+  }
+}
+
+export const COLLECTING_AGGREGATES: readonly AggregateFunction[] = [
+  aggregate('ATTR', 'The value if all rows have the same one, and otherwise null.', {
+    signature: '(value T) T',
+    create: () =>
+      counting(COLLECTED_ITEMS_DEFAULT, (counts) => (counts.length === 1 ? (counts[0]?.[0] ?? null) : null)),
+  }),
+  aggregate('COLLECT_LIST', 'The first 1,000 values, or ksql.functions.collect_list.limit.', {
+    signature: '(value T) ARRAY<T>',
+    create: (site) => collectList(limitOf(site, 'collect_list')),
+  }),
+  aggregate('COLLECT_SET', 'The first 1,000 distinct values, or ksql.functions.collect_set.limit.', {
+    signature: '(value T) ARRAY<T>',
+    create(site) {
+      const limit = limitOf(site, 'collect_set')
+      return listing((items) => distinct(items).slice(0, limit))
+    },
+  }),
+  offsetAggregate('earliest'),
+  offsetAggregate('latest'),
+  aggregate('HISTOGRAM', 'How often each of the first 1,000 distinct values occurs.', {
+    signature: '(value STRING) MAP<STRING, BIGINT>',
+    create: () =>
+      counting(
+        COLLECTED_ITEMS_DEFAULT,
+        (counts) => new Map(counts.map(([value, count]) => [value ?? 'null', BigInt(count)])),
+      ),
+  }),
+  aggregate(
+    'TOPK',
+    'The k greatest values. With other columns, structs with the fields sort_col, col0 and so on.',
+    {
+      signature: '(value C, others A..., k CONSTANT INT) ARRAY<C>',
+      resultOf: rankedType,
+      create: (site) => topK(site, false),
+    },
+  ),
+  aggregate('TOPKDISTINCT', 'The k greatest distinct values.', {
+    signature: '(value C, k CONSTANT INT) ARRAY<C>',
+    create: (site) => topK(site, true),
+  }),
+]

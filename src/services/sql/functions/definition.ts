@@ -1,0 +1,93 @@
+/** What a function consists of, and the shorthands that the built-in ones are written with. */
+import type { SqlType, SqlValue } from '../types/sql-types.ts'
+
+/** The types of one call, after implicit conversion. */
+export interface CallSite {
+  readonly types: readonly SqlType[]
+  readonly result: SqlType
+}
+
+/** Its parameters have the types that its signature names. A table function returns an array. */
+export type Implementation = (...values: never[]) => SqlValue
+
+export interface ScalarOverload {
+  readonly signature: string
+  /** Replaces the signature's result, if that depends on the arguments in another way. */
+  readonly resultOf?: (types: readonly SqlType[]) => SqlType
+  /** Otherwise a null argument gives null, without a call. */
+  readonly takesNulls?: boolean
+  create(site: CallSite): Implementation
+}
+
+/** The state is plain data, because it is stored. The functions may modify it, and return it. */
+export interface Accumulator<State = never> {
+  initial(): State
+  add(state: State, ...values: never[]): State
+  /** Reverts `add`. Only then can it aggregate a table. */
+  remove?(state: State, ...values: never[]): State
+  /** Combines two sessions. */
+  merge(a: State, b: State): State
+  result(state: State): SqlValue
+}
+
+export interface AggregateSite extends CallSite {
+  /** The values of the CONSTANT parameters. `add` receives the others. */
+  readonly constants: readonly SqlValue[]
+  readonly config: ReadonlyMap<string, string>
+}
+
+export interface AggregateOverload extends Pick<ScalarOverload, 'signature' | 'resultOf'> {
+  create(site: AggregateSite): Accumulator<unknown>
+}
+
+interface Described {
+  readonly name: string
+  readonly description: string
+  /** The file of a user-defined function. */
+  readonly path?: string
+}
+
+export interface ScalarFunction extends Described {
+  readonly kind: 'SCALAR' | 'TABLE'
+  readonly overloads: readonly ScalarOverload[]
+}
+
+export interface AggregateFunction extends Described {
+  readonly kind: 'AGGREGATE'
+  readonly overloads: readonly AggregateOverload[]
+}
+
+export type SqlFunction = ScalarFunction | AggregateFunction
+
+export function overload(
+  signature: string,
+  run: Implementation,
+  options: Pick<ScalarOverload, 'resultOf' | 'takesNulls'> = {},
+): ScalarOverload {
+  return { signature, create: () => run, ...options }
+}
+
+export function withNulls(signature: string, run: Implementation): ScalarOverload {
+  return overload(signature, run, { takesNulls: true })
+}
+
+export function scalar(name: string, description: string, ...overloads: ScalarOverload[]): ScalarFunction {
+  return { kind: 'SCALAR', name, description, overloads }
+}
+
+export function simple(
+  name: string,
+  signature: string,
+  description: string,
+  run: Implementation,
+): ScalarFunction {
+  return scalar(name, description, overload(signature, run))
+}
+
+export function aggregate(
+  name: string,
+  description: string,
+  ...overloads: AggregateOverload[]
+): AggregateFunction {
+  return { kind: 'AGGREGATE', name, description, overloads }
+}

@@ -1,0 +1,14 @@
+/** The limits that docs/sql.md states. */
+
+/** The text of one request. */
+export const SQL_LENGTH_MAX = 1024 * 1024
+/** Of expressions, types and subqueries. */
+export const NESTING_MAX = 100
+/** The fields of one type, counted through custom types. */
+export const TYPE_SIZE_MAX = 10_000
+export const JOINS_MAX = 20
+export const DECIMAL_PRECISION_MAX = 400
+/** What a function may build from a number: the length of a padded string, or the items of a series. */
+export const GENERATED_LENGTH_MAX = 1_000_000
+/** The items that COLLECT_LIST, COLLECT_SET, HISTOGRAM and TOPK keep for one key. */
+export const COLLECTED_ITEMS_DEFAULT = 1_000

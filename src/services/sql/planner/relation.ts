@@ -1,0 +1,174 @@
+/** A step with what the planner knows about its key, and the steps that need no further decision. */
+import type { Catalog } from '../catalog/catalog.ts'
+import { checkKeyTypes } from '../catalog/checks.ts'
+import type { Config } from '../catalog/declared-source.ts'
+import { columnsOf, PSEUDO_COLUMNS, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
+import { SqlError } from '../errors.ts'
+import type { Column, Scope } from '../expressions/compiled.ts'
+import { compile, compileCondition } from '../expressions/compiler.ts'
+import type { Format } from '../formats/format.ts'
+import type { FunctionLibrary } from '../functions/library.ts'
+import type { Expression } from '../syntax/ast.ts'
+import { column, printExpression, sameExpression } from '../syntax/expressions.ts'
+import type { SqlType } from '../types/sql-types.ts'
+import type { Named, Selected } from './analysis.ts'
+import { outputOf, type Step } from './plan.ts'
+
+export interface Relation {
+  readonly step: Step
+  /** For each key column, the expressions that are known to equal it, the preferred one first. */
+  readonly keys: readonly (readonly Expression[])[]
+  /** How the records were spread over partitions. Null if the key has changed since. The count is NaN until the query starts. */
+  readonly partitioning: { readonly format: Format | null; readonly partitions: number } | null
+}
+
+export interface PlannerInput {
+  readonly catalog: Catalog
+  readonly functions: FunctionLibrary
+  readonly config: Config
+  /** By topic, for those of the query's sources. */
+  readonly partitionCounts: ReadonlyMap<string, number>
+}
+
+export class Planning {
+  readonly input: PlannerInput
+  readonly sources: Source[] = []
+  readonly #counts = new Map<string, number>()
+
+  constructor(input: PlannerInput) {
+    this.input = input
+  }
+
+  /** Numbers only the steps of one kind, so that a new filter or projection renames no store. */
+  stepName(kind: string): string {
+    const count = (this.#counts.get(kind) ?? 0) + 1
+    this.#counts.set(kind, count)
+    return `${kind}-${count}`
+  }
+
+  scopeOf({ columns }: Step): Scope {
+    return { columns, functions: this.input.functions }
+  }
+
+  typeOf(expression: Expression, step: Step): SqlType {
+    return compile(expression, this.scopeOf(step)).type
+  }
+}
+
+/** With `listsWindow`, `*` includes the window's bounds. */
+export function namedSource(source: Source, alias: string, listsWindow: boolean): Named {
+  const [keys, others] = [columnsOf(source, 'key'), source.columns.filter(({ role }) => role !== 'key')]
+  const bounds = source.window === null ? [] : WINDOW_COLUMNS
+  // ALTER appends columns, so those are last, and stored rows keep their positions.
+  const columns = [...PSEUDO_COLUMNS, ...bounds, ...keys, ...others].map(({ name, type }) => ({
+    source: alias,
+    name,
+    type,
+  }))
+  return {
+    alias,
+    columns,
+    listed: [...keys, ...(listsWindow ? bounds : []), ...others].map(({ name }) => name),
+  }
+}
+
+/** `columns` are those that it reads. */
+export function readSource(
+  source: Source,
+  alias: string,
+  columns: readonly Column[],
+  planning: Planning,
+): Relation {
+  const sharing = planning.sources.find(({ topic }) => topic === source.topic)
+  if (sharing !== undefined)
+    throw new SqlError(
+      `${sharing.name} and ${source.name} read the same topic, and a query can read it only once. Copy one with AS SELECT.`,
+    )
+  planning.sources.push(source)
+  const keys = columnsOf(source, 'key')
+  const output = {
+    columns,
+    keyTypes: keys.map(({ type }) => type),
+    window: source.window,
+    isTable: source.kind === 'TABLE',
+  }
+  return {
+    step: { kind: 'source', name: planning.stepName('source'), source, ...output },
+    keys: keys.map(({ name }) => [column(name, alias)]),
+    partitioning: {
+      format: source.keyFormat,
+      partitions: planning.input.partitionCounts.get(source.topic) ?? 1,
+    },
+  }
+}
+
+export function filter(relation: Relation, predicate: Expression | null, planning: Planning): Relation {
+  if (predicate === null) return relation
+  const { step: input } = relation
+  compileCondition(predicate, planning.scopeOf(input))
+  return { ...relation, step: { ...outputOf(input), kind: 'filter', input, predicate } }
+}
+
+export function project(
+  input: Step,
+  selected: readonly Selected[],
+  alias: string | null,
+  planning: Planning,
+): Step {
+  const columns = selected.map(({ name, expression }) => ({
+    source: alias,
+    name,
+    type: planning.typeOf(expression, input),
+  }))
+  return {
+    ...outputOf(input),
+    kind: 'project',
+    input,
+    columns,
+    values: selected.map(({ expression }) => expression),
+  }
+}
+
+export function isKeyedBy({ keys }: Relation, expressions: readonly Expression[]): boolean {
+  return (
+    keys.length === expressions.length &&
+    expressions.every((expression, index) => keys[index]?.some((key) => sameExpression(key, expression)))
+  )
+}
+
+export function keyTypesOf(
+  expressions: readonly Expression[],
+  clause: string,
+  input: Step,
+  planning: Planning,
+): SqlType[] {
+  const fields = expressions.map((expression) => ({
+    name: printExpression(expression),
+    type: planning.typeOf(expression, input),
+  }))
+  const repeated = fields.find(
+    ({ name }, index) => fields.findIndex((other) => other.name === name) !== index,
+  )
+  if (repeated !== undefined) throw new SqlError(`${clause} has ${repeated.name} twice`)
+  checkKeyTypes(fields)
+  if (fields.some(({ type }) => type.kind === 'NULL'))
+    throw new SqlError(`${clause} cannot have NULL among its keys`)
+  return fields.map(({ type }) => type)
+}
+
+export function rekey(
+  relation: Relation,
+  keys: readonly Expression[],
+  clause: string,
+  planning: Planning,
+): Relation {
+  const { step: input } = relation
+  if (keys.length > 0 && isKeyedBy(relation, keys)) return relation
+  const oldKeys = relation.keys.map(([preferred = null]) => preferred)
+  const output = { ...outputOf(input), keyTypes: keyTypesOf(keys, clause, input, planning), window: null }
+  return {
+    step: { ...output, kind: 'rekey', input, keys, oldKeys },
+    keys: keys.map((key) => [key]),
+    partitioning: null,
+  }
+}

@@ -1,0 +1,140 @@
+/** Each query with state is an application of `sluice/streams`. This names them, starts them and removes what they leave behind. */
+import { randomBytes } from 'node:crypto'
+import { readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Client } from '../../../client/client.ts'
+import type { Cluster } from '../../../client/cluster.ts'
+import type { PartitionOffset } from '../../../client/types.ts'
+import type { Log } from '../../../runtime/log.ts'
+import type { StreamsOptions } from '../../../streams/runtime/options.ts'
+import { Streams } from '../../../streams/streams.ts'
+import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
+import { executeReset, planReset } from '../../../streams/topics/reset.ts'
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
+import type { Config } from '../catalog/declared-source.ts'
+import {
+  buildTopology,
+  failurePolicy,
+  type RowStream,
+  type TopologyEnvironment,
+} from '../execution/topology.ts'
+import { type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
+import type { SqlConfig } from './config.ts'
+import type { Peers } from './peers.ts'
+
+/** Until then, another server may be starting the query. */
+const TRANSIENT_START_MS = 600_000
+
+/** A table is incomplete without its old records, so it starts at the earliest unless the user chose. */
+export function startOf({ isTable }: Step, config: Config): 'earliest' | 'latest' {
+  return (config.get('auto.offset.reset') ?? (isTable ? 'earliest' : 'latest')) as 'earliest' | 'latest'
+}
+
+export class Applications {
+  /** Its client id is this server's URL, so that a group's members show where a query runs. Set once that is known. */
+  cluster: Cluster | null = null
+  readonly #client: Client
+  readonly #config: SqlConfig
+  readonly #peers: Peers
+  readonly #log: Log
+  readonly #running = new Set<string>()
+
+  constructor(client: Client, config: SqlConfig, peers: Peers, log: Log) {
+    this.#client = client
+    this.#config = config
+    this.#peers = peers
+    this.#log = log
+  }
+
+  idOf({ id, epoch }: PersistentQuery): string {
+    return `${this.#config.prefix}query.${id}.${epoch}`
+  }
+
+  transientId(): string {
+    return `${this.#config.prefix}transient.${randomBytes(8).toString('hex')}.${Date.now()}`
+  }
+
+  /** Fixes where `latest` is before the statement returns, so that no later record is missed. */
+  async commitStart(applicationId: string, root: Step, config: Config): Promise<void> {
+    const sources = stepsOf(root).filter(
+      (step): step is StepOf<'source'> => step.kind === 'source' && startOf(step, config) === 'latest',
+    )
+    if (sources.length === 0) return
+    const ends = await this.#client.admin.listOffsets(
+      sources.map(({ source }) => source.topic),
+      'latest',
+    )
+    await this.#client.admin.alterGroupOffsets(
+      applicationId,
+      ends.map(({ topic, partition, offset }): PartitionOffset => ({ topic, partition, offset })),
+    )
+  }
+
+  /** `consume` makes it a push query, which is not resumed and so needs no transactions or standbys. */
+  async create(
+    applicationId: string,
+    plan: Plan,
+    environment: TopologyEnvironment,
+    consume?: (rows: RowStream) => void,
+  ): Promise<Streams> {
+    const { stateDir, storage, sessionTimeoutMs } = this.#config
+    const numberOf = (name: string): number | undefined => Number(environment.config.get(name)) || undefined
+    const isExactlyOnce =
+      consume === undefined && environment.config.get('processing.guarantee') !== 'at_least_once'
+    const { brokers } = await this.#client.admin.describeCluster()
+    const options: StreamsOptions = {
+      applicationId,
+      stateDir,
+      storage,
+      sessionTimeoutMs,
+      client: this.cluster as Cluster,
+      processingGuarantee: isExactlyOnce ? 'exactly-once' : 'at-least-once',
+      // Pull queries see only committed state.
+      commitIntervalMs: numberOf('commit.interval.ms') ?? 100,
+      standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
+      idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
+      replicationFactor: Math.min(this.#config.replicationFactor, brokers.length),
+      onError: failurePolicy(environment),
+      queryTransport: (execute) => this.#peers.transportOf(applicationId, execute),
+    }
+    return new Streams(await buildTopology(plan, environment, consume), options)
+  }
+
+  async run(applicationId: string, streams: Streams, signal: AbortSignal): Promise<void> {
+    this.#running.add(applicationId)
+    await streams.run({ signal }).finally(() => this.#running.delete(applicationId))
+  }
+
+  /** Fails while the application runs on another server. That one removes it then. */
+  async remove(applicationId: string): Promise<void> {
+    await rm(join(this.#config.stateDir, applicationId), { recursive: true, force: true })
+    try {
+      await executeReset(this.#client, applicationId, await planReset(this.#client, applicationId))
+    } catch (error) {
+      this.#log.debug(`Did not remove the topics of ${applicationId}: ${(error as Error).message}`)
+    }
+  }
+
+  /** Removes the applications of queries that ended while no server could clean up. */
+  async sweep(catalog: Catalog): Promise<void> {
+    const { prefix, stateDir } = this.#config
+    const suffix = manifestTopicOf('')
+    const topics = (await this.#client.admin.listTopics({ includeInternal: true })).filter((topic) =>
+      topic.endsWith(suffix),
+    )
+    const found = new Set([
+      ...topics.map((topic) => topic.slice(0, -suffix.length)),
+      ...(await readdir(stateDir).catch(() => [])),
+    ])
+    const current = new Set([...catalog.queries.values()].map((query) => this.idOf(query)))
+    for (const id of found) {
+      const [, kind, number] = /^(query|transient)\.\w+\.(\d+)$/.exec(id.slice(prefix.length)) ?? []
+      // A later epoch is that of a command which this server has not read yet.
+      const hasEnded =
+        kind === 'query'
+          ? Number(number) < catalog.sequence && !current.has(id)
+          : Number(number) < Date.now() - TRANSIENT_START_MS
+      if (id.startsWith(prefix) && hasEnded && !this.#running.has(id)) await this.remove(id)
+    }
+  }
+}

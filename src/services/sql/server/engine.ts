@@ -1,0 +1,165 @@
+/** What the API works on: the catalog, the running queries, and the statements that change them or write records. */
+import type { Client } from '../../../client/client.ts'
+import { ClientError } from '../../../client/client-error.ts'
+import type { Producer } from '../../../client/producer/producer.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
+import type { Config } from '../catalog/declared-source.ts'
+import { layoutOf, type Source } from '../catalog/source.ts'
+import { SqlError } from '../errors.ts'
+import { registerSchemas } from '../execution/schemas.ts'
+import { rowEncoder } from '../execution/topics.ts'
+import { schemaTypeOf } from '../formats/format.ts'
+import type { SchemaStore } from '../formats/schema-store.ts'
+import type { FunctionLibrary } from '../functions/library.ts'
+import { type CommandStatement, type PlannedCommand, planCommand } from '../planner/commands.ts'
+import { checkWritable, type InsertedRow } from '../planner/insert-values.ts'
+import type { TopicLookup } from '../planner/topics.ts'
+import type { Applications } from './applications.ts'
+import type { CommandLog } from './command-log.ts'
+import type { SqlConfig } from './config.ts'
+import type { PersistentQueries } from './persistent-queries.ts'
+
+export interface EngineParts {
+  readonly client: Client
+  readonly config: SqlConfig
+  readonly commands: CommandLog
+  readonly functions: FunctionLibrary
+  readonly schemas: SchemaStore
+  readonly applications: Applications
+  readonly queries: PersistentQueries
+}
+
+const ATTEMPTS_MAX = 10
+const WAITING_COMMANDS_MAX = 100
+
+function unlessUnknown(error: unknown): null {
+  if (error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return null
+  throw error
+}
+
+export class Engine implements EngineParts {
+  readonly client: Client
+  readonly config: SqlConfig
+  readonly commands: CommandLog
+  readonly functions: FunctionLibrary
+  readonly schemas: SchemaStore
+  readonly applications: Applications
+  readonly queries: PersistentQueries
+  readonly #producer: Producer
+  #lastCommand: Promise<unknown> = Promise.resolve()
+  #waitingCount = 0
+
+  readonly topics: TopicLookup = {
+    describe: async (name) => {
+      const [details] = (await this.client.admin.describeTopics([name]).catch(unlessUnknown)) ?? []
+      return details === undefined
+        ? null
+        : { partitions: details.partitions.length, replicas: details.partitions[0]?.replicas.length ?? 1 }
+    },
+  }
+
+  constructor(parts: EngineParts) {
+    this.client = parts.client
+    this.config = parts.config
+    this.commands = parts.commands
+    this.functions = parts.functions
+    this.schemas = parts.schemas
+    this.applications = parts.applications
+    this.queries = parts.queries
+    this.#producer = parts.client.producer()
+  }
+
+  get catalog(): Catalog {
+    return this.commands.catalog
+  }
+
+  /** One at a time, because each is planned on the result of the one before. With `isOnce`, a statement that took effect before is skipped. */
+  execute(
+    statement: CommandStatement,
+    text: string,
+    config: Config,
+    { isOnce = false } = {},
+  ): Promise<PlannedCommand & { readonly sequence: number }> {
+    if (this.#waitingCount >= WAITING_COMMANDS_MAX)
+      throw new HttpError(42_900, 'Too many statements are waiting. Try again.')
+    this.#waitingCount++
+    const result = this.#lastCommand
+      .then(() => this.#execute(statement, text, config, isOnce))
+      .finally(() => this.#waitingCount--)
+    this.#lastCommand = result.catch(() => {})
+    return result
+  }
+
+  /** Returns a function that writes one row, and resolves when it is stored. */
+  async writerOf(source: Source): Promise<(row: InsertedRow) => Promise<unknown>> {
+    checkWritable(source)
+    const encode = await rowEncoder(source, this.schemas)
+    return (row) => this.#producer.send(source.topic, encode(row))
+  }
+
+  close(): Promise<void> {
+    return this.#producer.close()
+  }
+
+  async #execute(
+    statement: CommandStatement,
+    text: string,
+    config: Config,
+    isOnce: boolean,
+  ): Promise<PlannedCommand & { readonly sequence: number }> {
+    const { functions, schemas, topics } = this
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const catalog = await this.commands.catchUp()
+      if (isOnce && this.commands.statements.has(text))
+        return { id: '', message: 'Executed before', changes: [], sequence: -1 }
+      const planned = await planCommand(statement, { text, catalog, functions, config, schemas, topics })
+      const { id, changes, deleted } = planned
+      if (changes.length === 0) return { ...planned, sequence: -1 }
+      await this.#prepare(planned, catalog)
+      if (
+        !(await this.commands.submit({
+          version: COMMAND_VERSION,
+          base: catalog.sequence,
+          id,
+          statement: text,
+          changes,
+        }))
+      )
+        continue
+      await this.queries.settled()
+      if (deleted !== undefined) await this.#deleteData(deleted)
+      return { ...planned, sequence: catalog.sequence }
+    }
+    throw new HttpError(50_301, 'Statements on other servers kept coming first. Try again.')
+  }
+
+  async #prepare(planned: PlannedCommand, catalog: Catalog): Promise<void> {
+    const { newTopic, query } = planned
+    const isNewQuery = query !== undefined && !catalog.queries.has(query.id)
+    if (isNewQuery && catalog.queries.size >= this.config.persistentQueriesMax)
+      throw new SqlError(
+        `There are ${catalog.queries.size} persistent queries already, which is ksql.query.persistent.active.limit`,
+      )
+    await registerSchemas(planned, this.schemas)
+    if (newTopic) {
+      const { replicas, ...topic } = newTopic
+      await this.client.admin.createTopics(
+        [{ ...topic, ...(replicas !== undefined && { replicationFactor: replicas }) }],
+        { ifNotExists: true },
+      )
+    }
+    if (isNewQuery)
+      await this.applications.commitStart(
+        this.applications.idOf(query),
+        query.plan.root,
+        new Map(Object.entries(query.properties)),
+      )
+  }
+
+  async #deleteData(source: Source): Promise<void> {
+    await this.client.admin.deleteTopics([source.topic]).catch(unlessUnknown)
+    for (const { format, subject } of [layoutOf(source, 'key'), layoutOf(source, 'value')])
+      if (schemaTypeOf(format) !== null) await this.schemas.delete(subject)
+  }
+}

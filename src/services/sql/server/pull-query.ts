@@ -1,0 +1,150 @@
+/** Runs a pull query on a table's store, wherever its partitions are, or on a stream's topic. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Client } from '../../../client/client.ts'
+import { StoreUnavailableError } from '../../../streams/errors.ts'
+import { QUERY_ROWS_MAX } from '../../../streams/queries/raw-query.ts'
+import type { StoreQuery } from '../../../streams/queries/store-query.ts'
+import type { Row as StoredRow } from '../../../streams/state/codecs.ts'
+import { SqlError } from '../errors.ts'
+import { aggregateFunctions, type States } from '../execution/aggregation.ts'
+import { type Key, keyOfRow } from '../execution/keys.ts'
+import { baseOf, type Environment, rowReader, rowsAfterBase } from '../execution/rows.ts'
+import type { TopologyEnvironment } from '../execution/topology.ts'
+import type { StepOf } from '../planner/plan.ts'
+import type { PullPlan } from '../planner/pull.ts'
+import type { Row } from '../types/sql-types.ts'
+import { compareValues, equalValues } from '../types/values.ts'
+import type { QueryRun } from './persistent-queries.ts'
+import type { Batches } from './results.ts'
+import { scanTopic, sourceRows } from './topic-scan.ts'
+
+const PAGE_ROWS = 1_000
+type Store = StoreQuery<Key, unknown>
+type Page = readonly StoredRow<Key, unknown>[]
+
+async function* windowPages(store: Store, { keys, windowStart, source }: PullPlan): AsyncIterable<Page> {
+  const [fromMs, toMs] = [windowStart.from, windowStart.to].map((bound) =>
+    bound === null ? undefined : Math.min(Math.max(0, Number(bound)), Number.MAX_SAFE_INTEGER / 2),
+  )
+  for (const key of keys?.map(keyOfRow) ?? [undefined]) {
+    const rows = await store.windows({ key, fromMs, toMs: toMs && Math.floor(toMs), limit: QUERY_ROWS_MAX })
+    if (rows.length === QUERY_ROWS_MAX)
+      throw new SqlError(
+        `The query reads ${QUERY_ROWS_MAX} or more windows of ${source.name}. Give a key, or narrower bounds on WINDOWSTART.`,
+      )
+    yield rows as Page
+  }
+}
+
+async function* keyPages(store: Store, { keys, keyBounds }: PullPlan): AsyncIterable<Page> {
+  for (const key of keys?.map(keyOfRow) ?? []) {
+    const row = await store.getTimestamped(key)
+    if (row !== null) yield [{ key, ...row }]
+  }
+  if (keys !== null) return
+  for (let last: Key | undefined; ; await nextTurn()) {
+    const rows = await store.range({
+      from: last ?? keyBounds.from ?? undefined,
+      to: keyBounds.to ?? undefined,
+      limit: PAGE_ROWS,
+    })
+    // The lower bound is inclusive.
+    yield last !== undefined && equalValues(rows[0]?.key as never, last as never) ? rows.slice(1) : rows
+    if (rows.length < PAGE_ROWS) return
+    last = rows.at(-1)?.key
+  }
+}
+
+type StoredReader = (stored: StoredRow<Key, unknown>) => Row[]
+
+/** Compiling the holder's steps for each pull query would cost more than its lookup. */
+const readers = new WeakMap<QueryRun, StoredReader>()
+
+/** The table's value columns, from what the store of its query holds. Its failures were logged when the row was written. */
+function valueReader({ query: { plan }, environment: own }: QueryRun): StoredReader {
+  const environment = { ...own, report: () => {} }
+  const base = baseOf(plan.root)
+  const rowOf =
+    base.kind === 'aggregate' ? aggregateFunctions(base, environment).rowOf : (row: unknown) => row as Row
+  const resultsOf = rowsAfterBase(plan.root, environment)
+  return ({ key, value }) => resultsOf(rowOf(value as States, key))
+}
+
+async function* tableRows(plan: PullPlan, run: QueryRun, signal: AbortSignal): AsyncIterable<Row[]> {
+  const { streams, query } = run
+  if (streams === null)
+    throw new StoreUnavailableError(
+      `Query ${query.id}, which holds table ${plan.source.name}, is ${query.isPaused ? 'paused' : 'not running'}`,
+    )
+  if (!readers.has(run)) readers.set(run, valueReader(run))
+  const valuesOf = readers.get(run) as StoredReader
+  const read = rowReader(plan.source, baseOf(plan.step).columns)
+  // The store of a CREATE SOURCE TABLE has whole rows already.
+  const rowsOf: StoredReader =
+    query.plan.sink === null
+      ? valuesOf
+      : (stored) => valuesOf(stored).map((value) => read({ ...stored, value, headers: [] }, null))
+  for await (const page of (plan.source.window === null ? keyPages : windowPages)(
+    streams.query(baseOf(query.plan.root).name),
+    plan,
+  )) {
+    if (signal.aborted) return
+    yield page.flatMap(rowsOf)
+  }
+}
+
+async function* streamRows(
+  client: Client,
+  plan: PullPlan,
+  environment: TopologyEnvironment,
+  signal: AbortSignal,
+): AsyncIterable<Row[]> {
+  const records = await scanTopic(client, plan.source.topic, { from: 'earliest', ends: true, signal })
+  for await (const rows of sourceRows(records, baseOf(plan.step) as StepOf<'source'>, environment))
+    yield rows.map(([, row]) => row).filter((row) => row !== null)
+}
+
+/** Keeps at most twice the limit in memory. Nulls are last. */
+async function sorted(pages: AsyncIterable<Row[]>, { columns, descending, limit }: PullPlan): Promise<Row[]> {
+  const compare = (a: Row, b: Row): number =>
+    descending.reduce((order, isDescending, index) => {
+      const [x = null, y = null] = [a[columns.length + index], b[columns.length + index]]
+      return (
+        order ||
+        (x === null || y === null
+          ? Number(x === null) - Number(y === null)
+          : compareValues(x, y) * (isDescending ? -1 : 1))
+      )
+    }, 0)
+  let best: Row[] = []
+  for await (const rows of pages) {
+    best = best.concat(rows)
+    if (best.length > 2 * (limit ?? 0)) best = best.sort(compare).slice(0, limit ?? 0)
+  }
+  return best.sort(compare).map((row) => row.slice(0, columns.length))
+}
+
+async function* selected(
+  pages: AsyncIterable<Row[]>,
+  plan: PullPlan,
+  environment: Environment,
+): AsyncIterable<Row[]> {
+  const resultsOf = rowsAfterBase(plan.step, environment)
+  for await (const rows of pages) yield rows.flatMap(resultsOf)
+}
+
+export async function* pull(
+  client: Client,
+  plan: PullPlan,
+  run: QueryRun | null,
+  environment: TopologyEnvironment,
+  signal: AbortSignal,
+): Batches {
+  const pages = selected(
+    run === null ? streamRows(client, plan, environment, signal) : tableRows(plan, run, signal),
+    plan,
+    environment,
+  )
+  for await (const rows of plan.descending.length === 0 ? pages : [await sorted(pages, plan)])
+    yield rows.map((values) => ({ values }))
+}

@@ -1,0 +1,108 @@
+/** Runs a push query: straight from its topic if it needs no state, and otherwise as an application of its own. */
+import type { Client } from '../../../client/client.ts'
+import { boundsOfKey, type Key, rowOfKey } from '../execution/keys.ts'
+import { baseOf, rowsAfterBase } from '../execution/rows.ts'
+import type { TopologyEnvironment } from '../execution/topology.ts'
+import { type StepOf, stepsOf } from '../planner/plan.ts'
+import type { Selection } from '../planner/select.ts'
+import type { Row } from '../types/sql-types.ts'
+import { type Applications, startOf } from './applications.ts'
+import type { Batches, ResultRow } from './results.ts'
+import { scanTopic, sourceRows } from './topic-scan.ts'
+
+/** Beyond this, the query waits for its client. */
+const PENDING_ROWS_MAX = 1_000
+
+function tombstoneOf(key: Key, { step, keyPositions }: Selection): ResultRow[] {
+  if (!step.isTable) return []
+  const parts = [...rowOfKey(key, step), ...(step.window === null ? [] : boundsOfKey(key))]
+  return [{ values: keyPositions.map((position) => parts[position] ?? null), isTombstone: true }]
+}
+
+/** A filter on a table needs the old rows, to tell which tombstones to send. */
+export function isStateless({ step }: Selection): boolean {
+  const base = baseOf(step)
+  return base.kind === 'source' && !(base.isTable && stepsOf(step).some(({ kind }) => kind === 'filter'))
+}
+
+export async function pushFromTopic(
+  client: Client,
+  selection: Selection,
+  environment: TopologyEnvironment,
+  signal: AbortSignal,
+): Promise<Batches> {
+  const base = baseOf(selection.step) as StepOf<'source'>
+  const records = await scanTopic(client, base.source.topic, {
+    from: startOf(base, environment.config),
+    ends: false,
+    signal,
+  })
+  const resultsOf = rowsAfterBase(selection.step, environment)
+  return (async function* () {
+    for await (const rows of sourceRows(records, base, environment))
+      yield rows.flatMap(([key, row]) =>
+        base.isTable && key === null
+          ? []
+          : row === null
+            ? tombstoneOf(key, selection)
+            : resultsOf(row).map((values) => ({ values })),
+      )
+  })()
+}
+
+export async function pushFromApplication(
+  applications: Applications,
+  selection: Selection,
+  environment: TopologyEnvironment,
+  signal: AbortSignal,
+  onEnding: (cleanup: Promise<void>) => void,
+): Promise<Batches> {
+  const id = applications.transientId()
+  const stop = new AbortController()
+  let pending: ResultRow[] = []
+  let [arrival, room] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const deliver = async (row: Row | null, key: Key): Promise<null> => {
+    if (stop.signal.aborted) return null
+    pending.push(...(row === null ? tombstoneOf(key, selection) : [{ values: row }]))
+    arrival.resolve()
+    if (pending.length >= PENDING_ROWS_MAX) await room.promise
+    return null
+  }
+  const streams = await applications.create(
+    id,
+    { root: selection.step, sink: null },
+    environment,
+    (rows) => void rows.mapValuesAsync(deliver, { concurrency: 1 }),
+  )
+  await applications.commitStart(id, selection.step, environment.config)
+  return (async function* () {
+    let outcome: { readonly error?: unknown } | null = null
+    const end = (result: { readonly error?: unknown }): void => {
+      outcome = result
+      arrival.resolve()
+    }
+    const halt = (): void => {
+      stop.abort()
+      room.resolve()
+    }
+    signal.addEventListener('abort', halt)
+    if (signal.aborted) halt()
+    const running = applications.run(id, streams, stop.signal).then(
+      () => end({}),
+      (error: unknown) => end({ error }),
+    )
+    try {
+      while (outcome === null) {
+        await arrival.promise
+        const batch = pending
+        room.resolve()
+        ;[pending, arrival, room] = [[], Promise.withResolvers(), Promise.withResolvers()]
+        yield batch
+      }
+      if ('error' in outcome) throw (outcome as { error: unknown }).error
+    } finally {
+      halt()
+      onEnding(running.then(() => applications.remove(id)))
+    }
+  })()
+}

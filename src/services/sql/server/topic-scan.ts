@@ -1,0 +1,78 @@
+/** Reads a topic without a group, for the queries that need no state. */
+import type { Client } from '../../../client/client.ts'
+import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import { RecordError } from '../../../streams/errors.ts'
+import { inputDecoder } from '../../../streams/tasks/input.ts'
+import type { Key } from '../execution/keys.ts'
+import { type InputRecord, rowReader, timestampReader } from '../execution/rows.ts'
+import { readableTopic } from '../execution/topics.ts'
+import { failurePolicy, type TopologyEnvironment } from '../execution/topology.ts'
+import type { StepOf } from '../planner/plan.ts'
+import type { Row } from '../types/sql-types.ts'
+
+export type RecordBatches = AsyncIterable<readonly ConsumerRecord[]>
+
+/** The position passes transaction markers without a record, so a scan with an end must look at it now and then. */
+const POLL_MS = 100
+
+/** It fixes its offsets before it resolves. With `ends`, it stops at the records that were committed then. */
+export async function scanTopic(
+  client: Client,
+  topic: string,
+  options: { readonly from: 'earliest' | 'latest'; readonly ends: boolean; readonly signal: AbortSignal },
+): Promise<RecordBatches> {
+  const { signal } = options
+  const starts = await client.admin.listOffsets([topic], options.from)
+  const ends = options.ends
+    ? await client.admin.listOffsets([topic], 'latest', { isolation: 'read_committed' })
+    : null
+  const endOf = new Map(ends?.map(({ partition, offset }) => [partition, offset]))
+  return (async function* () {
+    const consumer = client.consumer({ offsetReset: 'earliest', fetchMaxWaitMs: POLL_MS })
+    consumer.assign(starts.map(({ partition, offset }) => ({ topic, partition, offset })))
+    try {
+      while (
+        !signal.aborted &&
+        (ends === null || ends.some((end) => (consumer.position(end) ?? 0) < end.offset))
+      ) {
+        const batches = await consumer.poll({ timeoutMs: POLL_MS })
+        yield batches
+          .flatMap(({ records }) => records)
+          .filter(({ partition, offset }) => offset < (endOf.get(partition) ?? Number.POSITIVE_INFINITY))
+      }
+    } finally {
+      await consumer.close()
+    }
+  })()
+}
+
+/** The rows of a source step. A null row is a tombstone. */
+export async function* sourceRows(
+  records: RecordBatches,
+  { source, columns }: StepOf<'source'>,
+  environment: TopologyEnvironment,
+): AsyncIterable<(readonly [Key, Row | null])[]> {
+  const decode = inputDecoder(
+    {
+      ...readableTopic(source, environment.schemas),
+      timestamp: timestampReader(source) ?? undefined,
+    } as never,
+    source.topic,
+  )
+  const [read, actionFor] = [rowReader(source, columns), failurePolicy(environment)]
+  for await (const batch of records) {
+    const rows: (readonly [Key, Row | null])[] = []
+    for (const raw of batch) {
+      const decoded = decode(raw)
+      const input = decoded instanceof Promise ? await decoded : decoded
+      const record = input.record as InputRecord | null
+      if (record !== null) rows.push([record.key, record.value && read(record, raw)])
+      else if ('error' in input) {
+        const error = new RecordError('decode', raw, input.error)
+        // Without the registry every record would be skipped.
+        if ((input.error as { retriable?: boolean }).retriable || actionFor(error) === 'fail') throw error
+      }
+    }
+    yield rows
+  }
+}

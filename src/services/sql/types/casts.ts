@@ -1,0 +1,111 @@
+/** CAST. */
+import { Decimal } from '../../../serde/values.ts'
+import { fitDecimal, rescale } from './decimals.ts'
+import {
+  type DecimalType,
+  isNumeric,
+  type SqlMap,
+  type SqlType,
+  type SqlValue,
+  type Struct,
+  sameType,
+} from './sql-types.ts'
+import {
+  parseBoolean,
+  parseDate,
+  parseDouble,
+  parseInteger,
+  parseTime,
+  parseTimestamp,
+  printValue,
+} from './text.ts'
+import { DAY_MS, floorModulo } from './time-zones.ts'
+
+export type Conversion = (value: SqlValue) => SqlValue
+/** Receives a value that is not null. */
+type Converter = (value: never) => SqlValue
+
+export const unchanged: Conversion = (value) => value
+
+export function unlessNull(convert: Converter): Conversion {
+  return (value) => (value === null ? null : convert(value as never))
+}
+
+/** A DOUBLE beyond the range becomes the nearest bound, and NaN becomes 0, as in Java. */
+export function saturate(value: number, bits: 32 | 64): bigint {
+  const bound = 1n << BigInt(bits - 1)
+  if (Number.isNaN(value)) return 0n
+  return value >= Number(bound) ? bound - 1n : value <= -Number(bound) ? -bound : BigInt(Math.trunc(value))
+}
+
+const wholePart = (value: Decimal): bigint => rescale(value, 0, 'down').unscaled
+
+const PRIMITIVE_CASTS: Readonly<Record<string, Converter>> = {
+  'INTEGER BIGINT': (value: number) => BigInt(value),
+  'INTEGER DOUBLE': (value: number) => value,
+  'BIGINT INTEGER': (value: bigint) => Number(BigInt.asIntN(32, value)),
+  'BIGINT DOUBLE': (value: bigint) => Number(value),
+  'DOUBLE INTEGER': (value: number) => Number(saturate(value, 32)),
+  'DOUBLE BIGINT': (value: number) => saturate(value, 64),
+  'DECIMAL INTEGER': (value: Decimal) => Number(BigInt.asIntN(32, wholePart(value))),
+  'DECIMAL BIGINT': (value: Decimal) => BigInt.asIntN(64, wholePart(value)),
+  'DECIMAL DOUBLE': (value: Decimal) => value.toNumber(),
+  'STRING BOOLEAN': (text: string) => parseBoolean(text) ?? false,
+  'STRING INTEGER': (text: string) => Number(parseInteger(text, 32)),
+  'STRING BIGINT': (text: string) => parseInteger(text, 64),
+  'STRING DOUBLE': parseDouble,
+  'STRING DATE': (text: string) => parseDate(text.trim()),
+  'STRING TIME': (text: string) => parseTime(text.trim()),
+  'STRING TIMESTAMP': (text: string) => parseTimestamp(text.trim()),
+  'DATE TIMESTAMP': (days: number) => days * DAY_MS,
+  'TIMESTAMP DATE': (ms: number) => Math.floor(ms / DAY_MS),
+  'TIMESTAMP TIME': (ms: number) => floorModulo(ms, DAY_MS),
+}
+
+/** Converts nested values part by part. A field that `from` lacks is null. Returns null if the types do not correspond. */
+export function nestedConversion(
+  from: SqlType,
+  to: SqlType,
+  convert: (from: SqlType, to: SqlType) => Conversion | null,
+  isSameField: (from: string, to: string) => boolean = () => false,
+): Conversion | null {
+  if (from.kind === 'ARRAY' && to.kind === 'ARRAY') {
+    const item = convert(from.item, to.item)
+    return item && unlessNull((items: SqlValue[]) => items.map((value) => item(value)))
+  }
+  if (from.kind === 'MAP' && to.kind === 'MAP') {
+    const [key, value] = [convert(from.key, to.key), convert(from.value, to.value)]
+    return key && value && unlessNull((map: SqlMap) => new Map([...map].map(([k, v]) => [key(k), value(v)])))
+  }
+  if (from.kind !== 'STRUCT' || to.kind !== 'STRUCT') return null
+  const fields: { name: string; read: (struct: Struct) => SqlValue }[] = []
+  for (const { name, type } of to.fields) {
+    const source =
+      from.fields.find((field) => field.name === name) ??
+      from.fields.find((field) => isSameField(field.name, name))
+    const field = source && convert(source.type, type)
+    if (field === null) return null
+    fields.push({ name, read: source && field ? (struct) => field(struct[source.name] ?? null) : () => null })
+  }
+  return unlessNull((struct: Struct) => {
+    const result: Struct = {}
+    for (const { name, read } of fields) result[name] = read(struct)
+    return result
+  })
+}
+
+function toDecimal(type: DecimalType): Conversion {
+  return unlessNull((value: Decimal | string | number | bigint) =>
+    fitDecimal(Decimal.from(typeof value === 'string' ? value.trim() : value), type),
+  )
+}
+
+/** Returns null if SQL has no such cast. */
+export function castOf(from: SqlType, to: SqlType): Conversion | null {
+  if (from.kind === 'NULL' || sameType(from, to)) return unchanged
+  if (to.kind === 'STRING')
+    return from.kind === 'BYTES' ? null : unlessNull((value: SqlValue) => printValue(value, from))
+  if (to.kind === 'DECIMAL') return isNumeric(from) || from.kind === 'STRING' ? toDecimal(to) : null
+  const primitive = PRIMITIVE_CASTS[`${from.kind} ${to.kind}`]
+  return primitive ? unlessNull(primitive) : nestedConversion(from, to, castOf)
+}

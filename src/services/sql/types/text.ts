@@ -1,0 +1,115 @@
+/** Values as text and back, as CAST does it. */
+import { EvaluationError, excerpt } from '../errors.ts'
+import type { SqlMap, SqlType, SqlValue, Struct } from './sql-types.ts'
+import { DAY_MS, epochDayOf, instantOf, timeZone } from './time-zones.ts'
+
+const DATE_TEXT = /^(\d{4})(?:-(\d\d)(?:-(\d\d))?)?$/
+const TIME_TEXT = /^(\d\d)(?::(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?$/
+
+/** A missing month or day is the first. */
+export function parseDate(text: string): number {
+  const [, year, month = 1, day = 1] = DATE_TEXT.exec(text) ?? []
+  const days = epochDayOf(Number(year), Number(month), Number(day))
+  if (Number.isNaN(days)) throw new EvaluationError(`${excerpt(text)} is not a date such as 2026-01-31`)
+  return days
+}
+
+export function parseTime(text: string): number {
+  const [, hours, minutes = 0, seconds = 0, fraction = ''] = TIME_TEXT.exec(text) ?? []
+  if (!(Number(hours) < 24 && Number(minutes) < 60 && Number(seconds) < 60))
+    throw new EvaluationError(`${excerpt(text)} is not a time such as 23:59:59.999`)
+  return (
+    ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000 +
+    Number(fraction.padEnd(3, '0').slice(0, 3))
+  )
+}
+
+/** Trailing parts may be missing. Without an offset it is in UTC. */
+export function parseTimestamp(text: string): number {
+  const [, date = '', time, offset] = /^([\d-]+)(?:[T ]([\d:.]*)(Z|[+-][\d:]+)?)?$/.exec(text) ?? []
+  try {
+    return instantOf(parseDate(date) * DAY_MS + (time ? parseTime(time) : 0), timeZone(offset ?? 'Z'))
+  } catch {
+    throw new EvaluationError(`${excerpt(text)} is not a timestamp such as 2026-01-31T23:59:59.999`)
+  }
+}
+
+export function printTimestamp(epochMs: number): string {
+  const text = new Date(epochMs).toJSON()
+  if (text === null) throw new EvaluationError(`The timestamp ${epochMs} is out of range`)
+  return text.slice(0, -1)
+}
+
+export function printDate(days: number): string {
+  return printTimestamp(days * DAY_MS).slice(0, -13)
+}
+
+/** Seconds are left out if they are zero, and milliseconds always, as in ksqlDB. */
+export function printTime(ms: number): string {
+  return printTimestamp(ms).slice(-12, -4).replace(/:00$/, '')
+}
+
+/** Java's notation: at least one decimal place, and an exponent outside 0.001 to 10,000,000. */
+export function printDouble(value: number): string {
+  if (!Number.isFinite(value)) return String(value)
+  if (value === 0) return Object.is(value, -0) ? '-0.0' : '0.0'
+  const size = Math.abs(value)
+  const [digits = '', exponent] = (size >= 1e-3 && size < 1e7 ? String(value) : value.toExponential()).split(
+    'e',
+  )
+  return (
+    (digits.includes('.') ? digits : `${digits}.0`) + (exponent === undefined ? '' : `E${Number(exponent)}`)
+  )
+}
+
+export function printValue(value: SqlValue, type: SqlType): string {
+  if (value === null) return 'null'
+  switch (type.kind) {
+    case 'DOUBLE':
+      return printDouble(value as number)
+    case 'DATE':
+      return printDate(value as number)
+    case 'TIME':
+      return printTime(value as number)
+    case 'TIMESTAMP':
+      return printTimestamp(value as number)
+    case 'BYTES':
+      return (value as Buffer).toString('base64')
+    case 'ARRAY':
+      return `[${(value as SqlValue[]).map((item) => printValue(item, type.item)).join(', ')}]`
+    case 'MAP':
+      return `{${[...(value as SqlMap)].map(([key, item]) => `${printValue(key, type.key)}=${printValue(item, type.value)}`).join(', ')}}`
+    case 'STRUCT': {
+      const present = type.fields.filter(({ name }) => (value as Struct)[name] !== null)
+      return `Struct{${present.map((field) => `${field.name}=${printValue((value as Struct)[field.name] ?? null, field.type)}`).join(',')}}`
+    }
+    default:
+      return String(value)
+  }
+}
+
+export function parseInteger(text: string, bits: 32 | 64): bigint {
+  const value = /^[+-]?\d{1,30}$/.test(text.trim()) ? BigInt(text.trim()) : null
+  if (value === null || BigInt.asIntN(bits, value) !== value)
+    throw new EvaluationError(`${excerpt(text)} is not ${bits === 32 ? 'an INTEGER' : 'a BIGINT'}`)
+  return value
+}
+
+export function parseDouble(text: string): number {
+  if (!/^[+-]?(NaN|Infinity|(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?)$/i.test(text.trim()))
+    throw new EvaluationError(`${excerpt(text)} is not a DOUBLE`)
+  return Number(text)
+}
+
+/** Any prefix of true, yes, false or no. Null for other text. */
+export function parseBoolean(text: string): boolean | null {
+  const word = text.trim().toLowerCase()
+  const isPrefix = (...words: string[]): boolean =>
+    word !== '' && words.some((whole) => whole.startsWith(word))
+  return isPrefix('true', 'yes') ? true : isPrefix('false', 'no') ? false : null
+}
+
+export function parseBase64(text: string): Buffer {
+  if (!/^[\w+/\s-]*={0,2}\s*$/.test(text)) throw new EvaluationError(`${excerpt(text)} is not base64`)
+  return Buffer.from(text, 'base64')
+}
