@@ -123,6 +123,14 @@ it.each([
   fc.assert(property, { ...seeded(runs), endOnFailure: true })
 })
 
+it('writes a tombstone only for a key that has committed', () => {
+  const store = new BufferedStore(new MemoryBackend())
+  store.put('old', '1')
+  store.commit(checkpoint)
+  for (const value of ['2', null]) for (const key of ['old', 'new']) store.put(key, value)
+  expect(store.pendingWrites()).toEqual([['old', null]])
+})
+
 it('scans many keys in both directions while they are added and removed', () => {
   const store = new BufferedStore(new MemoryBackend())
   const all = { from: 'd', to: 'e' }

@@ -80,13 +80,18 @@ export class BufferedStore {
 
   get(key: Bytes): Bytes | null {
     const buffered = this.#writes.get(key)
-    if (buffered !== undefined) return buffered
-    return this.#cache === null ? (this.#backend.get(key) ?? null) : this.#cache.get(key, this.#backend)
+    return buffered === undefined ? this.#committed(key) : buffered
   }
 
   put(key: Bytes, value: Bytes | null): void {
     const replaced = this.#writes.get(key)
-    this.#bufferedBytes += sizeOf(key, value) - (replaced === undefined ? 0 : sizeOf(key, replaced))
+    if (replaced !== undefined) this.#bufferedBytes -= sizeOf(key, replaced)
+    // A key that never committed needs no tombstone. A session would leave one per record, for every later scan to pass.
+    if (value === null && replaced !== undefined && this.#committed(key) === null) {
+      this.#writes.delete(key)
+      return
+    }
+    this.#bufferedBytes += sizeOf(key, value)
     this.#writes.set(key, value)
   }
 
@@ -133,6 +138,10 @@ export class BufferedStore {
       for (const [key, value] of this.#writes.entries()) this.#cache.update(key, value)
     this.#writes = new SortedMap()
     this.#bufferedBytes = 0
+  }
+
+  #committed(key: Bytes): Bytes | null {
+    return this.#cache === null ? (this.#backend.get(key) ?? null) : this.#cache.get(key, this.#backend)
   }
 
   #storedMark(key: Bytes): number {

@@ -141,7 +141,8 @@ export async function runProcessFaults({ kills, bootstrap, log = (_line: string)
   ).bootstrap
   const directory = cleanup.adopt(temporaryDirectory('sluice-streams-'), ({ remove }) => remove())
   const client = cleanup.use(new Client({ bootstrap }))
-  await client.admin.createTopics(TOPICS)
+  // The workload's timestamps are in 1970, so retention would delete records before they are read.
+  await client.admin.createTopics(TOPICS.map((topic) => ({ ...topic, configs: { 'retention.ms': -1 } })))
   const report = { violations: [], faults: {}, assignments: 0, retries: 0, inputs: 0, results: 0 }
   const options = {
     applicationId: 'faults',
