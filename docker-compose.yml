@@ -92,8 +92,8 @@ services:
 
   console:
     <<: *service
-    # Without the registry, only the pages and records that need it report an error.
-    command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --set allowed.hosts=console
+    # Without the registry or Connect, only the pages and records that need them report an error.
+    command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --connect http://connect:8083 --set allowed.hosts=console
     environment: *service-settings
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]

@@ -1,8 +1,8 @@
 /**
  * Copies a file through a topic with JSON, on Sluice's worker and on Kafka's, and reports each worker's CPU and memory. Then it
- * watches the memory behind a stalled sink. It needs Linux.
+ * watches the memory behind a stalled sink. It needs Linux, Java and Maven.
  *
- *   KAFKA_CLASSPATH='libs/*' node bench/connect.ts BOOTSTRAP [LINES]
+ *   node bench/connect.ts BOOTSTRAP [LINES]
  */
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,8 +1,8 @@
 /**
  * Copies topics between two clusters with `sluice mirror` and with MirrorMaker 2, and reports each one's CPU and memory. Both run
- * exactly once. It needs Linux.
+ * exactly once. It needs Linux, Java and Maven.
  *
- *   KAFKA_CLASSPATH='libs/*' node bench/mirror.ts SOURCE TARGET [RECORDS]
+ *   node bench/mirror.ts SOURCE TARGET [RECORDS]
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

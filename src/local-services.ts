@@ -24,6 +24,7 @@ export class LocalServices {
   /** Starts them in order, so that each can be connected to the earlier ones. Resolves to false if one fails. */
   async start(bootstrap: readonly string[]): Promise<boolean> {
     const connections: string[] = []
+    const consoleOnly: string[] = []
     for (const name of this.#names) {
       if (this.#isStopping) break
       const address = await this.#startOne(name, [
@@ -32,11 +33,13 @@ export class LocalServices {
         '--bootstrap',
         bootstrap.join(),
         ...connections,
+        ...(name === 'console' ? consoleOnly : []),
       ])
       if (address === null) return this.#isStopping
       await this.#terminal.write(`${name} listening on ${address}\n`)
-      if (name === 'registry')
-        connections.push('--registry', `http://${address.replace('0.0.0.0', '127.0.0.1')}`)
+      const url = `http://${address.replace('0.0.0.0', '127.0.0.1')}`
+      if (name === 'registry') connections.push('--registry', url)
+      if (name === 'connect') consoleOnly.push('--connect', url)
     }
     return true
   }

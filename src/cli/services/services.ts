@@ -31,6 +31,7 @@ export type StartService = (name: ServiceName, options: ServiceOptions) => Promi
 interface Flags extends ConnectionFlags {
   readonly listen?: string
   readonly registry?: string
+  readonly connect?: string
   readonly config?: string
   readonly set?: Readonly<Record<string, string>>
 }
@@ -52,6 +53,7 @@ async function optionsOf(
   if (files.length > 0) overrides.push(['connector.files', files.join()])
   if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
   if (flags.registry !== undefined) overrides.push(['schema.registry.url', flags.registry])
+  if (flags.connect !== undefined) overrides.push(['connect.url', flags.connect])
   const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
   return { configFile: flags.config ?? null, overrides, bootstrap: flags.bootstrap, connection }
 }
@@ -83,6 +85,7 @@ export function addServiceCommands(program: Command, context: CliContext, start:
         '[connectors...]',
         'connector files to run standalone, with offset.storage.file.filename set',
       )
+    if (name === 'console') command.option('--connect <url>', 'a Connect worker (connect.url)')
     if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
   }
 }

@@ -13,11 +13,13 @@ import {
   type ServiceDefinition,
 } from '../common/service.ts'
 import { addAssetRoutes } from './assets.ts'
+import { connectClientOf } from './connect/connect-client.ts'
 import { mapConsoleError } from './errors.ts'
 import { consoleLimits } from './limits.ts'
 import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
+import { addConnectRoutes } from './routes/connect.ts'
 import { addGroupRoutes } from './routes/groups.ts'
 import { addLoginRoutes } from './routes/login.ts'
 import { addRecordRoutes } from './routes/records.ts'
@@ -49,6 +51,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     const { config, log } = context
     const access = await kafkaAccess(context)
     const registry = await registryClientOf(config)
+    const connect = await connectClientOf(config)
     const prices = readPrices(config)
     const isReadOnly = config.boolean('read.only', false)
     const server = resources.add(
@@ -68,7 +71,10 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     await addAssetRoutes(server.app)
     const router = new Router(server.app, sessions, log, isReadOnly)
     addLoginRoutes(router, sessions, access)
-    addClusterRoutes(router, registry !== null)
+    addClusterRoutes(router, [
+      ...(registry ? (['registry'] as const) : []),
+      ...(connect ? (['connect'] as const) : []),
+    ])
     addTopicRoutes(router)
     addRecordRoutes(router, scans)
     addScanRoutes(router, scans)
@@ -76,6 +82,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     addAdministrationRoutes(router)
     addUsageRoutes(router, prices)
     if (registry !== null) addSchemaRoutes(router, registry)
+    if (connect !== null) addConnectRoutes(router, connect)
     addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
     addGauge(
       server,

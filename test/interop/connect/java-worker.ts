@@ -1,8 +1,9 @@
-/** Starts Kafka's own Connect worker. KAFKA_CLASSPATH must have connect-runtime, -json, -transforms and -file. */
-import { spawn } from 'node:child_process'
+/** Starts Kafka's own Connect worker. */
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually, workerApi } from '../../services/connect/support.ts'
 
@@ -14,9 +15,25 @@ export const JVM_FLAGS = [
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
 ]
 
+/** KAFKA_CLASSPATH, or else jars from Maven Central. */
 export function kafkaClasspath(): string {
-  if (!process.env.KAFKA_CLASSPATH) throw new Error("Set KAFKA_CLASSPATH to Kafka's jars, with connect-file")
-  return process.env.KAFKA_CLASSPATH
+  if (process.env.KAFKA_CLASSPATH) return process.env.KAFKA_CLASSPATH
+  const libs = join(tmpdir(), 'sluice-interop/connect')
+  if (!existsSync(join(libs, 'complete'))) {
+    const pom = join(import.meta.dirname, '../java/pom.xml')
+    execFileSync('mvn', [
+      '-q',
+      '-B',
+      '-f',
+      pom,
+      '-P',
+      'Connect',
+      'dependency:copy-dependencies',
+      `-DoutputDirectory=${libs}`,
+    ])
+    writeFileSync(join(libs, 'complete'), '')
+  }
+  return join(libs, '*')
 }
 
 async function freePort(): Promise<number> {

@@ -1,17 +1,19 @@
 /**
  * Gives the same transform chains and REST calls to Kafka's Connect worker and to Sluice's, and prints the differences.
  *
- *   KAFKA_CLASSPATH='libs/*' node test/interop/connect/main.ts [BOOTSTRAP]
+ *   npm run interop:connect [-- BOOTSTRAP]
  *
- * Without a cluster, it compares only the transforms.
+ * It needs Java and Maven. Without a cluster, it starts Apache Kafka.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { Client } from '../../../src/client/index.ts'
 import { parseExactJson } from '../../../src/services/connect/converters/exact-json.ts'
-import { spawnWorker } from '../../services/connect/support.ts'
+import { startKafka } from '../../integration/client-kafka.ts'
+import { eventually, spawnWorker } from '../../services/connect/support.ts'
 import { kafkaClasspath, spawnJavaWorker } from './java-worker.ts'
 import { runRestCalls } from './rest-calls.ts'
 import { applyInSluice, CASES } from './transform-cases.ts'
@@ -70,4 +72,12 @@ async function compareRestCalls(bootstrap: string): Promise<void> {
 }
 
 await compareTransforms()
-if (process.argv[2]) await compareRestCalls(process.argv[2])
+const kafka = process.argv[2] ? null : await startKafka({ 'group.initial.rebalance.delay.ms': 0 })
+try {
+  const bootstrap = process.argv[2] ?? kafka.bootstrap[0]
+  await using client = new Client({ bootstrap })
+  await eventually(() => client.admin.describeCluster().catch(() => false), 90_000)
+  await compareRestCalls(bootstrap)
+} finally {
+  await kafka?.close()
+}

@@ -1,4 +1,5 @@
 /** The console's API: the input and the output of each endpoint under `/api`. Names are parameters, never part of a path. */
+import type * as connect from './connect.ts'
 import type { RecordInput, RecordPosition, RecordView } from './records.ts'
 import type * as views from './views.ts'
 
@@ -6,6 +7,8 @@ type None = Record<string, never>
 type Topic = { topic: string }
 type Group = { group: string }
 type Subject = { subject: string }
+type Named = { name: string }
+type ConnectorInput = Named & { config: connect.ConnectorConfig }
 type ConfigOwner = { type: 'topic' | 'broker'; name: string }
 type Credential = { user: string; mechanism: string }
 
@@ -46,6 +49,11 @@ export interface Queries {
   subjects: [None, string[]]
   subject: [Subject, views.SubjectView]
   'subject/version': [Subject & { version: number }, views.SchemaVersion]
+  connectors: [None, connect.ConnectorSummary[]]
+  connector: [Named, connect.ConnectorView]
+  'connector/offsets': [Named, connect.ConnectorOffset[]]
+  plugins: [None, connect.PluginSummary[]]
+  plugin: [Named, connect.PluginKey[]]
   users: [None, (Credential & { iterations: number })[]]
   acls: [None, views.Acl[]]
   quotas: [None, views.Quota[]]
@@ -84,6 +92,16 @@ export interface Commands {
   'subject/register': [Subject & views.SchemaText, { id: number }]
   'subject/set-compatibility': [Subject & { compatibility: string }, null]
   'subject/delete': [Subject, null]
+  'connector/validate': [ConnectorInput, connect.ConfigProblem[]]
+  'connector/create': [ConnectorInput, null]
+  'connector/update': [ConnectorInput, null]
+  'connector/pause': [Named, null]
+  'connector/resume': [Named, null]
+  'connector/stop': [Named, null]
+  'connector/restart': [Named & { onlyFailed: boolean }, null]
+  'connector/restart-task': [Named & { task: number }, null]
+  'connector/reset-offsets': [Named, null]
+  'connector/delete': [Named, null]
   'user/set': [Credential & { password: string }, null]
   'user/delete': [Credential, null]
   'acls/create': [{ acls: readonly views.Acl[] }, null]

@@ -104,10 +104,10 @@ function configOwner(input: Input) {
   return { type: input.choice('type', ['topic', 'broker']), name: input.name('name') }
 }
 
-export function addClusterRoutes(router: Router, hasRegistry: boolean): void {
+export function addClusterRoutes(router: Router, services: readonly Feature[]): void {
   router.query('features', 'List the optional features', async ({ session }) => [
     ...(await extensionsOf(session.cluster)),
-    ...(hasRegistry ? (['registry'] as const) : []),
+    ...services,
   ])
   router.query('cluster', 'Describe the health and the brokers', clusterView)
   router.query('cluster/quorum', 'Describe the metadata quorum', async ({ admin }) => {

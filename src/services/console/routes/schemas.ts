@@ -1,12 +1,11 @@
 /** Subjects and their schemas. */
-import { OPERATIONS } from '../../../client/admin/acl-names.ts'
-import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
 import { metadata } from '../../../protocol/messages/metadata.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { SCHEMA_TYPES } from '../../../serde/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { COMPATIBILITY_LEVELS, type SchemaText } from '../api/views.ts'
 import type { Input } from './input.ts'
+import { allows, clusterRights } from './rights.ts'
 import type { Call, Router } from './router.ts'
 
 const REFERENCES_MAX = 1_000
@@ -33,12 +32,7 @@ function schemaOf(input: Input): SchemaText {
 async function changeableSubject({ session: { user, cluster }, input }: Call): Promise<string> {
   const subject = subjectOf(input)
   if (user === null) return subject
-  const allows = (bits: number | undefined, operation: number): boolean =>
-    ((bits ?? 0) & (1 << operation)) !== 0
-  const rights = await cluster.retrying(() =>
-    cluster.request(null, describeCluster, { includeClusterAuthorizedOperations: true }),
-  )
-  if (allows(rights.clusterAuthorizedOperations, OPERATIONS.ALTER)) return subject
+  if (allows(await clusterRights(cluster), 'ALTER')) return subject
   const [, name] = /^([\w.-]+)-(?:key|value)$/.exec(subject) ?? []
   if (name !== undefined) {
     const request = {
@@ -47,7 +41,7 @@ async function changeableSubject({ session: { user, cluster }, input }: Call): P
       includeTopicAuthorizedOperations: true,
     }
     const { topics } = await cluster.retrying(() => cluster.request(null, metadata, request))
-    if (allows(topics[0]?.topicAuthorizedOperations, OPERATIONS.WRITE)) return subject
+    if (allows(topics[0]?.topicAuthorizedOperations, 'WRITE')) return subject
   }
   const needed = name === undefined ? '' : `WRITE on the existing topic ${name}, or `
   throw new HttpError(403, `To change the subject ${subject}, you need ${needed}ALTER on the cluster.`)

@@ -7,7 +7,7 @@ export function NameLink({
   page,
   name,
 }: {
-  readonly page: 'topics' | 'groups' | 'schemas'
+  readonly page: 'topics' | 'groups' | 'schemas' | 'connectors' | 'plugins'
   readonly name: string
 }) {
   return <Link href={pathOf(page, name)}>{visible(name) || '(empty name)'}</Link>

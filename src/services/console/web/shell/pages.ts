@@ -1,5 +1,6 @@
 /** The pages. This list alone decides the navigation and the routes. */
 import {
+  Cable,
   ChartColumn,
   FileBraces,
   Gauge,
@@ -8,6 +9,7 @@ import {
   Layers,
   LayoutDashboard,
   type LucideIcon,
+  Puzzle,
   Server,
   ShieldCheck,
   UserRound,
@@ -23,6 +25,9 @@ import { UsersPage } from '../pages/admin/users.tsx'
 import { BrokerPage, BrokersPage } from '../pages/cluster/brokers.tsx'
 import { OverviewPage } from '../pages/cluster/overview.tsx'
 import { ReplicasPage } from '../pages/cluster/replicas.tsx'
+import { ConnectorPage } from '../pages/connect/connector.tsx'
+import { ConnectorsPage } from '../pages/connect/connectors.tsx'
+import { PluginPage, PluginsPage } from '../pages/connect/plugins.tsx'
 import { GroupPage } from '../pages/groups/group.tsx'
 import { GroupsPage } from '../pages/groups/groups.tsx'
 import { SubjectPage } from '../pages/schemas/subject.tsx'
@@ -59,6 +64,24 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
       feature: 'registry',
       Index: SubjectsPage,
       Detail: SubjectPage,
+    },
+  ],
+  Connect: [
+    {
+      id: 'connectors',
+      title: 'Connectors',
+      icon: Cable,
+      feature: 'connect',
+      Index: ConnectorsPage,
+      Detail: ConnectorPage,
+    },
+    {
+      id: 'plugins',
+      title: 'Plugins',
+      icon: Puzzle,
+      feature: 'connect',
+      Index: PluginsPage,
+      Detail: PluginPage,
     },
   ],
   Administration: [

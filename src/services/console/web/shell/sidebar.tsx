@@ -23,6 +23,12 @@ export function Brand() {
 export function Sidebar({ session, pageId }: { readonly session: SessionView; readonly pageId: string }) {
   const [isOpen, setOpen] = useState(false)
   const features = useFeatures().data ?? []
+  const sections = Object.entries(PAGES)
+    .map(([section, pages]) => ({
+      section,
+      pages: pages.filter(({ feature }) => feature === undefined || features.includes(feature)),
+    }))
+    .filter(({ pages }) => pages.length > 0)
   return (
     <aside className="sidebar" data-open={isOpen || undefined}>
       <header>
@@ -30,22 +36,20 @@ export function Sidebar({ session, pageId }: { readonly session: SessionView; re
         <Button label="Menu" icon={Menu} iconOnly aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} />
       </header>
       <nav aria-label="Pages">
-        {Object.entries(PAGES).map(([section, pages]) => (
+        {sections.map(({ section, pages }) => (
           <div key={section}>
             <p>{section}</p>
-            {pages
-              .filter(({ feature }) => feature === undefined || features.includes(feature))
-              .map(({ id, title, icon: Icon }) => (
-                <Link
-                  key={id}
-                  href={`/${id}`}
-                  aria-current={id === pageId && 'page'}
-                  onClick={() => setOpen(false)}
-                >
-                  <Icon />
-                  {title}
-                </Link>
-              ))}
+            {pages.map(({ id, title, icon: Icon }) => (
+              <Link
+                key={id}
+                href={`/${id}`}
+                aria-current={id === pageId && 'page'}
+                onClick={() => setOpen(false)}
+              >
+                <Icon />
+                {title}
+              </Link>
+            ))}
           </div>
         ))}
       </nav>

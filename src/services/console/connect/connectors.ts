@@ -1,0 +1,164 @@
+/** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
+import { HttpError } from '../../common/http/errors.ts'
+import { defineConfig, key } from '../../connect/api/config.ts'
+import { HIDDEN, Secrets, scrub } from '../../connect/config/secrets.ts'
+import type {
+  ConfigProblem,
+  ConnectorConfig,
+  ConnectorSummary,
+  ConnectorView,
+  PluginKey,
+  UnitState,
+} from '../api/connect.ts'
+import type { CallConnect } from './connect-client.ts'
+
+interface WireState {
+  readonly state: string
+  readonly worker_id: string
+  readonly trace?: string
+}
+
+interface WireStatus {
+  readonly name: string
+  readonly type: string
+  readonly connector: WireState
+  readonly tasks: readonly (WireState & { readonly id: number })[]
+}
+
+interface WireKey {
+  readonly name: string
+  readonly type: string
+  readonly required: boolean
+  readonly default_value: string | null
+  readonly documentation: string | null
+}
+
+export const connectorPath = (name: string, part = ''): string =>
+  `/connectors/${encodeURIComponent(name)}${part}`
+const pluginPath = (name: string, part: string): string =>
+  `/connector-plugins/${encodeURIComponent(name)}${part}`
+const pluginOf = (config: ConnectorConfig): string => config['connector.class']?.trim() ?? ''
+
+const rethrow =
+  (hide: (text: string) => string) =>
+  (error: HttpError): never => {
+    throw new HttpError(error.status, hide(error.message))
+  }
+
+function summaryOf(
+  { name, type, connector, tasks }: WireStatus,
+  plugin: string,
+  traceOf: (trace: string) => string | null,
+): ConnectorSummary {
+  const stateOf = ({ state, worker_id: worker, trace }: WireState): UnitState => ({
+    state,
+    worker,
+    trace: trace ? traceOf(trace) : null,
+  })
+  return {
+    name,
+    type,
+    plugin,
+    ...stateOf(connector),
+    tasks: tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
+  }
+}
+
+export class Connectors {
+  readonly #call: CallConnect
+
+  constructor(call: CallConnect) {
+    this.#call = call
+  }
+
+  /** Without traces, which could quote a secret. */
+  async list(): Promise<ConnectorSummary[]> {
+    type Expanded = Record<string, { status?: WireStatus; info?: { config: ConnectorConfig } }>
+    const all = await this.#call<Expanded>('GET', '/connectors?expand=status&expand=info')
+    return Object.values(all).flatMap(({ status, info }) =>
+      status ? [summaryOf(status, pluginOf(info?.config ?? {}), () => null)] : [],
+    )
+  }
+
+  async describe(name: string): Promise<ConnectorView> {
+    const config = await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
+    const [status, secrets] = await Promise.all([
+      this.#call<WireStatus>('GET', connectorPath(name, '/status')),
+      this.#secretsOf(config),
+    ])
+    const values = secrets.valuesIn(config)
+    return {
+      ...summaryOf(status, pluginOf(config), (trace) => scrub(trace, values)),
+      config: secrets.hideAll(config),
+    }
+  }
+
+  async keysOf(plugin: string): Promise<PluginKey[]> {
+    return (await this.#call<WireKey[]>('GET', pluginPath(plugin, '/config'))).map((one) => ({
+      name: one.name,
+      type: one.type,
+      isRequired: one.required,
+      default: one.default_value,
+      documentation: one.documentation ?? '',
+    }))
+  }
+
+  async validate(name: string, submitted: ConnectorConfig): Promise<ConfigProblem[]> {
+    if (/^\.{0,2}$/.test(pluginOf(submitted))) return [{ key: 'connector.class', message: 'is required' }]
+    type Validation = { configs: { value: { name: string; errors: string[] } | null }[] }
+    const { config, hide } = await this.#withPasswords(name, submitted)
+    const { configs } = await this.#call<Validation>(
+      'PUT',
+      pluginPath(pluginOf(config), '/config/validate'),
+      config,
+    ).catch(rethrow(hide))
+    return configs.flatMap(({ value }) =>
+      value === null
+        ? []
+        : value.errors.map((message) => ({
+            key: value.name,
+            message: hide(message).replace(`${value.name}: `, ''),
+          })),
+    )
+  }
+
+  async create(name: string, config: ConnectorConfig): Promise<void> {
+    await this.#call('POST', '/connectors', { name, config: { ...config, name } })
+  }
+
+  async update(name: string, submitted: ConnectorConfig): Promise<void> {
+    // The PUT alone would bring back a connector that was deleted during the edit.
+    await this.#call('GET', connectorPath(name))
+    const { config, hide } = await this.#withPasswords(name, submitted)
+    await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
+  }
+
+  /** `hide` removes those passwords from the worker's messages. */
+  async #withPasswords(name: string, submitted: ConnectorConfig) {
+    const isHidden = Object.values(submitted).some((value) => value.includes(HIDDEN))
+    const stored: ConnectorConfig = isHidden
+      ? await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
+      : {}
+    const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
+    const config: ConnectorConfig = { ...secrets.restore(submitted, stored), name }
+    const lost = Object.entries(config).find(
+      ([own, value]) => value.includes(HIDDEN) && value !== stored[own],
+    )
+    if (lost !== undefined) throw new HttpError(400, `${lost[0]}: replace ${HIDDEN} with the password.`)
+    return { config, hide: (text: string) => scrub(text, secrets.valuesIn(stored)) }
+  }
+
+  async #secretsOf(config: ConnectorConfig): Promise<Secrets> {
+    // Without its plugin, nothing says which of a config's keys are passwords.
+    const passwords = await this.keysOf(pluginOf(config)).then(
+      (keys) => keys.filter(({ type }) => type === 'PASSWORD').map(({ name }) => name),
+      (error: HttpError) =>
+        error.status === 502
+          ? Promise.reject(error)
+          : Object.keys(config).filter((name) => !['name', 'connector.class'].includes(name)),
+    )
+    return new Secrets([
+      ['', defineConfig(Object.fromEntries(passwords.map((name) => [name, key.password({ doc: '' })])))],
+    ])
+  }
+}

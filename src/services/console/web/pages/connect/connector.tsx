@@ -1,0 +1,145 @@
+/** The page of one connector. */
+import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
+import { useApi } from '../../lib/api.ts'
+import { UNKNOWN, visible } from '../../lib/format.ts'
+import { pathOf } from '../../lib/location.ts'
+import { Card, Figures, Page, Tabs } from '../../ui/layout.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { ConnectorActions, ResetOffsets, RestartTask } from './actions.tsx'
+import { overallState, runningTasks, StateBadge, shortName } from './states.tsx'
+
+type Props = { readonly connector: ConnectorView }
+
+const TRACES_MAX = 20
+const OFFSET_COLUMNS: readonly Column<ConnectorOffset>[] = [
+  { title: 'Partition', kind: 'code', value: ({ partition }) => partition },
+  { title: 'Offset', kind: 'code', value: ({ offset }) => offset },
+]
+
+function Trace({ title, unit: { state, trace } }: { readonly title: string; readonly unit: UnitState }) {
+  if (trace === null) return null
+  const [summary, ...stack] = trace.replaceAll('\t', '    ').split(/\r?\n/).map(visible)
+  return (
+    <Notice tone={state === 'FAILED' ? 'bad' : 'warning'} title={title}>
+      {summary}
+      {stack.length > 0 && (
+        <details className="trace">
+          <summary>Stack trace</summary>
+          <pre>{stack.join('\n')}</pre>
+        </details>
+      )}
+    </Notice>
+  )
+}
+
+function Tasks({ connector }: Props) {
+  const { name, tasks } = connector
+  const columns: Column<ConnectorView['tasks'][number]>[] = [
+    { title: 'Task', width: 80, value: ({ id }) => id },
+    { title: 'State', value: ({ state }) => state, cell: ({ state }) => <StateBadge state={state} /> },
+    { title: 'Worker', kind: 'code', isOptional: true, value: ({ worker }) => worker },
+    { title: 'Actions', kind: 'actions', width: 60, cell: ({ id }) => <RestartTask name={name} task={id} /> },
+  ]
+  return (
+    <>
+      <Trace title="Connector" unit={connector} />
+      {tasks
+        .filter(({ trace }) => trace !== null)
+        .slice(0, TRACES_MAX)
+        .map((task) => (
+          <Trace key={task.id} title={`Task ${task.id}`} unit={task} />
+        ))}
+      <Card>
+        <Table
+          label="Tasks"
+          rows={tasks}
+          columns={columns}
+          keyOf={({ id }) => id}
+          empty={<Empty title="No tasks" />}
+        />
+      </Card>
+    </>
+  )
+}
+
+function Config({ connector: { config } }: Props) {
+  return (
+    <Card>
+      <dl className="pairs connector-config">
+        {Object.keys(config)
+          .sort()
+          .map((key) => (
+            <div key={key}>
+              <dt>{visible(key)}</dt>
+              <dd>{visible(config[key] ?? '')}</dd>
+            </div>
+          ))}
+      </dl>
+    </Card>
+  )
+}
+
+function Offsets({ connector: { name, state } }: Props) {
+  const query = useApi('connector/offsets', { name })
+  const tools = (
+    <span className="end">
+      {state === 'STOPPED' ? (
+        <ResetOffsets name={name} />
+      ) : (
+        <span className="muted">Only a stopped connector's offsets can be reset.</span>
+      )}
+    </span>
+  )
+  return (
+    <Card title="Committed offsets" tools={tools}>
+      <Loaded query={query}>
+        {(offsets) => (
+          <Table
+            label="Offsets"
+            rows={offsets}
+            columns={OFFSET_COLUMNS}
+            keyOf={({ partition }) => partition}
+            empty={<Empty title="No offsets" />}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+export function ConnectorPage({ name, tab }: { readonly name: string; readonly tab: string }) {
+  const query = useApi('connector', { name })
+  return (
+    <Page
+      title={name}
+      parent={{ title: 'Connectors', path: '/connectors' }}
+      badges={query.data && <StateBadge state={overallState(query.data)} />}
+      actions={query.data && <ConnectorActions connector={query.data} />}
+    >
+      <Loaded query={query}>
+        {(connector) => (
+          <>
+            <Figures
+              items={{
+                'Running tasks': runningTasks(connector),
+                Type: visible(connector.type),
+                Plugin: visible(shortName(connector.plugin).replace(/Connector$/, '')),
+                Worker: visible(connector.worker) || UNKNOWN,
+              }}
+            />
+            <Tabs
+              path={pathOf('connectors', name)}
+              current={tab}
+              tabs={[
+                { id: '', title: 'Tasks', content: <Tasks connector={connector} /> },
+                { id: 'config', title: 'Config', content: <Config connector={connector} /> },
+                { id: 'offsets', title: 'Offsets', content: <Offsets connector={connector} /> },
+              ]}
+            />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}

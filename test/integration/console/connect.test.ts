@@ -1,0 +1,131 @@
+/** The Connect pages in Chromium. The tests share a connector, and run in order. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { startCluster } from '../../../src/embedded/testing.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { startWorker } from '../../services/connect/support.ts'
+import { spawnService } from '../../services/support.ts'
+import { launchBrowser, Visit } from './browser.ts'
+
+const NAME = '<img src=x onerror=alert(1)>/é'
+const directory = temporaryDirectory('console-connect-')
+const file = join(directory.path, 'out')
+const CONFIG = {
+  'connector.class': 'FileStreamSink',
+  topics: 'lines',
+  file,
+  'transforms.unused.token': 'top-secret',
+}
+let [browser, cluster, worker, service] = [null, null, null, null]
+let visit: Visit = null
+
+const eventually = (read) => expect.poll(read, { timeout: 20_000, interval: 50 })
+const enter = (config: object) =>
+  visit.dialog.getByRole('textbox', { name: 'Config' }).fill(JSON.stringify(config))
+
+/** A page refreshes when it becomes visible, which is sooner than by its timer. */
+async function whenWorkerSays(state: string, taskCount: number): Promise<void> {
+  await worker.tasksAre(encodeURIComponent(NAME), state, taskCount)
+  await visit.page.evaluate('document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))')
+}
+
+async function checkAccessibility(): Promise<void> {
+  for (const [colorScheme, width] of [
+    ['dark', 380],
+    ['light', 1440],
+  ]) {
+    await visit.page.emulateMedia({ colorScheme })
+    await visit.page.setViewportSize({ width, height: 900 })
+    expect(await visit.violations()).toEqual([])
+    await eventually(() => visit.page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
+      width,
+    )
+  }
+}
+
+beforeAll(async () => {
+  const launching = launchBrowser()
+  cluster = await startCluster({ records: { lines: ['not JSON'] } })
+  worker = await startWorker(cluster, { 'allowed.directories': directory.path })
+  service = await spawnService('console', cluster.bootstrap, '--connect', worker.url)
+  browser = await launching
+  visit = await Visit.open(browser, service.url)
+})
+
+afterEach(() => expect(visit.takeProblems()).toEqual([]))
+
+afterAll(async () => {
+  await Promise.all([browser?.close(), service?.[Symbol.asyncDispose](), worker?.close()])
+  await cluster?.close()
+  directory.remove()
+})
+
+it('creates a connector only with a valid config, and shows why its task fails', async () => {
+  await visit.click('Connectors')
+  await visit.click('Create connector')
+  await visit.fill({ Name: NAME, 'Start from a plugin': 'FileStreamSinkConnector' })
+  await visit.dialog.getByText('"topics"').waitFor()
+  await visit.click('Create')
+  await visit.see('set exactly one of topics and topics.regex')
+  expect(await visit.violations()).toEqual([])
+  await enter({ name: NAME, config: { ...CONFIG, 'tasks.max': 1 } })
+  await visit.submit('Create', `Created connector ${NAME}`)
+  await whenWorkerSays('FAILED', 1)
+  await visit.page.getByRole('alert').getByText('Task 0').waitFor()
+  await checkAccessibility()
+})
+
+it('edits the config without showing its secret', async () => {
+  await visit.click('Config')
+  await visit.see('[hidden]')
+  await visit.click('Edit config')
+  await enter({ ...CONFIG, 'transforms.unused.token': '[hidden]', 'value.converter': 'StringConverter' })
+  await visit.submit('Save', 'Updated connector')
+  await eventually(() => readFileSync(file, 'utf8')).toBe('not JSON\n')
+  expect(await visit.page.content()).not.toContain('top-secret')
+})
+
+it('pauses, stops, resets, resumes and restarts it', async () => {
+  for (const [button, message, state, taskCount] of [
+    ['Pause', 'Pausing', 'PAUSED', 1],
+    ['Stop', 'Stopping', 'STOPPED', 0],
+  ]) {
+    await visit.click(button)
+    await visit.submit(button, message)
+    await whenWorkerSays(state, taskCount)
+  }
+  await visit.click('Offsets')
+  await visit.see('{"kafka_offset":1}')
+  await visit.click('Reset offsets')
+  await visit.fill({ 'Type its name to confirm': NAME })
+  await visit.submit('Reset', 'Reset the offsets')
+  await visit.click('Resume')
+  await visit.submit('Resume', 'Resuming')
+  await whenWorkerSays('RUNNING', 1)
+  await eventually(() => readFileSync(file, 'utf8')).toBe('not JSON\nnot JSON\n')
+  await visit.click('Restart')
+  await visit.submit('Restart', 'Restarting connector')
+})
+
+it('lists connectors and plugins, and deletes after asking', async () => {
+  await visit.click('Plugins')
+  await visit.click('org.apache.kafka.connect.file.FileStreamSourceConnector')
+  await visit.see('batch.size')
+  await checkAccessibility()
+  await visit.click('Connectors')
+  await eventually(async () => (await visit.cells('Connectors'))[0]).toEqual([
+    NAME,
+    'Running',
+    '1 of 1',
+    'sink',
+    'FileStreamSink',
+  ])
+  expect(await visit.violations()).toEqual([])
+  await visit.click(NAME)
+  await visit.click('Delete connector')
+  await visit.heading(`Delete connector ${NAME}?`).waitFor()
+  await visit.fill({ 'Type its name to confirm': NAME })
+  await visit.submit('Delete', 'Deleted connector')
+  await visit.see('No connectors')
+})
