@@ -30,6 +30,7 @@ import { syncConfigs } from './topic-configs.ts'
 import {
   type CopiedTopic,
   createCopies,
+  foreignProblem,
   isCopied,
   ORIGIN_TOPIC,
   recordOrigins,
@@ -113,7 +114,10 @@ async function repeat(
 /** Tasks restart when this changes. */
 const assignmentOf = (topics: readonly CopiedTopic[]): string =>
   topics
-    .map(({ name, source, target }) => `${name}:${source.partitionCount}:${source.id}:${target.id}`)
+    .map(
+      ({ name, source, target, isForeign }) =>
+        `${name}:${source.partitionCount}:${source.id}:${isForeign ? '' : target.id}`,
+    )
     .join()
 
 async function startInstance(
@@ -131,12 +135,15 @@ async function startInstance(
       selected = (await selectTopics(link)).topics
     }
     // Of two mirrors that start in opposite directions, at least one sees the other's origins when it looks again.
-    const recorded = new Set(selected.filter(isCopied).map(({ target }) => target.id))
-    if (await recordOrigins(link, producer, selected.filter(isCopied)))
-      selected = (await selectTopics(link)).topics
-    const ready = selected.filter(isCopied).filter(({ target }) => recorded.has(target.id))
-    await syncConfigs(link, ready, problems)
-    await syncAcls(link, ready).catch(reportTo(problems, 'Cannot copy the ACLs'))
+    if (await recordOrigins(producer, selected.filter(isCopied))) selected = (await selectTopics(link)).topics
+    // Tasks also get the foreign topics, which they report as halted.
+    const ready = selected.filter(isCopied).filter(({ hasOrigin, isForeign }) => hasOrigin || isForeign)
+    const own = ready.filter(({ isForeign }) => !isForeign)
+    await syncConfigs(link, own, problems)
+    await syncAcls(link, own).catch(reportTo(problems, 'Cannot copy the ACLs'))
+    for (const topic of selected)
+      if (topic.isForeign && !isCopied(topic))
+        problems.push(`Not copying ${topic.name}: ${foreignProblem(topic)}`)
     if (ready.length === 0) problems.push('No topic of the source is selected yet')
     if (assignmentOf(ready) === assignmentOf(topics)) return
     topics = ready

@@ -18,6 +18,8 @@ import { type MirroredPartition, type Progress, progressOf } from './partitions.
 import { reportTo } from './topics.ts'
 
 interface Checkpoint {
+  /** The copy's id. After the copy is made anew, the same source offset has another translation. */
+  readonly topicId: string
   readonly source: number
   /** Null if the map no longer has `source`. */
   readonly target: number | null
@@ -43,8 +45,13 @@ export interface MirroredGroup {
   readonly offsets: readonly GroupOffset[]
 }
 
-function stateOf(source: number, target: number | null, checkpoint: Checkpoint | null): OffsetState {
-  const isCurrent = checkpoint?.source === source
+function stateOf(
+  topicId: string,
+  source: number,
+  target: number | null,
+  checkpoint: Checkpoint | null,
+): OffsetState {
+  const isCurrent = checkpoint?.source === source && checkpoint.topicId === topicId
   if (target !== null && target !== checkpoint?.target && target !== checkpoint?.previous)
     return isCurrent ? 'moved' : 'diverged'
   if (isCurrent && checkpoint.target === null) return 'expired'
@@ -81,6 +88,7 @@ export async function inspectGroups(
       const checkpointKey = JSON.stringify([groupId, committed.topic, committed.partition])
       const targetOffset = copied.get(partitionName(partition.target)) ?? null
       const state = stateOf(
+        partition.topic.target.id,
         committed.offset,
         targetOffset,
         JSON.parse(checkpoints.get(checkpointKey) ?? 'null'),
@@ -158,7 +166,12 @@ export class GroupSync {
       // Below the start of the log, a consumer would reset, possibly to the end.
       const target = found === null ? null : Math.max(found, starts[index]?.offset ?? 0)
       const isReplacing = target !== null && target !== previous
-      checkpoints.set(key, { source, target, previous: target === previous ? null : previous })
+      checkpoints.set(key, {
+        topicId: progress.targetTopicId,
+        source,
+        target,
+        previous: target === previous ? null : previous,
+      })
       if (isReplacing)
         commits.push({ ...partition.target, offset: target, metadata: committed.metadata ?? '' })
     }

@@ -2,7 +2,7 @@
 import type { TopicPartition } from '../../../client/types.ts'
 import type { SourceOffset, SourcePartition } from '../api/index.ts'
 import type { Link } from './link.ts'
-import type { CopiedTopic } from './topics.ts'
+import { type CopiedTopic, foreignProblem } from './topics.ts'
 
 export type Progress = {
   /** Every committed record of the source before it has been copied. */
@@ -74,9 +74,7 @@ export async function inspectPartitions(
     const restart = `delete topic ${partition.target.topic} in the target to copy it anew`
     const problemOf = (): string | null => {
       if (progress === null)
-        return targetEnd > targetStart
-          ? `the target has records that this mirror did not write; exclude the topic, or ${restart}`
-          : null
+        return partition.topic.isForeign || targetEnd > targetStart ? foreignProblem(partition.topic) : null
       if (progress.sourceTopicId !== partition.topic.source.id)
         return `the source topic was deleted and created again; ${restart}`
       if (progress.offset > sourceEnd)

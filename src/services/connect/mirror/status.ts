@@ -9,7 +9,7 @@ import { inspectGroups, type MirroredGroup, type OffsetState } from './groups.ts
 import { type Link, openClient, readTable } from './link.ts'
 import { inspectPartitions, type PartitionFacts, partitionsOf } from './partitions.ts'
 import { configDifferences } from './topic-configs.ts'
-import { type CopiedTopic, isCopied, reportTo, selectTopics } from './topics.ts'
+import { type CopiedTopic, foreignProblem, isCopied, reportTo, selectTopics } from './topics.ts'
 
 export interface StatusOptions {
   /** Judges only whether these groups can move, while the producers stay. */
@@ -87,12 +87,19 @@ async function inspect(link: Link, options: StatusOptions) {
   const isWhole = options.groups.length === 0
   const blockers = topics
     .filter((one) => !isCopied(one))
-    .map(({ targetName }) => `The target lacks topic ${targetName}, or some of its partitions`)
+    .map((one) =>
+      one.isForeign
+        ? `Topic ${one.name} is halted: ${foreignProblem(one)}`
+        : `The target lacks topic ${one.targetName}, or some of its partitions`,
+    )
   if (topics.length === 0) blockers.push('No topic of the source is selected')
   if (isWhole)
     blockers.push(
       ...(await recordBlockers(link, facts, options.quietMs)),
-      ...(await metadataBlockers(link, copied)),
+      ...(await metadataBlockers(
+        link,
+        copied.filter(({ isForeign }) => !isForeign),
+      )),
     )
   const all = await inspectGroups(link, partitions, await readTable(target, names.checkpointTopic), blockers)
   const groups = all.filter(({ groupId }) => isWhole || options.groups.includes(groupId))

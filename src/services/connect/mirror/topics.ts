@@ -29,6 +29,10 @@ export interface MirroredTopic {
   readonly target: ClusterTopic | undefined
   /** The ids of the source topic and of those that it was copied from. */
   readonly lineage: readonly string[]
+  /** The target has a topic of this name with records of another origin. The mirror changes nothing about it. */
+  readonly isForeign: boolean
+  /** The target's `ORIGIN_TOPIC` has the whole lineage. */
+  readonly hasOrigin: boolean
 }
 
 export type CopiedTopic = MirroredTopic & { readonly target: ClusterTopic }
@@ -41,6 +45,9 @@ interface Origin {
 
 export const isCopied = (topic: MirroredTopic): topic is CopiedTopic =>
   (topic.target?.partitionCount ?? 0) >= topic.source.partitionCount
+
+export const foreignProblem = ({ targetName }: MirroredTopic): string =>
+  `the target has records that this mirror did not write; exclude the topic, or delete topic ${targetName} in the target to copy it anew`
 
 function namingOf({ config, source, target }: Flow) {
   const separator = config['replication.policy.separator']
@@ -63,6 +70,24 @@ async function topicsOf({ admin }: Client): Promise<Map<string, ClusterTopic>> {
   )
 }
 
+/** Returns a function that looks up the ancestors of one of the cluster's topics. */
+async function readOrigins(
+  client: Client,
+  topics: ReadonlyMap<string, ClusterTopic>,
+): Promise<(name: string) => readonly string[]> {
+  const origins = topics.has(ORIGIN_TOPIC) ? await readTable(client, ORIGIN_TOPIC) : new Map<string, string>()
+  return (name) => {
+    const origin: Origin | null = JSON.parse(origins.get(name) ?? 'null')
+    return origin !== null && origin.id === topics.get(name)?.id ? origin.ancestors : []
+  }
+}
+
+async function hasRecords({ admin }: Client, topic: string): Promise<boolean> {
+  const ends = await admin.listOffsets([topic], 'latest')
+  const starts = await admin.listOffsets([topic], 'earliest')
+  return ends.some(({ offset }, index) => offset > (starts[index]?.offset ?? 0))
+}
+
 /** `looping` has the names that match, but would return to the cluster that they came from. */
 export async function selectTopics({
   flow,
@@ -70,9 +95,10 @@ export async function selectTopics({
   target,
 }: Link): Promise<{ topics: MirroredTopic[]; looping: string[] }> {
   const [sources, targets] = await Promise.all([topicsOf(source), topicsOf(target)])
-  const origins = sources.has(ORIGIN_TOPIC)
-    ? await readTable(source, ORIGIN_TOPIC)
-    : new Map<string, string>()
+  const [ancestorsInSource, ancestorsInTarget] = await Promise.all([
+    readOrigins(source, sources),
+    readOrigins(target, targets),
+  ])
   const targetIds = new Set([...targets.values()].map(({ id }) => id))
   const matches = matcherOf(flow.config.topics, flow.config['topics.exclude'])
   const { targetNameOf, cameFromTarget } = namingOf(flow)
@@ -80,11 +106,17 @@ export async function selectTopics({
   const looping: string[] = []
   for (const [name, topic] of sources) {
     if (INTERNAL.test(name) || !matches(name)) continue
-    const origin: Origin | null = JSON.parse(origins.get(name) ?? 'null')
-    const lineage = [topic.id, ...(origin?.id === topic.id ? origin.ancestors : [])]
+    const lineage = [topic.id, ...ancestorsInSource(name)]
+    if (cameFromTarget(name) || lineage.some((id) => targetIds.has(id))) {
+      looping.push(name)
+      continue
+    }
     const targetName = targetNameOf(name)
-    if (cameFromTarget(name) || lineage.some((id) => targetIds.has(id))) looping.push(name)
-    else topics.push({ name, targetName, source: topic, target: targets.get(targetName), lineage })
+    const [copy, ancestors] = [targets.get(targetName), ancestorsInTarget(targetName)]
+    const isForeign =
+      copy !== undefined && !ancestors.includes(topic.id) && (await hasRecords(target, targetName))
+    const hasOrigin = lineage.every((id) => ancestors.includes(id))
+    topics.push({ name, targetName, source: topic, target: copy, lineage, isForeign, hasOrigin })
   }
   return { topics, looping }
 }
@@ -104,7 +136,9 @@ export async function createCopies(
   problems: string[],
 ): Promise<void> {
   const replicationFactor = flow.config['replication.factor']
-  for (const { targetName: name, source, target } of topics.filter((topic) => !isCopied(topic))) {
+  for (const { targetName: name, source, target } of topics.filter(
+    (topic) => !isCopied(topic) && !topic.isForeign,
+  )) {
     const count = source.partitionCount
     const topic = { name, partitions: count, ...(replicationFactor > 0 && { replicationFactor }) }
     await (target === undefined
@@ -114,36 +148,14 @@ export async function createCopies(
   }
 }
 
-/**
- * Records the ancestors of the copies, and returns whether any were new.
- *
- * A topic that already has records gets no origin here, because the mirror refuses to write to it.
- */
-export async function recordOrigins(
-  { target }: Link,
-  producer: Producer,
-  topics: readonly CopiedTopic[],
-): Promise<boolean> {
-  const stored = await readTable(target, ORIGIN_TOPIC)
-  const records: { key: string; value: string }[] = []
-  for (const {
-    targetName: key,
-    target: { id },
-    lineage,
-  } of topics) {
-    const known: Origin | null = JSON.parse(stored.get(key) ?? 'null')
-    const ancestors = known?.id === id ? known.ancestors : []
-    if (lineage.every((one) => ancestors.includes(one))) continue
-    if (ancestors.length === 0) {
-      const ends = await target.admin.listOffsets([key], 'latest')
-      const starts = await target.admin.listOffsets([key], 'earliest')
-      if (ends.every(({ offset }, index) => offset > (starts[index]?.offset ?? 0))) continue
-    }
-    records.push({
+/** Records the ancestors of the copies, and returns whether any were missing. */
+export async function recordOrigins(producer: Producer, topics: readonly CopiedTopic[]): Promise<boolean> {
+  const records = topics
+    .filter(({ hasOrigin, isForeign }) => !hasOrigin && !isForeign)
+    .map(({ targetName: key, target: { id }, lineage }) => ({
       key,
-      value: JSON.stringify({ id, ancestors: [...new Set([...ancestors, ...lineage])] } satisfies Origin),
-    })
-  }
+      value: JSON.stringify({ id, ancestors: lineage } satisfies Origin),
+    }))
   if (records.length > 0) await producer.send(ORIGIN_TOPIC, records)
   return records.length > 0
 }

@@ -214,12 +214,14 @@ describe.concurrent('the mirror', () => {
     const send = (side, topic: string) => side.producer.send(topic, { partition: 0, value: topic })
     for (const topic of ['halt-deleted', 'halt-fine', 'halt-recreated', 'halt-taken']) await send(a, topic)
     await send(b, 'halt-taken')
+    await b.admin.alterConfigs([{ type: 'topic', name: 'halt-taken', set: { 'retention.ms': 777_000 } }])
     {
       await using first = await mirror(a, b, own)
       await first.until({
         blockers: [expect.stringMatching(/halt-taken-0 is halted: the target has records/)],
       })
     }
+    expect((await configOf(b, 'halt-taken'))['retention.ms']).toBe('777000')
     await a.admin.deleteTopics(['halt-recreated'])
     for (const topic of ['halt-deleted', 'halt-deleted', 'halt-fine', 'halt-recreated']) await send(a, topic)
     await a.admin.deleteRecords([{ topic: 'halt-deleted', partition: 0, offset: 2 }])
