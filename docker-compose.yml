@@ -2,7 +2,7 @@
 # Clients on this machine: localhost:9092,localhost:9093,localhost:9094
 # Clients in other containers of the network: sluice-1:29092,sluice-2:29092,sluice-3:29092
 # The web console: http://localhost:8080
-# `docker compose --profile platform up` adds the Schema Registry at localhost:8081 and the REST Proxy at 8082.
+# `docker compose --profile platform up` adds the Schema Registry at localhost:8081, the REST Proxy at 8082, Connect at 8083 and SQL at 8088.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 x-node: &node
   image: sluice
@@ -90,10 +90,22 @@ services:
       test: [CMD, /sluice/docker/healthcheck, ':8083', /readyz]
     ports: ['127.0.0.1:8083:8083']
 
+  sql:
+    <<: *service
+    profiles: [platform]
+    command: >-
+      sql start --listen 0.0.0.0:8088 --registry http://registry:8081 --connect http://connect:8083
+      --set host.name=sql --set allowed.hosts=sql --set ksql.streams.state.dir=/data/sql
+    environment: *service-settings
+    healthcheck:
+      test: [CMD, /sluice/docker/healthcheck, ':8088', /readyz]
+    ports: ['127.0.0.1:8088:8088']
+    volumes: ['sql:/data']
+
   console:
     <<: *service
-    # Without the registry or Connect, only the pages and records that need them report an error.
-    command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --connect http://connect:8083 --set allowed.hosts=console
+    # Without the registry, Connect or SQL, only the pages and records that need them report an error.
+    command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --connect http://connect:8083 --sql http://sql:8088 --set allowed.hosts=console
     environment: *service-settings
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]
@@ -103,3 +115,4 @@ volumes:
   sluice-1:
   sluice-2:
   sluice-3:
+  sql:

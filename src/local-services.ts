@@ -23,8 +23,7 @@ export class LocalServices {
 
   /** Starts them in order, so that each can be connected to the earlier ones. Resolves to false if one fails. */
   async start(bootstrap: readonly string[]): Promise<boolean> {
-    const connections: string[] = []
-    const consoleOnly: string[] = []
+    const connections: [flag: string, url: string, users: readonly ServiceName[]][] = []
     for (const name of this.#names) {
       if (this.#isStopping) break
       const address = await this.#startOne(name, [
@@ -32,14 +31,14 @@ export class LocalServices {
         'start',
         '--bootstrap',
         bootstrap.join(),
-        ...connections,
-        ...(name === 'console' ? consoleOnly : []),
+        ...connections.flatMap(([flag, url, users]) => (users.includes(name) ? [flag, url] : [])),
       ])
       if (address === null) return this.#isStopping
       await this.#terminal.write(`${name} listening on ${address}\n`)
       const url = `http://${address.replace('0.0.0.0', '127.0.0.1')}`
-      if (name === 'registry') connections.push('--registry', url)
-      if (name === 'connect') consoleOnly.push('--connect', url)
+      if (name === 'registry') connections.push(['--registry', url, this.#names])
+      if (name === 'connect') connections.push(['--connect', url, ['sql', 'console']])
+      if (name === 'sql') connections.push(['--sql', url, ['console']])
     }
     return true
   }

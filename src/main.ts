@@ -8,6 +8,7 @@ import type { Recover } from './cli/cluster/recover.ts'
 import type { MirrorHost } from './cli/mirror/mirror.ts'
 import { runProgram, type StartBroker } from './cli/program.ts'
 import type { StartService } from './cli/services/services.ts'
+import type { SqlHost } from './cli/sql/sql.ts'
 import { createNodeClock } from './runtime/node/clock.ts'
 import { readHostFile } from './runtime/node/host-files.ts'
 import { nodeHttpClient } from './runtime/node/http/client.ts'
@@ -51,6 +52,11 @@ const mirror: MirrorHost = {
   status: async (options, query) => (await import('./mirror-process.ts')).readMirrorStatus(options, query),
 }
 
+const sql: SqlHost = {
+  shell: async (options) => (await import('./services/sql/shell/shell.ts')).runShell(terminal, options),
+  test: async (options) => (await import('./services/sql/testing/run-tests.ts')).runTests(terminal, options),
+}
+
 const recoverQuorum: Recover = async (options) => {
   const { recover } = await import('./broker/node/recover.ts')
   const { createNodeDisk } = await import('./runtime/node/disk.ts')
@@ -65,4 +71,5 @@ await runProgram(
   { files: nodePrivateFiles, shellCommand, quote },
   startService,
   mirror,
+  sql,
 )

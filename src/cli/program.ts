@@ -31,6 +31,7 @@ import { addProduceCommand } from './records/produce.ts'
 import { addSchemaCommands } from './schema/schema.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
 import { addServiceCommands, type StartService } from './services/services.ts'
+import { addSqlCommands, type SqlHost } from './sql/sql.ts'
 import { addStartCommand, type StartOptions } from './start.ts'
 import { addStreamsCommands } from './streams/streams.ts'
 import { addPartitionCommands } from './topics/partition.ts'
@@ -75,6 +76,7 @@ export async function runProgram(
   securityHost: SecurityHost,
   startService: StartService,
   mirror: MirrorHost,
+  sql: SqlHost,
 ): Promise<void> {
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
@@ -86,6 +88,7 @@ export async function runProgram(
   withConnectionFlags(program, context)
   addStartCommand(program, startBroker)
   addServiceCommands(program, context, startService)
+  addSqlCommands(program, context, sql)
   addTopicCommands(program, context)
   addProduceCommand(program, context)
   addConsumeCommand(program, context)

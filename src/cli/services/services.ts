@@ -32,6 +32,7 @@ interface Flags extends ConnectionFlags {
   readonly listen?: string
   readonly registry?: string
   readonly connect?: string
+  readonly sql?: string
   readonly config?: string
   readonly set?: Readonly<Record<string, string>>
 }
@@ -44,8 +45,11 @@ export function parseServiceNames(text: string): ServiceName[] {
   return NAMES.filter((name) => wanted.includes(name) || wanted.includes('all'))
 }
 
+const connectConfigOf = (name: ServiceName): string => (name === 'sql' ? 'ksql.connect.url' : 'connect.url')
+
 async function optionsOf(
   { terminal, world }: CliContext,
+  name: ServiceName,
   flags: Flags,
   files: readonly string[],
 ): Promise<ServiceOptions> {
@@ -53,7 +57,8 @@ async function optionsOf(
   if (files.length > 0) overrides.push(['connector.files', files.join()])
   if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
   if (flags.registry !== undefined) overrides.push(['schema.registry.url', flags.registry])
-  if (flags.connect !== undefined) overrides.push(['connect.url', flags.connect])
+  if (flags.connect !== undefined) overrides.push([connectConfigOf(name), flags.connect])
+  if (flags.sql !== undefined) overrides.push(['sql.url', flags.sql])
   const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
   return { configFile: flags.config ?? null, overrides, bootstrap: flags.bootstrap, connection }
 }
@@ -79,13 +84,15 @@ export function addServiceCommands(program: Command, context: CliContext, start:
         'set a config, repeatable; overrides the file and the environment',
         collectPair,
       )
-      .action(async () => start(name, await optionsOf(context, command.opts(), command.args)))
+      .action(async () => start(name, await optionsOf(context, name, command.opts(), command.args)))
     if (name === 'connect')
       command.argument(
         '[connectors...]',
         'connector files to run standalone, with offset.storage.file.filename set',
       )
-    if (name === 'console') command.option('--connect <url>', 'a Connect worker (connect.url)')
+    if (name === 'console' || name === 'sql')
+      command.option('--connect <url>', `a Connect worker (${connectConfigOf(name)})`)
+    if (name === 'console') command.option('--sql <url>', 'a SQL server (sql.url)')
     if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
   }
 }

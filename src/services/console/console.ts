@@ -26,8 +26,10 @@ import { addRecordRoutes } from './routes/records.ts'
 import { Router } from './routes/router.ts'
 import { addScanRoutes } from './routes/scans.ts'
 import { addSchemaRoutes } from './routes/schemas.ts'
+import { addSqlRoutes } from './routes/sql.ts'
 import { addTopicRoutes } from './routes/topics.ts'
 import { addUsageRoutes } from './routes/usage.ts'
+import { serviceAddressOf } from './service-address.ts'
 import { kafkaAccess } from './sessions/kafka-access.ts'
 import { SessionStore } from './sessions/session-store.ts'
 
@@ -52,6 +54,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     const access = await kafkaAccess(context)
     const registry = await registryClientOf(config)
     const connect = await connectClientOf(config)
+    const sql = await serviceAddressOf(config, 'sql', 8088)
     const prices = readPrices(config)
     const isReadOnly = config.boolean('read.only', false)
     const server = resources.add(
@@ -74,6 +77,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     addClusterRoutes(router, [
       ...(registry ? (['registry'] as const) : []),
       ...(connect ? (['connect'] as const) : []),
+      ...(sql ? (['sql'] as const) : []),
     ])
     addTopicRoutes(router)
     addRecordRoutes(router, scans)
@@ -83,6 +87,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     addUsageRoutes(router, prices)
     if (registry !== null) addSchemaRoutes(router, registry)
     if (connect !== null) addConnectRoutes(router, connect)
+    if (sql !== null) addSqlRoutes(router, sql, scans)
     addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
     addGauge(
       server,

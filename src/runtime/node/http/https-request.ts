@@ -22,7 +22,7 @@ function agentOf(tls: TlsClientOptions): Agent {
 }
 
 export function httpsRequest(
-  { url, method, headers, body }: HttpRequest,
+  { url, method, headers, body }: Pick<HttpRequest, 'url' | 'method' | 'headers' | 'body'>,
   tls: TlsClientOptions,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {

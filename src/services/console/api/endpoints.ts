@@ -1,6 +1,9 @@
 /** The console's API: the input and the output of each endpoint under `/api`. Names are parameters, never part of a path. */
+
+import type { Section } from '../../sql/client/responses.ts'
 import type * as connect from './connect.ts'
 import type { RecordInput, RecordPosition, RecordView } from './records.ts'
+import type { SqlOverview } from './sql.ts'
 import type * as views from './views.ts'
 
 type None = Record<string, never>
@@ -59,6 +62,8 @@ export interface Queries {
   quotas: [None, views.Quota[]]
   transactions: [None, views.TransactionView[]]
   usage: [UsageInput, views.UsageView]
+  sql: [None, SqlOverview]
+  'sql/query': [{ id: string }, Section[]]
 }
 
 /** POST, with the input as JSON. Read-only mode refuses all but the compatibility check. */

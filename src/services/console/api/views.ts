@@ -12,7 +12,7 @@ export interface SessionView {
 }
 
 /** What the cluster and the console's configs offer, whatever the user's rights. */
-export type Feature = 'health' | 'balancer' | 'explain' | 'usage' | 'registry' | 'connect'
+export type Feature = 'health' | 'balancer' | 'explain' | 'usage' | 'registry' | 'connect' | 'sql'
 
 export interface TopicPartition {
   readonly topic: string

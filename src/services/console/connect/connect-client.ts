@@ -1,11 +1,10 @@
 /** Calls the REST API of a Connect cluster, whether Sluice's or Kafka's. */
 import type { HttpRequest } from '../../../runtime/http-client.ts'
-import { readHostFile } from '../../../runtime/node/host-files.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
-import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { parseExactJson } from '../../connect/converters/exact-json.ts'
+import { serviceAddressOf } from '../service-address.ts'
 
 export type CallConnect = <Result = unknown>(
   method: HttpRequest['method'],
@@ -36,23 +35,12 @@ function parse(origin: string, { status, body }: { status: number; body: string 
 
 /** Null if `connect.url` is not set. */
 export async function connectClientOf(config: ServiceConfig): Promise<CallConnect | null> {
-  const address = config.text('connect.url')
-  if (!address) return null
-  const url = /^https?:\/\/[^,]+$/.test(address) && URL.canParse(address) ? new URL(address) : null
-  if (url === null || url.username || url.password)
-    throw new Error(
-      'connect.url: expected one URL such as http://localhost:8083. A login goes in connect.basic.auth.user.info',
-    )
-  const userInfo = config.text('connect.basic.auth.user.info')
-  if (userInfo && !userInfo.includes(':'))
-    throw new Error('connect.basic.auth.user.info: expected USER:PASSWORD')
-  const headers = {
-    'content-type': 'application/json',
-    ...(userInfo && { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }),
-  }
-  // With an http URL they stay unread, which refuses the start.
-  const settings = url.protocol === 'https:' ? config.section('connect.', /^ssl\./) : new Map()
-  const tls = settings.size > 0 && { tls: await clientTlsOptions(settings, readHostFile) }
+  const address = await serviceAddressOf(config, 'connect', 8083)
+  if (address === null) return null
+  const { authorization } = address
+  const url = new URL(address.url)
+  const headers = { 'content-type': 'application/json', ...(authorization && { authorization }) }
+  const tls = address.tls && { tls: address.tls }
   return async <Result>(method: HttpRequest['method'], path: string, body?: object) => {
     const response = await nodeHttpClient
       .request({

@@ -44,7 +44,8 @@ function version1(result: QueryResult, type: string): Encoding {
   return {
     type,
     isArray: true,
-    header: [JSON.stringify({ header: { queryId: result.id, schema } })],
+    // `keyColumns` is an addition, with which a client can update a table's rows in place.
+    header: [JSON.stringify({ header: { queryId: result.id, schema, keyColumns: result.keyColumns } })],
     rows: (batch) =>
       batch.map((row) => `{"row":{"columns":${write(row)}${row.isTombstone ? ',"tombstone":true' : ''}}}`),
     ending: (finalMessage) => (result.kind === 'table-pull' ? [] : [JSON.stringify({ finalMessage })]),

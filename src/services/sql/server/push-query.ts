@@ -19,6 +19,13 @@ function tombstoneOf(key: Key, { step, keyPositions }: Selection): ResultRow[] {
   return [{ values: keyPositions.map((position) => parts[position] ?? null), isTombstone: true }]
 }
 
+/** Undefined unless the result is a table, with its whole key and the start of its window among the columns. */
+export function keyColumnsOf({ step, keyPositions }: Selection): number[] | undefined {
+  const length = step.keyTypes.length + (step.window === null ? 0 : 1)
+  const columns = Array.from({ length }, (_, position) => keyPositions.indexOf(position))
+  return step.isTable && !columns.includes(-1) ? columns : undefined
+}
+
 /** A filter on a table needs the old rows, to tell which tombstones to send. */
 export function isStateless({ step }: Selection): boolean {
   const base = baseOf(step)

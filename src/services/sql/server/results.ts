@@ -14,6 +14,8 @@ export interface QueryResult {
   readonly id: string
   readonly kind: 'push' | 'table-pull' | 'stream-pull' | 'print'
   readonly columns: readonly (Field & { readonly isKey?: boolean })[]
+  /** For a push query on a table, the columns that identify a row. */
+  readonly keyColumns?: readonly number[] | undefined
   readonly limit: number | null
   readonly batches: Batches
 }

@@ -18,7 +18,7 @@ import type { Engine } from './engine.ts'
 import { print } from './print.ts'
 import { ProcessingLog } from './processing-log.ts'
 import { pull } from './pull-query.ts'
-import { isStateless, pushFromApplication, pushFromTopic } from './push-query.ts'
+import { isStateless, keyColumnsOf, pushFromApplication, pushFromTopic } from './push-query.ts'
 import { limited, type QueryResult } from './results.ts'
 
 export type TransientStatement = StatementOf<'query' | 'print'>
@@ -154,7 +154,14 @@ export class TransientQueries {
     const batches = await (isStateless(selection)
       ? pushFromTopic(client, selection, environment, signal)
       : pushFromApplication(applications, selection, environment, signal, (cleanup) => this.#track(cleanup)))
-    return { id, kind: 'push', limit, columns: selection.step.columns, batches }
+    return {
+      id,
+      kind: 'push',
+      limit,
+      columns: selection.step.columns,
+      keyColumns: keyColumnsOf(selection),
+      batches,
+    }
   }
 
   /** What a failed cleanup leaves is swept later. */

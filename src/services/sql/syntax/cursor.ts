@@ -2,7 +2,8 @@
 import { excerpt, SqlError } from '../errors.ts'
 import { NESTING_MAX } from '../limits.ts'
 import type { SqlType } from '../types/sql-types.ts'
-import { positionOf, RESERVED_WORDS, type Token, tokenize } from './lexer.ts'
+import { positionOf, type Token, tokenize } from './lexer.ts'
+import { RESERVED_WORDS } from './reserved-words.ts'
 
 const UNITS_MS = { MILLISECOND: 1, SECOND: 1_000, MINUTE: 60_000, HOUR: 3_600_000, DAY: 86_400_000 }
 

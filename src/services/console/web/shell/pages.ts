@@ -12,6 +12,7 @@ import {
   Puzzle,
   Server,
   ShieldCheck,
+  SquareTerminal,
   UserRound,
   Users,
 } from 'lucide-react'
@@ -32,6 +33,7 @@ import { GroupPage } from '../pages/groups/group.tsx'
 import { GroupsPage } from '../pages/groups/groups.tsx'
 import { SubjectPage } from '../pages/schemas/subject.tsx'
 import { SubjectsPage } from '../pages/schemas/subjects.tsx'
+import { SqlPage, SqlTabPage } from '../pages/sql/sql.tsx'
 import { TopicPage } from '../pages/topics/topic.tsx'
 import { TopicsPage } from '../pages/topics/topics.tsx'
 
@@ -65,6 +67,7 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
       Index: SubjectsPage,
       Detail: SubjectPage,
     },
+    { id: 'sql', title: 'SQL', icon: SquareTerminal, feature: 'sql', Index: SqlPage, Detail: SqlTabPage },
   ],
   Connect: [
     {

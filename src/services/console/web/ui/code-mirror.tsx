@@ -6,11 +6,13 @@ import { EditorState, type Extension } from '@codemirror/state'
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
 import { classHighlighter } from '@lezer/highlight'
 import { useEffect, useEffectEvent, useRef } from 'react'
+import { type SqlEditing, sqlSupport } from './sql-language.ts'
 
 export interface EditorProps {
   readonly label: string
   readonly value: string
-  readonly language: 'json' | 'protobuf' | 'text'
+  readonly language: 'json' | 'protobuf' | 'text' | 'sql'
+  readonly sql?: SqlEditing
   /** Without it, the text is read-only. */
   readonly onChange?: (value: string) => void
 }
@@ -29,14 +31,19 @@ const protobuf = StreamLanguage.define({
   },
 })
 
-const LANGUAGES: Readonly<Record<EditorProps['language'], Extension>> = { json: json(), protobuf, text: [] }
+const LANGUAGES: Readonly<Record<Exclude<EditorProps['language'], 'sql'>, Extension>> = {
+  json: json(),
+  protobuf,
+  text: [],
+}
 const nonce = document.querySelector<HTMLElement>('meta[name=style-nonce]')?.nonce ?? ''
 
-export default function CodeMirror({ label, value, language, onChange }: EditorProps) {
+export default function CodeMirror({ label, value, language, sql, onChange }: EditorProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView>(null)
   const isReadOnly = onChange === undefined
   const currentValue = useEffectEvent(() => value)
+  const currentSql = useEffectEvent(() => sql)
   const report = useEffectEvent((text: string) => text !== value && onChange?.(text))
   useEffect(() => {
     const extensions = [
@@ -47,7 +54,7 @@ export default function CodeMirror({ label, value, language, onChange }: EditorP
       EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
       EditorView.lineWrapping,
       EditorView.updateListener.of(({ docChanged, state }) => docChanged && report(state.doc.toString())),
-      LANGUAGES[language],
+      language === 'sql' ? sqlSupport(() => currentSql()) : LANGUAGES[language],
       syntaxHighlighting(classHighlighter),
       highlightSpecialChars(),
       isReadOnly

@@ -1,0 +1,91 @@
+/** The flags of `sluice sql` and `sluice sql test`. The entry point supplies both, because they need the SQL engine. */
+import type { Command } from 'commander'
+import type { TlsClientOptions } from '../../runtime/tls.ts'
+import { type CliContext, collectPair } from '../context.ts'
+
+type Input = { readonly sql: string } | { readonly file: string }
+type Variables = Readonly<Record<string, string>>
+
+interface Server {
+  readonly url: string
+  readonly authorization: string | undefined
+  readonly tls: TlsClientOptions | undefined
+}
+
+export interface SqlHost {
+  shell(options: {
+    server: Server
+    inputs: readonly Input[]
+    variables: Variables
+    isJson: boolean
+  }): Promise<void>
+  test(options: {
+    files: readonly string[]
+    extensionDir: string | undefined
+    variables: Variables
+  }): Promise<void>
+}
+
+interface Flags {
+  readonly server?: string
+  readonly serverCa?: string
+  readonly define?: Variables
+  readonly json?: boolean
+  readonly extensionDir?: string
+}
+
+const SERVER_DEFAULT = 'http://127.0.0.1:8088'
+const DEFINE = ['-d, --define <name=value>', 'define a variable, repeatable'] as const
+
+function serverOf({ terminal, world }: CliContext, flags: Flags): Server {
+  const { SLUICE_SQL, SLUICE_SQL_TOKEN: token } = terminal.environment
+  const address = flags.server ?? (SLUICE_SQL || SERVER_DEFAULT)
+  if (!/^https?:\/\//.test(address) || !URL.canParse(address))
+    throw new Error(`--server: expected a URL such as ${SERVER_DEFAULT}`)
+  const { origin, pathname, username, password, protocol } = new URL(address)
+  const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')
+  const ca = flags.serverCa === undefined ? undefined : world.readFile?.(flags.serverCa)
+  if (ca === null) throw new Error(`cannot read ${flags.serverCa}: no such file`)
+  if (ca && protocol !== 'https:') throw new Error('--server-ca needs an https URL')
+  return {
+    url: origin + pathname,
+    authorization: token ? `Bearer ${token}` : username ? `Basic ${login}` : undefined,
+    tls: ca && { ca: ca.toString() },
+  }
+}
+
+/** Extends the command that already has `sluice sql start`. */
+export function addSqlCommands(program: Command, context: CliContext, host: SqlHost): void {
+  const sql = program.commands.find((command) => command.name() === 'sql') as Command
+  // One list for both flags, so that they run in the order given.
+  const inputs: Input[] = []
+  sql
+    .description('run streaming SQL in a shell, test it, or run a SQL server')
+    .option('--server <url>', `with USER:PASSWORD@ if needed (default: $SLUICE_SQL or ${SERVER_DEFAULT})`)
+    .option('--server-ca <file>', "PEM file with the authority of the server's certificate")
+    .option('-e, --execute <sql>', 'run these statements and exit, repeatable', (text) =>
+      inputs.push({ sql: text }),
+    )
+    .option('-f, --file <file>', 'run a file, or - for standard input, and exit; repeatable', (file) =>
+      inputs.push({ file }),
+    )
+    .option(...DEFINE, collectPair)
+    .option('--json', 'print one JSON object per row or response')
+    .action((flags: Flags) =>
+      host.shell({
+        server: serverOf(context, flags),
+        inputs,
+        variables: flags.define ?? {},
+        isJson: flags.json === true,
+      }),
+    )
+  sql
+    .command('test')
+    .description('run the tests in SQL files, without a cluster')
+    .argument('<files...>', 'files with --@test directives')
+    .option('--extension-dir <directory>', 'modules with user-defined functions')
+    .option(...DEFINE, collectPair)
+    .action((files: string[], { extensionDir, define }: Flags) =>
+      host.test({ files, extensionDir, variables: { ...sql.opts<Flags>().define, ...define } }),
+    )
+}

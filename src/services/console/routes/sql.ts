@@ -1,0 +1,128 @@
+/**
+ * Streams, tables, queries and the editor.
+ *
+ * The SQL server acts with its own rights, so any statement could read or write a topic that the user may not. Running one
+ * therefore needs ALTER on the cluster, with which a user could grant themselves any ACL anyway.
+ */
+import type { Log } from '../../../runtime/log.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import {
+  ClientSession,
+  SESSION_KEYWORDS,
+  type StatementEvent,
+  textRow,
+} from '../../sql/client/client-session.ts'
+import { readOverview } from '../../sql/client/overview.ts'
+import type { QueryDescription } from '../../sql/client/responses.ts'
+import { querySections, sectionsOf } from '../../sql/client/sections.ts'
+import { type ServerAddress, ServerError, SqlClient } from '../../sql/client/sql-client.ts'
+import { errorAt, keywordOf, type ScriptStatement, typedStatements } from '../../sql/syntax/script.ts'
+import type { SqlRunEvent } from '../api/sql.ts'
+import type { ScanSlots } from '../records/scan-slots.ts'
+import { allows, clusterRights } from './rights.ts'
+import type { Call, Router } from './router.ts'
+import { StreamedResponse } from './streamed-response.ts'
+
+const TIMEOUT_MS = 10_000
+const STATEMENTS_MAX = 1_000
+const READING = ['SELECT', 'PRINT', 'SHOW', 'LIST', 'DESCRIBE', 'EXPLAIN', ...SESSION_KEYWORDS]
+/** A statement without a keyword starts with a variable, which could be either. */
+const DESTRUCTIVE = ['DROP', 'TERMINATE', '']
+
+interface Shared {
+  readonly slots: ScanSlots
+  readonly log: Log
+}
+
+/** A 401 or 403 would concern the console's credentials, and not the user's session. */
+function rethrow(error: unknown): never {
+  throw error instanceof ServerError ? new HttpError(error.status === 400 ? 404 : 502, error.message) : error
+}
+
+/** Returns whether the user may also see records. */
+async function requireViewer({ session }: Call): Promise<boolean> {
+  const rights = await clusterRights(session.cluster)
+  if (allows(rights, 'ALTER') || allows(rights, 'DESCRIBE_CONFIGS')) return allows(rights, 'ALTER')
+  throw new HttpError(403, 'To see SQL, you need DESCRIBE and DESCRIBE_CONFIGS, or ALTER, on the cluster.')
+}
+
+async function allowedStatements({ session, input }: Call, isReadOnly: boolean): Promise<ScriptStatement[]> {
+  if (!allows(await clusterRights(session.cluster), 'ALTER'))
+    throw new HttpError(403, 'To run SQL, you need ALTER on the cluster.')
+  const sql = input.text('sql')
+  let statements: ScriptStatement[]
+  try {
+    statements = typedStatements(sql)
+  } catch (error) {
+    throw new HttpError(400, (error as Error).message)
+  }
+  if (statements.length > STATEMENTS_MAX)
+    throw new HttpError(400, `Run at most ${STATEMENTS_MAX} statements at once.`)
+  if (isReadOnly && statements.some(({ text }) => !READING.includes(keywordOf(text))))
+    throw new HttpError(403, `The console is in read-only mode, and runs only ${READING.join(', ')}.`)
+  return statements
+}
+
+function eventOf(event: StatementEvent): SqlRunEvent {
+  if (event.kind === 'entity') return { sections: sectionsOf(event.entity) }
+  return event.kind === 'header' ? { header: event.header } : { rows: event.rows.map(textRow) }
+}
+
+async function run(
+  call: Call,
+  statements: readonly ScriptStatement[],
+  client: SqlClient,
+  { slots, log }: Shared,
+): Promise<void> {
+  const { input, session, reply } = call
+  const sql = new ClientSession(client)
+  sql.properties.set('auto.offset.reset', input.choice('from', ['earliest', 'latest']))
+  const response = new StreamedResponse(reply, { 'content-type': 'application/x-ndjson' }, session.ended)
+  const lineOf = (event: SqlRunEvent): string => `${JSON.stringify(event)}\n`
+  const confirm = statements.map(({ text }) => text).filter((text) => DESTRUCTIVE.includes(keywordOf(text)))
+  if (confirm.length > 0 && !input.flag('isConfirmed')) return response.end(lineOf({ confirm }))
+  const slot = slots.take(session, false)
+  try {
+    for (const statement of statements)
+      try {
+        for await (const event of sql.execute(statement.text, response.signal))
+          await response.write(lineOf(eventOf(event)))
+        // Only its start, because values and properties can be secret.
+        const start = /^[\w\s]{0,100}/.exec(statement.text)?.[0].trim()
+        if (!READING.includes(keywordOf(statement.text)))
+          log.info('Executed sql/run', { user: session.user, object: JSON.stringify({ statement: start }) })
+      } catch (error) {
+        const { message } = errorAt(statement, response.signal.reason ?? error)
+        const isPlaced = statements.length === 1 || message.startsWith('Syntax error')
+        return response.end(lineOf({ error: isPlaced ? message : `Line ${statement.line}: ${message}` }))
+      }
+    response.end(lineOf({ executed: statements.length }))
+  } finally {
+    slot.close()
+  }
+}
+
+export function addSqlRoutes(router: Router, address: ServerAddress, shared: Shared): void {
+  const client = new SqlClient(address)
+  router.query('sql', 'List the streams, tables, queries and functions', async (call) => {
+    await requireViewer(call)
+    return await readOverview(client).catch(rethrow)
+  })
+  router.query('sql/query', 'Describe a persistent query', async (call) => {
+    const maySeeRecords = await requireViewer(call)
+    const ksql = `EXPLAIN \`${call.input.name('id').replaceAll('`', '``')}\`;`
+    const [entity]: unknown[] = await client
+      .statement({ ksql }, AbortSignal.timeout(TIMEOUT_MS))
+      .catch(rethrow)
+    const query = (entity as { queryDescription: QueryDescription }).queryDescription
+    if (maySeeRecords) return querySections(query)
+    const note = {
+      lines: ['Errors and the processing log quote records, so they need ALTER on the cluster.'],
+    }
+    return [...querySections({ ...query, queryErrors: [], processingLog: [] }), note]
+  })
+  // Read-only mode depends on the statements, so this is not a `command`.
+  router.read('POST', 'sql/run', 'Run SQL, and stream its results', async (call) =>
+    run(call, await allowedStatements(call, router.isReadOnly), client, shared),
+  )
+}

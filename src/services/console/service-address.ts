@@ -1,0 +1,36 @@
+/** Reads where another service is, and how the console logs in to it. */
+import { readHostFile } from '../../runtime/node/host-files.ts'
+import type { TlsClientOptions } from '../../runtime/tls.ts'
+import { clientTlsOptions } from '../../security/tls/client-options.ts'
+import type { ServiceConfig } from '../common/config.ts'
+
+export interface ServiceAddress {
+  readonly url: string
+  readonly authorization: string | undefined
+  readonly tls: TlsClientOptions | undefined
+}
+
+/** Null if `NAME.url` is not set. */
+export async function serviceAddressOf(
+  config: ServiceConfig,
+  name: string,
+  usualPort: number,
+): Promise<ServiceAddress | null> {
+  const address = config.text(`${name}.url`)
+  if (!address) return null
+  const url = /^https?:\/\/[^,]+$/.test(address) && URL.canParse(address) ? new URL(address) : null
+  if (url === null || url.username || url.password)
+    throw new Error(
+      `${name}.url: expected one URL such as http://localhost:${usualPort}. A login goes in ${name}.basic.auth.user.info`,
+    )
+  const userInfo = config.text(`${name}.basic.auth.user.info`)
+  if (userInfo && !userInfo.includes(':'))
+    throw new Error(`${name}.basic.auth.user.info: expected USER:PASSWORD`)
+  // With an http URL they stay unread, which refuses the start.
+  const settings = url.protocol === 'https:' ? config.section(`${name}.`, /^ssl\./) : new Map()
+  return {
+    url: url.origin + url.pathname,
+    authorization: userInfo ? `Basic ${Buffer.from(userInfo).toString('base64')}` : undefined,
+    tls: settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined,
+  }
+}

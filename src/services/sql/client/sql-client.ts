@@ -1,0 +1,182 @@
+/** Calls a SQL server's REST API, for the shell and the console. */
+import { request as httpRequest, type IncomingMessage } from 'node:http'
+import { httpsRequest } from '../../../runtime/node/http/https-request.ts'
+import type { TlsClientOptions } from '../../../runtime/tls.ts'
+import type { Json } from '../../../serde/json.ts'
+import { tokenize } from '../syntax/lexer.ts'
+import { readJson } from '../types/json.ts'
+import type { Entity, ResultColumn, ResultHeader } from './responses.ts'
+
+/** Of a response to a statement, and of one row. */
+const TEXT_LENGTH_MAX = 64 * 1024 * 1024
+const NUMERIC_TYPES = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL']
+const DEFAULT_TLS: TlsClientOptions = {}
+
+export interface ServerAddress {
+  /** Without a login. */
+  readonly url: string
+  readonly authorization?: string | undefined
+  readonly tls?: TlsClientOptions | undefined
+}
+
+export interface SqlRequest {
+  readonly ksql: string
+  readonly streamsProperties?: Readonly<Record<string, string>>
+  readonly sessionVariables?: Readonly<Record<string, string>>
+}
+
+export interface JsonRow {
+  readonly columns: readonly Json[]
+  readonly tombstone?: boolean
+}
+
+export type QueryEvent =
+  | { readonly kind: 'header'; readonly header: ResultHeader }
+  | { readonly kind: 'rows'; readonly rows: readonly JsonRow[] }
+
+interface QueryItem {
+  readonly header?: { readonly schema: string; readonly keyColumns?: readonly unknown[] }
+  readonly row?: JsonRow
+  readonly errorMessage?: { readonly message: string }
+}
+
+export class ServerError extends Error {
+  /** 0 if the server did not respond, or not as a SQL server. */
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** The header lists the columns as SQL, where a nested type has commas of its own. */
+function columnsOf(schema: string): ResultColumn[] {
+  const tokens = tokenize(schema)
+  const columns: ResultColumn[] = []
+  let [depth, isName] = [0, true]
+  for (const [index, { kind, text }] of tokens.slice(0, -1).entries()) {
+    if (isName) columns.push({ name: text, isNumeric: NUMERIC_TYPES.includes(tokens[index + 1]?.text ?? '') })
+    if (kind === 'symbol')
+      depth += Number(text === '<' || text === '(') - Number(text === '>' || text === ')')
+    isName = kind === 'symbol' && text === ',' && depth === 0
+  }
+  return columns
+}
+
+/** An item of the response's array has a line of its own, with the array's punctuation around it. */
+function itemOf(line: string): QueryItem {
+  return readJson(line.slice(line.indexOf('{'), line.lastIndexOf('}') + 1)) as QueryItem
+}
+
+/** The line of an item ends only when the next item is sent, which a quiet push query never does. */
+function isWholeItem(line: string): boolean {
+  try {
+    return /\}\]?$/.test(line.slice(-2)) && itemOf(line) !== null
+  } catch {
+    return false
+  }
+}
+
+export class SqlClient {
+  readonly origin: string
+  readonly #address: ServerAddress
+
+  constructor(address: ServerAddress) {
+    this.#address = address
+    this.origin = new URL(address.url).origin
+  }
+
+  async statement(body: SqlRequest, signal: AbortSignal): Promise<Entity[]> {
+    const entities = await this.#json(await this.#post('/ksql', body, signal))
+    if (!Array.isArray(entities)) throw new ServerError(0, `${this.origin} is not a SQL server`)
+    return entities
+  }
+
+  /** It uses `/query`, because `/query-stream` sends no tombstones. Aborting `signal` ends the query on the server. */
+  async *select(body: SqlRequest, isPush: boolean, signal: AbortSignal): AsyncGenerator<QueryEvent> {
+    for await (const lines of this.#lines(await this.#post('/query', body, signal), isWholeItem)) {
+      const items = lines.filter((line) => line.includes('{')).map(itemOf)
+      const header = items[0]?.header
+      if (header !== undefined) {
+        const keyColumns = header.keyColumns?.map((index) => Number((index as { text: string }).text)) ?? null
+        yield { kind: 'header', header: { columns: columnsOf(header.schema), keyColumns, isPush } }
+      }
+      const rows = items.flatMap(({ row }) => row ?? [])
+      if (rows.length > 0) yield { kind: 'rows', rows }
+      const failure = items.at(-1)?.errorMessage
+      if (failure !== undefined) throw new ServerError(500, failure.message)
+    }
+  }
+
+  async *print(body: SqlRequest, signal: AbortSignal): AsyncGenerator<QueryEvent> {
+    const response = await this.#post('/query', body, signal)
+    const columns = [{ name: 'RECORD', isNumeric: false }]
+    yield { kind: 'header', header: { columns, keyColumns: null, isPush: true } }
+    for await (const lines of this.#lines(response, () => false)) {
+      const failure = lines.find((line) => line.startsWith('{'))
+      const rows = lines
+        .filter((line) => line !== '' && line !== failure)
+        .map((line) => ({ columns: [line] }))
+      if (rows.length > 0) yield { kind: 'rows', rows }
+      if (failure !== undefined) throw new ServerError(500, JSON.parse(failure).message)
+    }
+  }
+
+  async *#lines(response: IncomingMessage, isWhole: (line: string) => boolean): AsyncGenerator<string[]> {
+    let rest = ''
+    try {
+      for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+        const lines = chunk.split('\n')
+        lines[0] = rest + lines[0]
+        rest = isWhole(lines.at(-1) as string) ? '' : (lines.pop() as string)
+        if (rest.length > TEXT_LENGTH_MAX)
+          throw new Error(`a line has more than ${TEXT_LENGTH_MAX} characters`)
+        yield lines
+      }
+    } catch (error) {
+      throw new ServerError(0, `The response of ${this.origin} is incomplete: ${(error as Error).message}`)
+    }
+    yield [rest]
+  }
+
+  /** Null if the body is not JSON. */
+  async #json(response: IncomingMessage): Promise<unknown> {
+    let text = ''
+    for await (const lines of this.#lines(response, () => false)) {
+      text += lines.join('')
+      if (text.length > TEXT_LENGTH_MAX)
+        throw new ServerError(0, `The response of ${this.origin} is too large`)
+    }
+    try {
+      return JSON.parse(text)
+    } catch {
+      return null
+    }
+  }
+
+  async #post(path: string, json: SqlRequest, signal: AbortSignal): Promise<IncomingMessage> {
+    const { url: base, authorization, tls = DEFAULT_TLS } = this.#address
+    const headers = {
+      'content-type': 'application/json',
+      accept: 'application/json',
+      ...(authorization && { authorization }),
+    }
+    const [url, method, body] = [base.replace(/\/$/, '') + path, 'POST', JSON.stringify(json)] as const
+    const sending = url.startsWith('https:')
+      ? httpsRequest({ url, method, headers, body }, tls, signal)
+      : new Promise<IncomingMessage>((resolve, reject) => {
+          httpRequest(url, { method, headers, signal }, resolve).on('error', reject).end(body)
+        })
+    const response = await sending.catch((error: NodeJS.ErrnoException) => {
+      throw new ServerError(
+        0,
+        `Cannot reach the SQL server at ${this.origin}: ${error.message || error.code}`,
+      )
+    })
+    const { statusCode = 0 } = response
+    if (statusCode === 200) return response
+    const { message } = ((await this.#json(response)) ?? {}) as { message?: unknown }
+    throw new ServerError(statusCode, String(message ?? `${this.origin} responded with status ${statusCode}`))
+  }
+}

@@ -1,0 +1,139 @@
+/** `sluice sql`: runs statements from a terminal, the command line, files or standard input. */
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { escapeControls } from '../../../formats/escape-controls.ts'
+import type { Terminal } from '../../../runtime/terminal.ts'
+import { ClientSession } from '../client/client-session.ts'
+import { readOverview } from '../client/overview.ts'
+import { type ServerAddress, ServerError, SqlClient } from '../client/sql-client.ts'
+import { SqlError } from '../errors.ts'
+import { tokenize } from '../syntax/lexer.ts'
+import { keywordOf, readSql, type ScriptStatement, statementsOf, typedStatements } from '../syntax/script.ts'
+import { Executor } from './executor.ts'
+import { History } from './history.ts'
+import { Prompt } from './prompt.ts'
+
+export interface ShellOptions {
+  readonly server: ServerAddress
+  /** In the order of the flags. Without any, it reads standard input. */
+  readonly inputs: readonly ({ readonly sql: string } | { readonly file: string })[]
+  readonly variables: Readonly<Record<string, string>>
+  readonly isJson: boolean
+}
+
+const HELP = `A statement ends with a semicolon. Tab completes, Ctrl-C ends a query, and Ctrl-D or exit leaves.
+
+  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;  SHOW TOPICS;  SHOW FUNCTIONS;
+  DESCRIBE name;  DESCRIBE FUNCTION name;  EXPLAIN query_id;
+  SELECT * FROM name;                    the rows so far
+  SELECT * FROM name EMIT CHANGES;       the rows from now on
+  SET 'auto.offset.reset' = 'earliest';  start queries at the oldest record
+  DEFINE name = 'value';                 a variable
+  RUN SCRIPT 'path';                     run a file
+  SPOOL 'path';  SPOOL OFF;              also append the results to a file
+`
+
+async function statementsIn(
+  input: ShellOptions['inputs'][number],
+  terminal: Terminal,
+): Promise<ScriptStatement[]> {
+  if ('sql' in input) return typedStatements(input.sql)
+  const isStandardInput = input.file === '-'
+  const name = isStandardInput ? 'standard input' : input.file
+  const sql = await readSql(name, isStandardInput ? () => buffer(terminal.readInput()) : undefined)
+  const statements = statementsOf(sql, name)
+  // Nothing runs, because the file may have been cut short.
+  const last = statements.at(-1)
+  if (last !== undefined && tokenize(last.text).at(-2)?.text !== ';')
+    throw new SqlError(`${name}:${last.line}: The last statement has no semicolon`)
+  return statements
+}
+
+async function runBatch(
+  terminal: Terminal,
+  executor: Executor,
+  inputs: ShellOptions['inputs'],
+): Promise<void> {
+  const statements = (await Promise.all(inputs.map((input) => statementsIn(input, terminal)))).flat()
+  const stop = new AbortController()
+  terminal.onSignal('SIGINT', () => stop.abort(130))
+  terminal.onSignal('SIGTERM', () => stop.abort(143))
+  try {
+    await executor.run(statements, stop.signal)
+  } catch (error) {
+    if (!stop.signal.aborted) throw error
+    terminal.setExitCode(stop.signal.reason)
+  }
+}
+
+function historyPathOf({
+  SLUICE_SQL_HISTORY: path,
+  XDG_STATE_HOME: state,
+}: Terminal['environment']): string | null {
+  if (path !== undefined) return path || null
+  return join(state || join(homedir(), '.local', 'state'), 'sluice', 'sql-history')
+}
+
+async function runInteractive(terminal: Terminal, executor: Executor, client: SqlClient): Promise<void> {
+  const report = (message: string): void =>
+    terminal.writeError(`${message.replace(/[^\n]+/g, escapeControls)}\n`)
+  const vocabulary = await readOverview(client)
+  const history = new History(historyPathOf(terminal.environment), report)
+  report(`Connected to ${client.origin}. Type help for help.`)
+  const output = terminal.outputIsTerminal ? process.stdout : process.stderr
+  const prompt = new Prompt({ input: process.stdin, output }, history)
+  prompt.vocabulary = vocabulary
+  for (let sql = await prompt.read(); sql !== null; sql = await prompt.read()) {
+    if (/^\s*(exit|quit)\s*;?\s*$/i.test(sql)) break
+    const stop = new AbortController()
+    prompt.onInterrupt = () => stop.abort()
+    let keywords: string[] = []
+    try {
+      const statements = typedStatements(sql)
+      keywords = statements.map(({ text }) => keywordOf(text))
+      history.add(sql)
+      if (keywords.join() === 'HELP') await terminal.write(HELP)
+      else await executor.run(statements, stop.signal)
+    } catch (error) {
+      const isQuery = keywords.every((keyword) => keyword === 'SELECT' || keyword === 'PRINT')
+      if (!stop.signal.aborted) report(`Error: ${(error as Error).message}`)
+      else report(isQuery ? 'Query ended.' : 'Interrupted. A statement that was sent may still take effect.')
+    }
+    if (keywords.length === 0) continue
+    // In the background. If it fails, completion keeps the names that it has.
+    readOverview(client).then(
+      (overview) => Object.assign(prompt, { vocabulary: overview }),
+      () => {},
+    )
+  }
+  prompt.close()
+}
+
+function withRemedy(error: Error): Error {
+  const cause = error instanceof ServerError ? error : error.cause
+  if (!(cause instanceof ServerError)) return error
+  if (cause.status === 401)
+    return new Error(`${error.message} (put USER:PASSWORD@ in the server's URL, or set SLUICE_SQL_TOKEN)`)
+  return cause.message.includes('ECONNREFUSED')
+    ? new Error(`${error.message}. Run sluice sql start, or pass --server`)
+    : error
+}
+
+export async function runShell(terminal: Terminal, options: ShellOptions): Promise<void> {
+  const client = new SqlClient(options.server)
+  const session = new ClientSession(client)
+  for (const [name, value] of Object.entries(options.variables))
+    session.variables.set(name.toUpperCase(), value)
+  const screen = terminal.outputIsTerminal && terminal.environment.TERM !== 'dumb' ? process.stdout : null
+  const executor = new Executor(terminal, session, options.isJson, screen)
+  try {
+    if (options.inputs.length > 0) await runBatch(terminal, executor, options.inputs)
+    else if (terminal.inputIsTerminal) await runInteractive(terminal, executor, client)
+    else await runBatch(terminal, executor, [{ file: '-' }])
+  } catch (error) {
+    throw withRemedy(error as Error)
+  } finally {
+    await executor.close()
+  }
+}
