@@ -1,7 +1,7 @@
 /** Builds, walks and prints expressions. */
 import { printType, quoteName } from '../types/sql-types.ts'
 import type { ColumnReference, Expression, Literal, Operator } from './ast.ts'
-import { RESERVED_WORDS } from './lexer.ts'
+import { RESERVED_WORDS } from './reserved-words.ts'
 
 export const NULL_LITERAL: Literal = { kind: 'literal', type: 'NULL', text: 'null' }
 

@@ -1,7 +1,8 @@
 /** `sluice sql test`: runs each test of some files in a sandbox of its own. */
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
-import { SqlError } from '../errors.ts'
+import { RecordError } from '../../../streams/errors.ts'
+import { isUserError, SqlError } from '../errors.ts'
 import { FunctionLibrary } from '../functions/library.ts'
 import { loadFunctions } from '../functions/user-defined.ts'
 import { keywordOf, readSql, runStatements, type ScriptStatement } from '../syntax/script.ts'
@@ -40,7 +41,8 @@ class TestRun {
     const error = await this.#errorOf([last])
     if (expectedError === undefined && expectedMessage === undefined) return error?.message ?? null
     if (error === null) return `${file}:${last.line}: Expected an error, but the statement succeeded`
-    const cause = error.cause as Error
+    const { cause } = error
+    if (!isUserError(cause) && !(cause instanceof RecordError)) return error.message
     if (expectedMessage !== undefined)
       return cause.message.includes(expectedMessage)
         ? null

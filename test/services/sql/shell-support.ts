@@ -1,0 +1,31 @@
+/** Runs `sluice sql` in the test's process, against a server of its own. */
+import { runProgram } from '../../../src/cli/program.ts'
+import { readHostFile } from '../../../src/runtime/node/host-files.ts'
+import { runShell } from '../../../src/services/sql/shell/shell.ts'
+import { sqlService } from '../../../src/services/sql/sql.ts'
+import { runTests } from '../../../src/services/sql/testing/run-tests.ts'
+import { serviceContext } from '../support.ts'
+
+export function startSqlServer(cluster, configs = {}) {
+  const quick = { 'ksql.streams.default.dsl.store': 'in_memory', 'ksql.streams.commit.interval.ms': 10 }
+  return sqlService.start(serviceContext(cluster, { ...quick, ...configs }))
+}
+
+export async function sluiceSql(words: readonly string[], { input = '', environment = {} } = {}) {
+  const result = { out: '', errors: '', code: 0 }
+  const terminal = {
+    arguments: ['sql', ...words],
+    environment,
+    write: async (text) => Object.assign(result, { out: result.out + text }),
+    writeError: (text) => Object.assign(result, { errors: result.errors + text }),
+    setExitCode: (code) => Object.assign(result, { code }),
+    readInput: () => [Buffer.from(input)],
+    onSignal: () => {},
+  }
+  const host = {
+    shell: (options) => runShell(terminal, options),
+    test: (options) => runTests(terminal, options),
+  }
+  await runProgram(terminal, { readFile: readHostFile }, null, null, null, null, null, host)
+  return result
+}
