@@ -41,7 +41,9 @@ async function open(
 ): Promise<Pick<RunningService, 'url' | 'addresses' | 'failure'>> {
   const { log } = context
   const config = sqlConfigOf(context.config)
-  const connection = await kafkaConnection(context, '')
+  // Without `security.protocol`, the plain `ssl.*` configs are only the listener's.
+  const clientPrefix = context.config.text('security.protocol') ? '' : 'ksql.streams.'
+  const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
   const registry = await registryClientOf(
     context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/),
   )

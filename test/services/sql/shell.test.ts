@@ -5,6 +5,7 @@ import { PassThrough } from 'node:stream'
 import { afterAll, expect, it, vi } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { complete } from '../../../src/services/sql/client/completion.ts'
 import { History } from '../../../src/services/sql/shell/history.ts'
 import { Prompt } from '../../../src/services/sql/shell/prompt.ts'
@@ -110,6 +111,36 @@ it('stops at the first error, and names its file and line', async () => {
     code: 1,
   })
 })
+
+it('trusts only the given authority, and refuses an empty input', async () => {
+  const authority = createAuthority({ name: 'ca', nowMs: Date.now() })
+  const { key, certificate } = issueCertificate(authority, {
+    name: 'a',
+    nowMs: Date.now(),
+    hosts: ['localhost'],
+  })
+  writeFileSync(pathOf('server.pem'), key + certificate)
+  writeFileSync(pathOf('ca.pem'), authority.certificate)
+  await using secure = await startSqlServer(cluster, {
+    'ksql.service.id': 'tls',
+    listeners: 'https://localhost:0',
+    'ssl.keystore.location': pathOf('server.pem'),
+  })
+  const words = ['--server', secure.url, '-e', 'SHOW STREAMS']
+  expect(await sql(...words, '--server-ca', pathOf('ca.pem'))).toMatchObject({ errors: '', code: 0 })
+  expect(await sql(...words)).toMatchObject({ errors: expect.stringContaining('certificate'), code: 1 })
+  expect(await sql()).toMatchObject({
+    errors: 'sluice: There are no statements in standard input\n',
+    code: 1,
+  })
+})
+
+it.each(['sasl.mechanism', 'ssl.truststore.location'])(
+  'has a server that refuses %s without security.protocol',
+  async (name) => {
+    await expect(startSqlServer(cluster, { [name]: 'x' })).rejects.toThrow('has no effect')
+  },
+)
 
 it('ends a push query on the server at SIGINT', async () => {
   await using shell = spawnSluice(['sql', '-e', `${EARLIEST} SELECT n FROM s EMIT CHANGES`], environment)

@@ -43,9 +43,10 @@ async function statementsIn(
   const name = isStandardInput ? 'standard input' : input.file
   const sql = await readSql(name, isStandardInput ? () => buffer(terminal.readInput()) : undefined)
   const statements = statementsOf(sql, name)
-  // Nothing runs, because the file may have been cut short.
   const last = statements.at(-1)
-  if (last !== undefined && tokenize(last.text).at(-2)?.text !== ';')
+  if (last === undefined) throw new SqlError(`There are no statements in ${name}`)
+  // Nothing runs, because the file may have been cut short.
+  if (tokenize(last.text).at(-2)?.text !== ';')
     throw new SqlError(`${name}:${last.line}: The last statement has no semicolon`)
   return statements
 }
