@@ -11,8 +11,8 @@ import type { KeyRouting } from '../topology/graph.ts'
 import { QUERY_ROWS_MAX, type RawQuery, type RawRow } from './raw-query.ts'
 
 export interface QueryOptions {
-  /** Asks only this partition. Needed for a key that was not partitioned as Java's producer does it. */
-  readonly partition?: number | undefined
+  /** Asks this partition, or all. Needed for a key that was not partitioned as Java's producer does it. */
+  readonly partition?: number | 'all' | undefined
   /** How long to wait for a rebalance or a restore. Default: 10,000. */
   readonly timeoutMs?: number | undefined
 }
@@ -111,12 +111,12 @@ export class StoreQuery<Key, Value> {
       }))
   }
 
-  async #partitionsOf(key: Key | undefined, chosen: number | undefined): Promise<number[]> {
+  async #partitionsOf(key: Key | undefined, chosen: QueryOptions['partition']): Promise<number[]> {
     const { partitionCount, routing } = this.#router.layoutOf(this.#store)
-    if (chosen !== undefined && checkedInteger('partition', chosen) >= partitionCount)
+    if (typeof chosen === 'number' && checkedInteger('partition', chosen) >= partitionCount)
       throw new TopologyError(`Store ${this.#store.name} has ${partitionCount} partitions`)
-    if (chosen !== undefined) return [chosen]
-    if (key === undefined || routing === undefined)
+    if (typeof chosen === 'number') return [chosen]
+    if (chosen === 'all' || key === undefined || routing === undefined)
       return Array.from({ length: partitionCount }, (_, partition) => partition)
     return [
       partitionOfKey(

@@ -33,8 +33,11 @@ export function serveHttp2(app: FastifyInstance, isTls: boolean): Http2Connectio
       if (first === null) return
       undecided.delete(socket)
       socket.off('readable', decide).off('timeout', drop).off('end', drop).setTimeout(0).unshift(first)
-      if (first.equals(PREFACE)) http2.emit('connection', socket)
-      else {
+      if (first.equals(PREFACE)) {
+        // Otherwise a response that has nothing to send would never notice that its client has left.
+        socket.allowHalfOpen = false
+        http2.emit('connection', socket)
+      } else {
         for (const listener of http1Listeners) listener.call(app.server, socket)
         socket.resume()
       }

@@ -3,7 +3,7 @@ import { Decimal } from '../../../serde/values.ts'
 import { SqlError } from '../errors.ts'
 import type { Call, ColumnReference, Expression, Literal } from '../syntax/ast.ts'
 import { unitMs } from '../syntax/cursor.ts'
-import { operation, printExpression } from '../syntax/expressions.ts'
+import { printExpression } from '../syntax/expressions.ts'
 import { typeOfDecimal } from '../types/decimals.ts'
 import {
   arrayType,
@@ -22,7 +22,14 @@ import { compileArithmetic, compileNegation } from './arithmetic.ts'
 import { compileCall } from './calls.ts'
 import { coerceList, commonType } from './coercion.ts'
 import { type Compiled, cast, constant, type Scope } from './compiled.ts'
-import { compileComparison, compileIn, compileLike, compileLogic, requireType } from './predicates.ts'
+import {
+  compileBetween,
+  compileComparison,
+  compileIn,
+  compileLike,
+  compileLogic,
+  requireType,
+} from './predicates.ts'
 
 type Of<Kind extends Expression['kind']> = Extract<Expression, { kind: Kind }>
 
@@ -103,7 +110,7 @@ function compileOperator({ operator, operands }: Of<'operator'>, scope: Scope): 
       return { type: BOOLEAN, evaluate: (row) => evaluate(row) === null }
     }
     case 'BETWEEN':
-      return compile(operation('AND', operation('>=', first, second), operation('<=', first, third)), scope)
+      return compileBetween([first, second, third], scope, compile)
     case 'IN':
       return compileIn(operands, scope, compile)
     case 'LIKE':

@@ -82,6 +82,32 @@ export function compileComparison(
   }
 }
 
+/** The subject is compiled and evaluated once, or else nested ones would double the work at each level. */
+export function compileBetween(
+  [subject, low, high]: readonly [Expression, Expression, Expression],
+  scope: Scope,
+  compile: Compile,
+): Compiled {
+  const { type, evaluate } = compile(subject, scope)
+  let value: SqlValue = null
+  const sharing: Compile = (part, within) =>
+    part === subject && part.kind !== 'literal' ? { type, evaluate: () => value } : compile(part, within)
+  const test = compileLogic(
+    [
+      compileComparison('>=', [subject, low], scope, sharing),
+      compileComparison('<=', [subject, high], scope, sharing),
+    ],
+    false,
+  )
+  return {
+    type: BOOLEAN,
+    evaluate(row) {
+      value = evaluate(row)
+      return test.evaluate(row)
+    },
+  }
+}
+
 export function compileIn(operands: readonly Expression[], scope: Scope, compile: Compile): Compiled {
   const [subject, ...candidates] = coerceList(operands, scope, compile).items as [Compiled, ...Compiled[]]
   const isLiteral = (index: number): boolean => operands[index + 1]?.kind === 'literal'

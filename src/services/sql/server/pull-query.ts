@@ -5,12 +5,14 @@ import { StoreUnavailableError } from '../../../streams/errors.ts'
 import { QUERY_ROWS_MAX } from '../../../streams/queries/raw-query.ts'
 import type { StoreQuery } from '../../../streams/queries/store-query.ts'
 import type { Row as StoredRow } from '../../../streams/state/codecs.ts'
+import type { PersistentQuery } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { aggregateFunctions, type States } from '../execution/aggregation.ts'
 import { type Key, keyOfRow } from '../execution/keys.ts'
 import { baseOf, type Environment, rowReader, rowsAfterBase } from '../execution/rows.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
-import type { StepOf } from '../planner/plan.ts'
+import { schemaTypeOf } from '../formats/format.ts'
+import { type StepOf, stepsOf } from '../planner/plan.ts'
 import type { PullPlan } from '../planner/pull.ts'
 import type { Row } from '../types/sql-types.ts'
 import { compareValues, equalValues } from '../types/values.ts'
@@ -19,15 +21,36 @@ import type { Batches } from './results.ts'
 import { scanTopic, sourceRows } from './topic-scan.ts'
 
 const PAGE_ROWS = 1_000
+const TIME_MS_MAX = 2 ** 52
 type Store = StoreQuery<Key, unknown>
 type Page = readonly StoredRow<Key, unknown>[]
 
-async function* windowPages(store: Store, { keys, windowStart, source }: PullPlan): AsyncIterable<Page> {
+/**
+ * Looks a key up in the partition of its hash. A source's producer may have hashed differently, or written another schema id into
+ * the key, so unless the query has partitioned the rows itself, a miss is checked in all partitions.
+ */
+async function lookUp<Found>(
+  { holder }: PullPlan,
+  read: (partition: 'all' | undefined) => Promise<readonly Found[]>,
+): Promise<readonly Found[]> {
+  const base = baseOf((holder as PersistentQuery).plan.root)
+  if (base.kind === 'aggregate' && !base.keepsKey) return await read(undefined)
+  const usesRegistry = stepsOf(base).some(
+    (step) => step.kind === 'source' && schemaTypeOf(step.source.keyFormat) !== null,
+  )
+  const found = usesRegistry ? [] : await read(undefined)
+  return found.length > 0 ? found : await read('all')
+}
+
+async function* windowPages(store: Store, plan: PullPlan): AsyncIterable<Page> {
+  const { keys, windowStart, source } = plan
   const [fromMs, toMs] = [windowStart.from, windowStart.to].map((bound) =>
-    bound === null ? undefined : Math.min(Math.max(0, Number(bound)), Number.MAX_SAFE_INTEGER / 2),
+    bound === null ? undefined : Math.min(Math.max(0, Number(bound)), TIME_MS_MAX),
   )
   for (const key of keys?.map(keyOfRow) ?? [undefined]) {
-    const rows = await store.windows({ key, fromMs, toMs: toMs && Math.floor(toMs), limit: QUERY_ROWS_MAX })
+    const read = (partition: 'all' | undefined) =>
+      store.windows({ key, partition, fromMs, toMs, limit: QUERY_ROWS_MAX })
+    const rows = await (key === undefined ? read('all') : lookUp(plan, read))
     if (rows.length === QUERY_ROWS_MAX)
       throw new SqlError(
         `The query reads ${QUERY_ROWS_MAX} or more windows of ${source.name}. Give a key, or narrower bounds on WINDOWSTART.`,
@@ -36,11 +59,13 @@ async function* windowPages(store: Store, { keys, windowStart, source }: PullPla
   }
 }
 
-async function* keyPages(store: Store, { keys, keyBounds }: PullPlan): AsyncIterable<Page> {
-  for (const key of keys?.map(keyOfRow) ?? []) {
-    const row = await store.getTimestamped(key)
-    if (row !== null) yield [{ key, ...row }]
-  }
+async function* keyPages(store: Store, plan: PullPlan): AsyncIterable<Page> {
+  const { keys, keyBounds } = plan
+  for (const key of keys?.map(keyOfRow) ?? [])
+    yield await lookUp(plan, async (partition) => {
+      const row = await store.getTimestamped(key, { partition })
+      return row === null ? [] : [{ key, ...row }]
+    })
   if (keys !== null) return
   for (let last: Key | undefined; ; await nextTurn()) {
     const rows = await store.range({

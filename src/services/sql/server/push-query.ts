@@ -62,7 +62,7 @@ export async function pushFromApplication(
   selection: Selection,
   environment: TopologyEnvironment,
   signal: AbortSignal,
-  onEnding: (cleanup: Promise<void>) => void,
+  track: (cleanup: Promise<void>) => void,
 ): Promise<Batches> {
   const id = applications.transientId()
   const stop = new AbortController()
@@ -98,6 +98,7 @@ export async function pushFromApplication(
       () => end({}),
       (error: unknown) => end({ error }),
     )
+    track(running.then(() => applications.remove(id)))
     try {
       while (outcome === null) {
         await arrival.promise
@@ -109,7 +110,6 @@ export async function pushFromApplication(
       if ('error' in outcome) throw (outcome as { error: unknown }).error
     } finally {
       halt()
-      onEnding(running.then(() => applications.remove(id)))
     }
   })()
 }

@@ -72,9 +72,7 @@ export class TransientQueries {
 
   async close(): Promise<void> {
     for (const { stop } of this.running.values()) stop.abort()
-    // The aborted queries add their cleanups while this waits.
-    do await Promise.all([...this.#cleanups, new Promise(setImmediate)])
-    while (this.#cleanups.size > 0)
+    await Promise.all(this.#cleanups)
   }
 
   #register(id: string, running: Running): string {

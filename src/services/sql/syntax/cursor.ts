@@ -123,14 +123,20 @@ export class Cursor {
 
   /** Everything that walks the tree recurses, so its depth is limited here. */
   nested<Result>(parse: () => Result): Result {
+    return this.scoped(() => {
+      this.deepen()
+      return parse()
+    })
+  }
+
+  scoped<Result>(parse: () => Result): Result {
     const depth = this.#depth
-    this.deepen()
     const result = parse()
     this.#depth = depth
     return result
   }
 
-  /** For a loop that wraps its result in another node. Lasts until the enclosing `nested` ends. */
+  /** For a loop that wraps its result in another node. Lasts until the enclosing `scoped` ends. */
   deepen(): void {
     if (++this.#depth > NESTING_MAX)
       throw this.error(`the statement is nested more than ${NESTING_MAX} levels deep`)

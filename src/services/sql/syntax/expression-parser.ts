@@ -77,7 +77,7 @@ export function parseValue(cursor: Cursor): Expression {
     }
     return left
   }
-  return cursor.nested(() =>
+  return cursor.scoped(() =>
     binary(['||'], () => binary(['+', '-'], () => binary(['*', '/', '%'], () => parseUnary(cursor)))),
   )
 }
@@ -89,11 +89,15 @@ function parseUnary(cursor: Cursor): Expression {
       'NEGATE',
       cursor.nested(() => parseUnary(cursor)),
     )
-  return cursor.nested(() => {
+  return cursor.scoped(() => {
     let expression = parsePrimary(cursor)
     for (; ; cursor.deepen()) {
       if (cursor.accept('[')) {
-        expression = operation('[]', expression, parseValue(cursor))
+        expression = operation(
+          '[]',
+          expression,
+          cursor.nested(() => parseValue(cursor)),
+        )
         cursor.expect(']')
       } else if (!cursor.isAt(1, '*') && cursor.accept('->'))
         expression = { kind: 'field', operands: [expression], name: cursor.name() }
@@ -158,7 +162,7 @@ function parsePrimary(cursor: Cursor): Expression {
 }
 
 function parseCase(cursor: Cursor): Expression {
-  const subject = cursor.sees('WHEN') ? null : parseValue(cursor)
+  const subject = cursor.sees('WHEN') ? null : cursor.nested(() => parseValue(cursor))
   // Each branch repeats the subject, so cases inside subjects would multiply the size of the tree.
   if (subject !== null && JSON.stringify(subject).includes('"kind":"case"'))
     throw cursor.error('the subject of a CASE cannot contain another CASE')

@@ -28,7 +28,10 @@ export function parseTime(text: string): number {
 export function parseTimestamp(text: string): number {
   const [, date = '', time, offset] = /^([\d-]+)(?:[T ]([\d:.]*)(Z|[+-][\d:]+)?)?$/.exec(text) ?? []
   try {
-    return instantOf(parseDate(date) * DAY_MS + (time ? parseTime(time) : 0), timeZone(offset ?? 'Z'))
+    return instantOf(
+      parseDate(date) * DAY_MS + (/^24[:.0]*$/.test(time ?? '') ? DAY_MS : time ? parseTime(time) : 0),
+      timeZone(offset ?? 'Z'),
+    )
   } catch {
     throw new EvaluationError(`${excerpt(text)} is not a timestamp such as 2026-01-31T23:59:59.999`)
   }
