@@ -10,7 +10,7 @@ const TICKS_PER_SECOND = 100
 const SAMPLE_INTERVAL_MS = 200
 const RUN_MS_MAX = 600_000
 
-function cpuSecondsOf(pid: number): number {
+export function cpuSecondsOf(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
 }

@@ -44,6 +44,7 @@ describe('the default codec', () => {
       '\ud800',
       { $: ['bigint', '1'] },
       { $: 1n },
+      ['$1', '$$', '$', 1n, { $: '$', $1: '$1' }],
     )
     const values = fc.anything({
       values: [...leaves, exact],

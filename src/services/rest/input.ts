@@ -5,7 +5,7 @@ import { isObject } from '../common/http/json-body.ts'
 import { restError } from './errors.ts'
 
 /** A fraction, an exponent or an integer that a double may not hold. A match inside a string only costs time. */
-const INEXACT_NUMBER = /\d(?:[.eE]|\d{15})|-0/
+const INEXACT_NUMBER = /(?:^|[:,[])\s*(?:-0|-?\d{1,15}[.eE]|-?\d{16})/
 
 /** Like `JSON.parse`, but a number that could change stays a `JsonNumber`. The caller has limited the nesting. */
 export function parseExactly(text: string): unknown {

@@ -1,4 +1,7 @@
-/** Extends JSON to the other values of records. Each becomes an object with the one property `$`, which holds a tag and its content. */
+/**
+ * Extends JSON to the other values of records. Each becomes an object with the one property `$`, which holds a tag and its content.
+ * Bigints are too common for that cost: one is a string of `$` and its digits, and a string that starts with `$` gets another.
+ */
 import { Decimal, Timestamp } from '../../serde/values.ts'
 
 const NESTING_MAX = 200
@@ -31,7 +34,8 @@ function tagged(tag: string, content: unknown): Tagged {
 
 /** `sorts` orders properties by name, so that equal keys have equal bytes. */
 export function toTagged(value: unknown, sorts: boolean, depth = 0): unknown {
-  if (typeof value === 'bigint') return tagged('bigint', String(value))
+  if (typeof value === 'bigint') return `$${value}`
+  if (typeof value === 'string') return value[0] === '$' ? `$${value}` : value
   if (typeof value === 'number' && !isPlainJson(value))
     return tagged('number', Object.is(value, -0) ? '-0' : String(value))
   if (typeof value === 'function' || typeof value === 'symbol')
@@ -45,7 +49,12 @@ export function toTagged(value: unknown, sorts: boolean, depth = 0): unknown {
     const entries = Object.entries(value).filter(([, field]) => field !== undefined)
     if (sorts) entries.sort(([a], [b]) => (a < b ? -1 : 1))
     const converted = entries.map(([name, field]) => [name, convert(field)])
-    return '$' in value ? tagged('object', converted) : Object.fromEntries(converted)
+    return '$' in value
+      ? tagged(
+          'object',
+          converted.map(([name, field]) => [convert(name), field]),
+        )
+      : Object.fromEntries(converted)
   }
   if (value instanceof Uint8Array) return tagged('bytes', Buffer.from(value).toString('base64'))
   if (value instanceof Date) return tagged('date', convert(value.getTime()))
@@ -59,7 +68,6 @@ export function toTagged(value: unknown, sorts: boolean, depth = 0): unknown {
 }
 
 const REVIVERS: Readonly<Record<string, (content: never) => unknown>> = {
-  bigint: BigInt,
   number: Number,
   object: Object.fromEntries,
   bytes: (text: string) => Buffer.from(text, 'base64'),
@@ -70,9 +78,12 @@ const REVIVERS: Readonly<Record<string, (content: never) => unknown>> = {
   timestamp: (nanos: string) => new Timestamp(BigInt(nanos)),
 }
 
-/** Converts the result of `JSON.parse` in place. */
+/** It may modify its argument, which is a result of `JSON.parse`. */
 export function fromTagged(value: unknown): unknown {
+  if (typeof value === 'string' && value[0] === '$')
+    return value[1] === '$' ? value.slice(1) : BigInt(value.slice(1))
   if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(fromTagged)
   if ('$' in value) {
     const [tag, content] = (value as Tagged).$
     if (!Object.hasOwn(REVIVERS, tag))
@@ -80,7 +91,6 @@ export function fromTagged(value: unknown): unknown {
     return REVIVERS[tag]?.(fromTagged(content) as never)
   }
   const fields = value as Record<string, unknown>
-  for (const name of Object.keys(fields))
-    if (typeof fields[name] === 'object') fields[name] = fromTagged(fields[name])
+  for (const name of Object.keys(fields)) fields[name] = fromTagged(fields[name])
   return value
 }

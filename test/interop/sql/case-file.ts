@@ -6,7 +6,8 @@ import { Decimal } from '../../../src/serde/values.ts'
 import { columnsOf, layoutOf } from '../../../src/services/sql/catalog/source.ts'
 import { wrappingOf } from '../../../src/services/sql/formats/format.ts'
 import { openReader, openWriter, typeOfSchema } from '../../../src/services/sql/formats/serializers.ts'
-import { jsonReader, jsonWriter } from '../../../src/services/sql/types/json.ts'
+import { jsonReader } from '../../../src/services/sql/types/json-readers.ts'
+import { jsonWriter } from '../../../src/services/sql/types/json-writers.ts'
 
 /** Numbers stay as they were written. */
 export function readCases(file: string, filter = /./) {

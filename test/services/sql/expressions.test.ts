@@ -4,7 +4,7 @@ import { compile } from '../../../src/services/sql/expressions/compiler.ts'
 import { FunctionLibrary } from '../../../src/services/sql/functions/library.ts'
 import { Cursor } from '../../../src/services/sql/syntax/cursor.ts'
 import { parseExpression } from '../../../src/services/sql/syntax/expression-parser.ts'
-import { jsonWriter } from '../../../src/services/sql/types/json.ts'
+import { jsonWriter } from '../../../src/services/sql/types/json-writers.ts'
 import { printType } from '../../../src/services/sql/types/sql-types.ts'
 
 const functions = new FunctionLibrary()
@@ -23,7 +23,7 @@ const table = (text: string) =>
     .split('\n')
     .map((line) => line.split(' ==> '))
 
-const OPERATORS = table(String.raw`
+const OPERATORS = table(`
 1 + 2 * 3 - -4 ==> 11
 2147483647 + 1 ==> -2147483648
 9223372036854775807 + 1 ==> -9223372036854775808

@@ -95,6 +95,16 @@ describe('formats', () => {
   })
 
   it.each([
+    ['{"l": 9007199254740993, "s": {"a": 1.10}}', '9007199254740993 {"a":1.10} null'],
+    ['{"l": 12, "s": 1.0, "d": 1e2}', '12 1.0 100.0'],
+    ['{"L": "7", "l": 8, "s": true}', '7 true null'],
+  ])('reads the JSON %s without rounding', async (json, row) => {
+    const sandbox = await run(`CREATE STREAM s (l BIGINT, s STRING, d DOUBLE) ${on('t')};`)
+    await produce(sandbox, Buffer.from(json))
+    expect(await rowsOf(sandbox, 'S')).toEqual([`: ${row}`])
+  })
+
+  it.each([
     '{"m": 1.234}',
     '{"m": 1000}',
     '{"i": 2147483648}',

@@ -41,7 +41,7 @@ export function encodePlain(format: Format, data: unknown, path: string): Buffer
     format === 'binary' &&
     typeof data === 'string' &&
     BASE64.test(data) &&
-    data.replace(/=/g, '').length % 4 !== 1
+    (data.endsWith('=') ? data.indexOf('=') : data.length) % 4 !== 1
   )
     return Buffer.from(data, 'base64')
   throw restError(

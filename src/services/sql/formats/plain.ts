@@ -3,7 +3,8 @@ import { parse } from 'csv-parse/sync'
 import { isFramed, readFrame } from '../../../serde/framing.ts'
 import { JsonNumber } from '../../../serde/json.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
-import { jsonReader, jsonWriter, objectReader, objectWriter, readJson } from '../types/json.ts'
+import { jsonReader, rowParser } from '../types/json-readers.ts'
+import { jsonWriter, objectWriter } from '../types/json-writers.ts'
 import {
   type Field,
   isNested,
@@ -120,14 +121,10 @@ export function jsonSerializer(format: Format, fields: readonly Field[]): RowSer
     'maps whose keys are not STRING',
     (type) => type.kind === 'MAP' && type.key.kind !== 'STRING',
   )
-  const single = format.isUnwrapped ? fields[0]?.type : undefined
-  const [readValue, writeValue] = single ? [jsonReader(single), jsonWriter(single, 'numbers')] : []
-  const [readRow, writeRow] = [objectReader(fields), objectWriter(fields, 'numbers')]
+  const writeValue = format.isUnwrapped ? jsonWriter((fields[0] as Field).type, 'numbers') : null
+  const [parseRow, writeRow] = [rowParser(fields, format.isUnwrapped), objectWriter(fields, 'numbers')]
   return {
     serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
-    deserialize(bytes) {
-      const json = readJson((isFramed(bytes) ? readFrame(bytes).payload : bytes).toString())
-      return json === null ? null : readValue ? [readValue(json)] : readRow(json)
-    },
+    deserialize: (bytes) => parseRow((isFramed(bytes) ? readFrame(bytes).payload : bytes).toString()),
   }
 }

@@ -2,7 +2,7 @@
 import { EvaluationError, SqlError } from '../errors.ts'
 import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
 import { castOf } from '../types/casts.ts'
-import type { Spelling } from '../types/json.ts'
+import type { Spelling } from '../types/json-writers.ts'
 import {
   arrayType,
   type Field,

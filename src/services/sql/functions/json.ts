@@ -1,7 +1,8 @@
 /** Functions on JSON in strings. */
 import { isJsonObject, type Json, JsonNumber, type JsonObject, printJson } from '../../../serde/json.ts'
 import { EvaluationError, excerpt } from '../errors.ts'
-import { jsonWriter, readJson } from '../types/json.ts'
+import { readJson } from '../types/json-readers.ts'
+import { jsonWriter } from '../types/json-writers.ts'
 import { NULL, type SqlValue } from '../types/sql-types.ts'
 import { type ScalarFunction, scalar, simple, withNulls } from './definition.ts'
 import { rememberLast } from './patterns.ts'
