@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { startBrokerProcess } from '../src/broker-process.ts'
+import { LocalServices } from '../src/local-services.ts'
 import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
 import type { Signal, Terminal } from '../src/runtime/terminal.ts'
 
@@ -36,7 +37,7 @@ async function startBroker(dataDirectory: string) {
     ['log.dirs', dataDirectory],
     ['log.level', 'silent'],
   ] as const
-  await startBrokerProcess(terminal, { configFile: null, overrides })
+  await startBrokerProcess(terminal, { configFile: null, overrides }, new LocalServices(terminal, null, []))
   return { signal: (signal: Signal) => onSignal.get(signal)?.(), exitCodes, hasEnded: hasEnded.promise }
 }
 

@@ -183,7 +183,7 @@ it('audits changes with their principal, and logs no password', async () => {
     broker
       .errors()
       .split('\n')
-      .find((line) => line.includes('topic audited')) ?? '{}'
+      .find((line) => line.includes('"audit"') && line.includes('topic audited')) ?? '{}'
   await expect
     .poll(() => JSON.parse(entry()))
     .toMatchObject({ audit: 'change', principal: 'User:alice', api: 'CreateTopics', result: 'NONE' })

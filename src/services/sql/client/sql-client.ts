@@ -4,7 +4,7 @@ import { httpsRequest } from '../../../runtime/node/http/https-request.ts'
 import type { TlsClientOptions } from '../../../runtime/tls.ts'
 import type { Json } from '../../../serde/json.ts'
 import { tokenize } from '../syntax/lexer.ts'
-import { readJson } from '../types/json.ts'
+import { readJson } from '../types/json-readers.ts'
 import type { Entity, ResultColumn, ResultHeader } from './responses.ts'
 
 /** Of a response to a statement, and of one row. */
