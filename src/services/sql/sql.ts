@@ -62,6 +62,8 @@ async function open(
   }
   const http = await createHttpServer(context, options)
   http.checkConfigs()
+  if (config.storage === 'memory')
+    log.info('State is kept in memory, and is restored from the cluster at each start')
   const client = resources.add(
     new Client(resources.add(connectCluster({ ...connection, clientId: 'sluice-sql' }))),
   )

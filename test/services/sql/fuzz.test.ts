@@ -114,9 +114,12 @@ describe('hostile SQL', () => {
     ['fields', `r${'->f'.repeat(50_000)}`],
     ['a type', `CAST(k AS ${'ARRAY<'.repeat(50_000)}`],
     ['subqueries', `k FROM ${'(SELECT k FROM '.repeat(50_000)}`],
+    ['cases in subjects', nest((inner) => `CASE ${inner} WHEN 1 THEN 1 WHEN 2 THEN 2 END`, 40)],
     ['a long text', `'${'x'.repeat(2_000_000)}'`],
   ])('refuses %s past the limit', async (_name, expression) => {
-    await expect(run(`SELECT ${expression} FROM s;`)).rejects.toThrow(/nested more than|longer than/)
+    await expect(run(`SELECT ${expression} FROM s;`)).rejects.toThrow(
+      /nested more than|longer than|too large/,
+    )
   })
 
   it.each([

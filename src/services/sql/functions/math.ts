@@ -1,6 +1,7 @@
 /** Functions on numbers. */
 import { Decimal } from '../../../serde/values.ts'
 import { EvaluationError, excerpt } from '../errors.ts'
+import { DECIMAL_PRECISION_MAX } from '../limits.ts'
 import { saturate } from '../types/casts.ts'
 import { fitDecimal, type Rounding, rescale } from '../types/decimals.ts'
 import { type DecimalType, decimalType, type SqlType, type SqlValue } from '../types/sql-types.ts'
@@ -38,6 +39,11 @@ const OF_ONE_DOUBLE: readonly (readonly [string, string, (x: number) => number])
 
 const itself = (x: SqlValue): SqlValue => x
 
+/** Beyond the longest number, every result is 0, and the power of ten would only take long. */
+function roundDecimal(x: Decimal, places: number, rounding: Rounding): Decimal {
+  return rescale(x, Math.max(-DECIMAL_PRECISION_MAX - 1, Math.min(places, x.scale)), rounding)
+}
+
 /** Rounds, and keeps the scale. */
 function roundInPlace(signature: string, rounding: Rounding): ScalarOverload {
   return {
@@ -45,14 +51,13 @@ function roundInPlace(signature: string, rounding: Rounding): ScalarOverload {
     create:
       ({ result }) =>
       (x: Decimal, places = 0) =>
-        fitDecimal(rescale(x, Math.min(places, x.scale), rounding), result as DecimalType),
+        fitDecimal(roundDecimal(x, places, rounding), result as DecimalType),
   }
 }
 
 function roundDouble(x: number, places: number, rounding: Rounding): number {
   if (!Number.isFinite(x)) return x
-  const exact = Decimal.from(x)
-  return rescale(exact, Math.min(places, exact.scale), rounding).toNumber()
+  return roundDecimal(Decimal.from(x), places, rounding).toNumber()
 }
 
 function toWhole(

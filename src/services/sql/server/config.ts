@@ -22,6 +22,9 @@ export interface SqlConfig {
   readonly transientQueriesMax: number
 }
 
+/** Its binding needs this version. State in memory is as safe, because it has the same changelogs. */
+const HAS_ROCKSDB = process.versions.node.localeCompare('22.18', 'en', { numeric: true }) >= 0
+
 export function sqlConfigOf(config: ServiceConfig): SqlConfig {
   const serviceId = config.text('ksql.service.id') || 'default_'
   // Two dashes end the id in topic names, so that no service takes another's topics for its own.
@@ -31,15 +34,17 @@ export function sqlConfigOf(config: ServiceConfig): SqlConfig {
     const value = config.text(...(name.startsWith('ksql.') ? [name] : [`ksql.streams.${name}`, name]))
     return value === undefined ? [] : [checkedProperty(name, value) as [string, string]]
   })
+  const store = config.choice(
+    ['ksql.streams.default.dsl.store'],
+    ['rocksdb', 'in_memory'],
+    HAS_ROCKSDB ? 'rocksdb' : 'in_memory',
+  )
   return {
     serviceId,
     prefix: `_sluice-sql-${serviceId}--`,
     defaults: new Map(defaults),
     stateDir: config.text('ksql.streams.state.dir') || '.sluice-sql',
-    storage:
-      config.choice(['ksql.streams.default.dsl.store'], ['rocksdb', 'in_memory'], 'rocksdb') === 'rocksdb'
-        ? 'rocksdb'
-        : 'memory',
+    storage: store === 'rocksdb' ? store : 'memory',
     replicationFactor: config.integer('ksql.internal.topic.replicas', 3),
     sessionTimeoutMs: config.integer('ksql.streams.session.timeout.ms', 10_000),
     extensionDir: config.text('ksql.extension.dir') || null,

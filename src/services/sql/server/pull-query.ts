@@ -101,6 +101,10 @@ async function* tableRows(plan: PullPlan, run: QueryRun, signal: AbortSignal): A
     throw new StoreUnavailableError(
       `Query ${query.id}, which holds table ${plan.source.name}, is ${query.isPaused ? 'paused' : 'not running'}`,
     )
+  if (streams.state === 'stopped' && run.state === 'ERROR')
+    throw new StoreUnavailableError(
+      `Query ${query.id}, which holds table ${plan.source.name}, has failed: ${run.errors.at(-1)?.errorMessage}`,
+    )
   if (!readers.has(run)) readers.set(run, valueReader(run))
   const valuesOf = readers.get(run) as StoredReader
   const read = rowReader(plan.source, baseOf(plan.step).columns)

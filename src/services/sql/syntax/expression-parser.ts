@@ -1,5 +1,5 @@
 /** Parses expressions by recursive descent, from the loosest operator to the tightest. */
-import { DECIMAL_PRECISION_MAX } from '../limits.ts'
+import { DECIMAL_PRECISION_MAX, SQL_LENGTH_MAX } from '../limits.ts'
 import type { ArithmeticOperator, Expression, Literal } from './ast.ts'
 import { type Cursor, unitMs } from './cursor.ts'
 import { column, NULL_LITERAL, operation } from './expressions.ts'
@@ -163,11 +163,11 @@ function parsePrimary(cursor: Cursor): Expression {
 
 function parseCase(cursor: Cursor): Expression {
   const subject = cursor.sees('WHEN') ? null : cursor.nested(() => parseValue(cursor))
-  // Each branch repeats the subject, so cases inside subjects would multiply the size of the tree.
-  if (subject !== null && JSON.stringify(subject).includes('"kind":"case"'))
-    throw cursor.error('the subject of a CASE cannot contain another CASE')
+  const subjectSize = JSON.stringify(subject).length
   const operands: Expression[] = []
   do {
+    // Each branch repeats the subject, which could multiply the size of the tree.
+    if (subjectSize * operands.length > SQL_LENGTH_MAX) throw cursor.error('the CASE is too large')
     cursor.expect('WHEN')
     const condition = parseExpression(cursor)
     cursor.expect('THEN')

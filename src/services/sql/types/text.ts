@@ -113,6 +113,6 @@ export function parseBoolean(text: string): boolean | null {
 }
 
 export function parseBase64(text: string): Buffer {
-  if (!/^[\w+/\s-]*={0,2}\s*$/.test(text)) throw new EvaluationError(`${excerpt(text)} is not base64`)
+  if (!/^[\w+/\s-]*={0,2}$/.test(text.trimEnd())) throw new EvaluationError(`${excerpt(text)} is not base64`)
   return Buffer.from(text, 'base64')
 }
