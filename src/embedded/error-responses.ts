@@ -1,8 +1,6 @@
 /** The error response that a fault injects, for each API that the broker serves. A test fails if a handler has no entry. */
 
-import type { ErrorResponse } from '../broker/handlers/common/access.ts'
 import { errorResponses } from '../broker/handlers/common/error-responses.ts'
-import { controllerCommands } from '../broker/handlers/controller-commands.ts'
 import { describeHealthError } from '../broker/handlers/describe-health.ts'
 import { explainError } from '../broker/handlers/explain.ts'
 import { usageError } from '../broker/handlers/usage.ts'
@@ -69,43 +67,11 @@ import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
 import { updateFeatures } from '../protocol/messages/update-features.ts'
 import { writeTxnMarkers } from '../protocol/messages/write-txn-markers.ts'
-import type { Fields, StructInput, StructValue } from '../protocol/schema/field.ts'
-import type { Api } from '../protocol/schema/message.ts'
+import { commandResponder, type ErrorResponder, responder } from './responders/responder.ts'
+import { shareResponders } from './responders/share.ts'
+import { tokenResponders } from './responders/tokens.ts'
 
-export interface ErrorContext {
-  readonly code: number
-  readonly apiVersion: number
-  /** Used by responses that have an error message field. */
-  readonly message: string
-}
-
-export interface ErrorResponder {
-  readonly api: Api
-  readonly respond: (request: unknown, context: ErrorContext) => unknown
-}
-
-function responder<Q extends Fields, R extends Fields>(
-  api: Api<Q, R>,
-  errorResponse: ErrorResponse<StructValue<Q>, StructInput<R>>,
-): ErrorResponder {
-  return {
-    api: api as unknown as Api,
-    // The request was decoded with this API's schema.
-    respond: (request, { code, message, apiVersion }) =>
-      errorResponse(request as StructValue<Q>, code, message, apiVersion),
-  }
-}
-
-/** Controller commands build their own error responses. */
-function commandResponder<Q extends Fields, R extends Fields>(api: Api<Q, R>): ErrorResponder {
-  const command = controllerCommands.find((candidate) => candidate.api.key === api.key)
-  if (command === undefined) throw new Error(`${api.name} is not a controller command`)
-  return {
-    api: api as unknown as Api,
-    respond: (request, { code, message }) =>
-      command.errorResponse(request as StructValue<Fields>, code, message),
-  }
-}
+export type { ErrorContext, ErrorResponder } from './responders/responder.ts'
 
 /** Keyed by the protocol's API names. */
 export const errorResponders = {
@@ -184,6 +150,8 @@ export const errorResponders = {
     entries: null,
   })),
   AlterClientQuotas: commandResponder(alterClientQuotas),
+  ...tokenResponders,
+  ...shareResponders,
 } satisfies Readonly<Record<string, ErrorResponder>>
 
 /** The APIs that faults can be injected into: all that the broker serves. */

@@ -48,8 +48,10 @@ import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
 import { aclHandlers } from './security/acls.ts'
 import { quotaHandlers } from './security/client-quotas.ts'
+import { tokenHandlers } from './security/delegation-tokens.ts'
 import { saslHandlers } from './security/sasl.ts'
 import { scramHandlers } from './security/scram-credentials.ts'
+import { shareHandlers } from './share/index.ts'
 import { syncGroupHandler } from './sync-group.ts'
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
@@ -114,4 +116,6 @@ export const handlers: readonly Handler[] = [
   ...scramHandlers,
   ...aclHandlers,
   ...quotaHandlers,
+  ...tokenHandlers,
+  ...shareHandlers,
 ]
