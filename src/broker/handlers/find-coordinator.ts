@@ -1,9 +1,9 @@
 /**
- * FindCoordinator (10), versions 0–6: the leader of the key's partition of `__consumer_offsets` or
- * `__transaction_state`. The first request creates that topic.
+ * FindCoordinator (10), versions 0–6: the leader of the key's partition of `__consumer_offsets`,
+ * `__transaction_state` or `__share_group_state`. The first request creates that topic.
  *
  * If the connection to the coordinator has just broken, the response waits briefly for a new leader
- * (`suspected-leaders.ts`). Share coordinators do not exist yet, so that key type gets COORDINATOR_NOT_AVAILABLE.
+ * (`suspected-leaders.ts`).
  */
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
@@ -22,7 +22,11 @@ import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.
 import { TRANSACTIONS_DISABLED } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { denialCode, dependsOn, needs, needsEach } from './common/access.ts'
-import { ensureOffsetsTopic, ensureTransactionsTopic } from './common/auto-topic-creation.ts'
+import {
+  ensureOffsetsTopic,
+  ensureShareStateTopic,
+  ensureTransactionsTopic,
+} from './common/auto-topic-creation.ts'
 import { endpointView } from './common/client-view.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, continueAfter, serve } from './common/handler.ts'
@@ -66,6 +70,8 @@ export const findCoordinatorHandler = serve(findCoordinator, access, (request, c
     broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }
   if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)
+  else if (request.keyType === coordinatorKind.share && broker.quorum.image.features.has('share.version'))
+    continueAfter(call, ensureShareStateTopic(broker), respond)
   else if (
     request.keyType !== coordinatorKind.transaction ||
     broker.quorum.image.topicIds.has(TRANSACTIONS_TOPIC)

@@ -18,8 +18,10 @@ import { LoadReporter } from '../controller/load-reporter.ts'
 import { ProducerIdManager } from '../controller/producer-id-manager.ts'
 import { VoterRepairer } from '../controller/voter-repairer.ts'
 import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
+import { ShareCoordinators } from '../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../fetch/fetch-sessions.ts'
+import { ensureShareStateTopic } from '../handlers/common/auto-topic-creation.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
@@ -70,10 +72,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
   quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
-  const isrChanges = new IsrChangeLog(config.nodeId, {
-    ...world,
-    log: burstLimitedLog(world.clock, world.log, 'ISR changes'),
-  })
+  const isrChanges = createIsrChangeLog(context)
   const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const suspectedLeaders = new SuspectedLeaders(world.clock)
@@ -112,6 +111,10 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       LeaderConnection.open(world, slabs, host, port, options, context.security.interBroker),
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
+    shares: new ShareCoordinators(
+      () => services,
+      () => ensureShareStateTopic(services),
+    ),
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),
@@ -122,6 +125,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   return {
     services,
     close() {
+      services.shares.close()
       services.transactions.close()
       services.groups.close()
       services.health.close()
@@ -131,6 +135,13 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       partitions.stop()
     },
   }
+}
+
+function createIsrChangeLog({ config, world }: NodeContext): IsrChangeLog {
+  return new IsrChangeLog(config.nodeId, {
+    ...world,
+    log: burstLimitedLog(world.clock, world.log, 'ISR changes'),
+  })
 }
 
 function createFetchers(

@@ -277,6 +277,7 @@ export class Node {
         delta.topicsDeleted.map((topic) => topic.name),
       )
       parts.services.transactions.follow(image)
+      parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
     }
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
@@ -336,7 +337,9 @@ export class Node {
     this.#throwIfStopped()
     // A short wait here spares clients a COORDINATOR_LOAD_IN_PROGRESS retry.
     await Promise.all(
-      [services.groups, services.transactions].map((all) => all.whenLoaded(COORDINATOR_LOAD_MS_MAX)),
+      [services.groups, services.transactions, services.shares].map((all) =>
+        all.whenLoaded(COORDINATOR_LOAD_MS_MAX),
+      ),
     )
     this.#throwIfStopped()
     services.usage.start()

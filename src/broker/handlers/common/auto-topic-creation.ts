@@ -8,6 +8,7 @@
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
+import { SHARE_STATE_TOPIC } from '../../../coordination/share/coordinator/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import type { Requester } from '../../controller/envelope.ts'
@@ -72,6 +73,11 @@ export async function ensureTransactionsTopic(broker: BrokerServices): Promise<v
     await createMissingTopics(broker, [transactionsTopic(broker)])
 }
 
+export async function ensureShareStateTopic(broker: BrokerServices): Promise<void> {
+  if (topicByName(broker.quorum.image, SHARE_STATE_TOPIC) === undefined)
+    await createMissingTopics(broker, [shareStateTopic(broker)])
+}
+
 export async function ensureUsageTopic(broker: BrokerServices): Promise<void> {
   if (topicByName(broker.quorum.image, USAGE_TOPIC) === undefined)
     await createMissingTopics(broker, [usageTopic(broker)])
@@ -103,9 +109,6 @@ function cappedReplicationFactor({ settings, quorum }: BrokerServices, config: s
 function transactionsTopic(broker: BrokerServices): TopicSpec {
   const { settings } = broker
   const replicationFactor = cappedReplicationFactor(broker, 'transaction.state.log.replication.factor')
-  const minIsr = settings.number('transaction.state.log.min.isr')
-  // Kafka's default of 2 would let one failure stop all transactions in a cluster of two.
-  const hasMinIsr = settings.isConfigured('transaction.state.log.min.isr') || replicationFactor > minIsr
   return {
     name: TRANSACTIONS_TOPIC,
     partitions: settings.number('transaction.state.log.num.partitions'),
@@ -117,7 +120,44 @@ function transactionsTopic(broker: BrokerServices): TopicSpec {
       ),
       'compression.type': 'uncompressed',
       'unclean.leader.election.enable': 'false',
-      ...(hasMinIsr ? { 'min.insync.replicas': String(minIsr) } : {}),
+      ...minIsrConfig(broker, 'transaction.state.log.min.isr', replicationFactor),
+    },
+  }
+}
+
+/** Kafka's default of 2 would let one failure stop the coordinators in a cluster of two. */
+function minIsrConfig(
+  { settings }: BrokerServices,
+  config: string,
+  replicationFactor: number,
+): TopicSpec['configs'] {
+  const minIsr = settings.number(config)
+  return settings.isConfigured(config) || replicationFactor > minIsr
+    ? { 'min.insync.replicas': String(minIsr) }
+    : {}
+}
+
+/** Retention must never delete from `__share_group_state`: its coordinators prune it. */
+function shareStateTopic(broker: BrokerServices): TopicSpec {
+  const { settings } = broker
+  const replicationFactor = cappedReplicationFactor(
+    broker,
+    'share.coordinator.state.topic.replication.factor',
+  )
+  return {
+    name: SHARE_STATE_TOPIC,
+    partitions: settings.number('share.coordinator.state.topic.num.partitions'),
+    replicationFactor,
+    configs: {
+      'cleanup.policy': 'delete',
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+      'segment.bytes': String(
+        Math.max(SEGMENT_BYTES_MIN, settings.number('share.coordinator.state.topic.segment.bytes')),
+      ),
+      'compression.type': 'producer',
+      'unclean.leader.election.enable': 'false',
+      ...minIsrConfig(broker, 'share.coordinator.state.topic.min.isr', replicationFactor),
     },
   }
 }

@@ -12,6 +12,7 @@ import type { ControllerLease } from '../../controller/controller-lease.ts'
 import type { IsrChangeLog } from '../../controller/isr-change-log.ts'
 import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { ChannelServices } from '../../coordinators/transactions/broker-channel.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
@@ -47,6 +48,7 @@ export interface BrokerServices {
   readonly connectToBroker: ChannelServices['connectToBroker']
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
+  readonly shares: ShareCoordinators
   readonly usage: UsageMetering
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning

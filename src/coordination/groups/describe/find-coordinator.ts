@@ -20,6 +20,9 @@ export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const
 /** First version with several keys per request (KIP-699). */
 export const BATCHES_KEYS = 4
 
+/** `group:topicId:partition`. The group id may contain colons. */
+const SHARE_PARTITION_KEY = /^.+:[\w-]{22}:-?\d{1,10}$/s
+
 /** Returns undefined for an unknown key type. */
 export function coordinatorTopic(kind: number): string | undefined {
   switch (kind) {
@@ -87,8 +90,7 @@ function coordinatorOf(
 ): CoordinatorResult {
   const name = coordinatorTopic(kind)
   if (name === undefined) return noCoordinator(key, errorCode.INVALID_REQUEST)
-  // A share partition key is `group:topicId:partition`.
-  if (kind === coordinatorKind.share && key.split(':').length !== 3) {
+  if (kind === coordinatorKind.share && !SHARE_PARTITION_KEY.test(key)) {
     return noCoordinator(key, errorCode.INVALID_REQUEST)
   }
   const topic = topicByName(image, name)
