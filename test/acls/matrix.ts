@@ -14,6 +14,8 @@ import { type Fixture, FRESH_PREFIX, GROUP, OPEN_TRANSACTION, OTHER_TOPIC, type 
 import { clusterRows } from './rows/cluster.ts'
 import { groupRows } from './rows/groups.ts'
 import { recordRows } from './rows/records.ts'
+import { shareRows } from './rows/share.ts'
+import { tokenRows } from './rows/tokens.ts'
 import { topicRows } from './rows/topics.ts'
 import { transactionRows } from './rows/transactions.ts'
 import { aclOf, Session, until } from './session.ts'
@@ -24,6 +26,8 @@ export const rows: readonly Row[] = [
   ...groupRows,
   ...transactionRows,
   ...clusterRows,
+  ...shareRows,
+  ...tokenRows,
 ]
 
 export function titleOf({ api, title }: Row): string {

@@ -6,6 +6,8 @@
 import type { Api } from '../../src/protocol/schema/message.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'
 import { batches } from './batches.ts'
+import { shareProfiles } from './profiles/share.ts'
+import { tokenProfiles } from './profiles/tokens.ts'
 import { TRANSACTION_TIMEOUT_MS } from './transactional-producer.ts'
 import {
   type FieldTable,
@@ -407,6 +409,8 @@ export const profiles: Readonly<Record<string, Profile>> = {
       validateOnly: oneOf([true]),
     },
   },
+  ...shareProfiles,
+  ...tokenProfiles,
 }
 
 export function profileOf({ name }: Api): Profile {

@@ -129,8 +129,23 @@ function withOwnDefaults(
   )
 }
 
-/** In alphabetical order. */
-export const topicDefinitions = definitionsOf(topicJson.configs, false)
+/** Dead letter topics (KIP-1191) are newer than Kafka 4.3, so their configs are hidden unless set. */
+const deadLetterConfigs = {
+  broker: {
+    'errors.deadletterqueue.auto.create.topics.enable': { type: 'BOOLEAN', default: 'false', internal: true },
+    'errors.deadletterqueue.topic.name.prefix': { type: 'STRING', default: 'dlq.', internal: true },
+  },
+  group: {
+    'errors.deadletterqueue.copy.record.enable': { type: 'BOOLEAN', default: 'false', internal: true },
+    'errors.deadletterqueue.topic.name': { type: 'STRING', default: '', internal: true },
+  },
+  topic: {
+    'errors.deadletterqueue.group.enable': { type: 'BOOLEAN', default: 'false', internal: true },
+  },
+} as const
+
+/** Kafka 4.3's are in alphabetical order. */
+export const topicDefinitions = definitionsOf({ ...topicJson.configs, ...deadLetterConfigs.topic }, false)
 
 /** Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s. */
 const ownDefaults: Readonly<Record<string, string>> = {
@@ -153,14 +168,17 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
 
 /** Includes the dynamic-only configs. */
 export const brokerDefinitions = withOwnDefaults(
-  definitionsOf({ ...brokerJson.configs, ...brokerJson.dynamicOnly, ...ownConfigs }, true),
+  definitionsOf(
+    { ...brokerJson.configs, ...brokerJson.dynamicOnly, ...deadLetterConfigs.broker, ...ownConfigs },
+    true,
+  ),
 )
 
 /** The configs that can only be set dynamically: the replication quotas. */
 export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerJson.dynamicOnly))
 
 /** Configs of consumer, share and streams groups. A classic group has none. */
-export const groupDefinitions = definitionsOf(groupJson.configs, false)
+export const groupDefinitions = definitionsOf({ ...groupJson.configs, ...deadLetterConfigs.group }, false)
 
 export const clientMetricsDefinitions = definitionsOf(clientMetricsJson.configs, false)
 

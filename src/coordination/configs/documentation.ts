@@ -1,5 +1,6 @@
 /** The sentence that DescribeConfigs returns for a config when the client requests documentation. */
 import { configResourceType, withoutListenerPrefix } from './definition.ts'
+import { supportedGroupConfigs } from './group-configs.ts'
 import { brokerSynonymsOf, supportedBrokerConfigs, supportedTopicConfigs } from './supported-configs.ts'
 
 const ofTopics: ReadonlyMap<string, string> = new Map(Object.entries(supportedTopicConfigs))
@@ -13,10 +14,7 @@ const ofBrokers: ReadonlyMap<string, string> = new Map([
   ...Object.entries(supportedBrokerConfigs),
 ])
 
-const ofGroups: ReadonlyMap<string, string> = new Map([
-  ['consumer.heartbeat.interval.ms', 'Time between the heartbeats of the members of this group.'],
-  ['consumer.session.timeout.ms', 'Time without a heartbeat after which a member of this group is removed.'],
-])
+const ofGroups: ReadonlyMap<string, string> = new Map(Object.entries(supportedGroupConfigs))
 
 /** Null for a config that has no effect. */
 export function documentationOf(resourceType: number, name: string): string | null {

@@ -9,6 +9,7 @@ import { parseConfigValue } from './parse-value.ts'
 import { type BrokerConfigLayers, resolveBrokerConfig } from './resolve.ts'
 import { numberValue } from './typed-value.ts'
 
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 const FAMILY = /^(consumer|share|streams)\.(.+)$/
 
 /** Returns undefined if the configs are valid. */
@@ -32,7 +33,21 @@ export function groupConfigProblem(
     const problem = boundProblem(name, value, layers)
     if (problem !== undefined) return problem
   }
-  return heartbeatProblem(numbers, layers)
+  return heartbeatProblem(numbers, layers) ?? deadLetterTopicProblem(new Map(given).get(DEAD_LETTER_TOPIC))
+}
+
+function deadLetterTopicProblem(value: string | undefined): Problem | undefined {
+  if (!value?.trim().startsWith('__')) return undefined
+  return rejection(`${DEAD_LETTER_TOPIC} must not start with __, which is reserved for internal topics`)
+}
+
+/** A stored value stays within the broker's bounds even if those were narrowed after it was set. */
+export function withinBrokerBounds(name: string, value: number, layers: BrokerConfigLayers): number {
+  const bound = (side: 'min' | 'max'): number => {
+    const config = boundName(name, side)
+    return (config === undefined ? undefined : brokerNumber(config, layers)) ?? value
+  }
+  return value < bound('min') ? bound('min') : Math.min(value, bound('max'))
 }
 
 /** The broker config that limits a group config, if any. */

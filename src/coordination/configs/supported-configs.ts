@@ -1,6 +1,8 @@
 /** The configs that Sluice applies. The tables in docs/configuration.md are generated from these descriptions. */
 import { topicDefinitions } from './definition.ts'
+import { shareConfigs, streamsConfigs } from './group-configs.ts'
 import { authorizerConfigs } from './security/authorizer-configs.ts'
+import { delegationTokenConfigs } from './security/delegation-token-configs.ts'
 import { quotaConfigs } from './security/quota-configs.ts'
 import { saslConfigs } from './security/sasl-configs.ts'
 import { tlsConfigs } from './security/tls-configs.ts'
@@ -50,7 +52,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Time after which the ACLs of a regex subscription are checked again.',
   'group.consumer.session.timeout.ms': 'Time without a heartbeat after which such a member is removed.',
   'group.coordinator.rebalance.protocols':
-    'Leaving out `consumer` refuses clients with `group.protocol=consumer`.',
+    'Leaving out `consumer` or `streams` refuses clients with that `group.protocol`.',
   'group.initial.rebalance.delay.ms': 'Time an empty group waits for more members before it rebalances.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
@@ -115,8 +117,11 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'usage.flush.interval.ms': 'Time between writes of the metered usage, and thus what a crash can lose.',
   'usage.metering.enable':
     'Meters traffic and storage. A cluster created after release 0.1.0 defaults to `true`.',
+  ...shareConfigs,
+  ...streamsConfigs,
   ...tlsConfigs,
   ...saslConfigs,
+  ...delegationTokenConfigs,
   ...authorizerConfigs,
   ...quotaConfigs,
 }
@@ -127,6 +132,7 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'compression.type': 'Codec of stored batches; `producer` keeps the one they arrive with.',
   'compression.zstd.level': 'Level at which the broker recompresses to zstd.',
   'delete.retention.ms': 'Time that compaction keeps tombstones.',
+  'errors.deadletterqueue.group.enable': 'Lets share groups use this topic for dead letters.',
   'file.delete.delay.ms': 'Delay before the files of a deleted segment are removed.',
   'flush.messages':
     'Records between syncs; setting it above 1 gives up the sync before each acknowledgement.',

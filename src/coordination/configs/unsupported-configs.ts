@@ -25,7 +25,7 @@ export const refusedConfigs: ReadonlyMap<string, string> = new Map([
 
 /** Tuning for thread pools, buffers, polling and coordinators that Sluice does not have. Most sample files contain some. */
 const IRRELEVANT =
-  /\.threads(\.|$)|\.buffer\.|\.purgatory\.|^(transaction\.abort\.timed\.out|add\.partitions\.to\.txn|share\.coordinator|confluent\.support)\./
+  /\.threads(\.|$)|\.buffer\.|\.purgatory\.|^(transaction\.abort\.timed\.out|add\.partitions\.to\.txn|share\.coordinator\.append|confluent\.support)\./
 
 /** Kafka reconfigures these at run time (KIP-226). Sluice reads them from the static configuration or not at all. */
 const NOT_RECONFIGURABLE =

@@ -19,6 +19,12 @@ export const ELIGIBLE_LEADERS_FEATURE = 'eligible.leader.replicas.version'
 /** 1 enables consumer groups with server-side assignment (KIP-848). */
 export const GROUP_FEATURE = 'group.version'
 
+/** 1 enables share groups (KIP-932). */
+export const SHARE_FEATURE = 'share.version'
+
+/** 1 enables streams groups (KIP-1071). */
+export const STREAMS_FEATURE = 'streams.version'
+
 /** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 
@@ -31,7 +37,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: GROUP_FEATURE, min: 0, max: 1 },
   { name: KRAFT_VERSION, min: 0, max: 1 },
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
-  { name: 'share.version', min: 0, max: 0 },
-  { name: 'streams.version', min: 0, max: 0 },
+  { name: SHARE_FEATURE, min: 0, max: 1 },
+  { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]

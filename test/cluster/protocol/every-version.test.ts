@@ -16,7 +16,8 @@ import type { Api } from '../../../src/protocol/schema/message.ts'
 import { type GoldenLine, readGoldenLines } from '../../protocol/golden-files.ts'
 import { type BrokerProcess, startBroker } from '../support/broker-process.ts'
 import { ConnectionClosed, RawConnection } from '../support/raw-connection.ts'
-import { type Subject, typicalRequests } from '../support/typical-requests.ts'
+import type { Subject } from '../support/typical/typical.ts'
+import { typicalRequests } from '../support/typical-requests.ts'
 
 interface Range {
   readonly api: Api
@@ -113,7 +114,8 @@ describe('typical requests', () => {
           const unique = `${api.name}-${version}`
           const response = await connection.request(api, version, request.body(version, subject, unique))
           const codes = errorCodesOf(response).filter((code) => code !== 0)
-          const wanted = EXPECTED_ERRORS[api.name] ?? (api.name === 'JoinGroup' && version >= 4 ? [79] : [])
+          const wanted =
+            EXPECTED_ERRORS[api.name] ?? (api.name === 'JoinGroup' && version >= 4 ? [79] : request.errors)
           if (codes.join() !== wanted.join()) wrong.push(`${api.name} ${version}: error ${codes.join()}`)
         } catch (error) {
           wrong.push(`${api.name} ${version}: ${error}`)

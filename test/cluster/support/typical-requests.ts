@@ -68,30 +68,10 @@ import { unregisterBroker } from '../../../src/protocol/messages/unregister-brok
 import { updateFeatures } from '../../../src/protocol/messages/update-features.ts'
 import { writeTxnMarkers } from '../../../src/protocol/messages/write-txn-markers.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import type { Fields, StructInput } from '../../../src/protocol/schema/field.ts'
-import type { Api } from '../../../src/protocol/schema/message.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
-
-/** The existing resources that the requests refer to. */
-export interface Subject {
-  readonly topic: string
-  readonly topicId: string
-  readonly group: string
-}
-
-export interface TypicalRequest {
-  readonly api: Api
-  /** Builds the body for a version. `unique` differs for every request. */
-  readonly body: (version: number, subject: Subject, unique: string) => Record<string, unknown>
-}
-
-/** Type-checks the body, then erases its type so that all requests fit in one list. */
-function typical<Q extends Fields, R extends Fields>(
-  api: Api<Q, R>,
-  body: (version: number, subject: Subject, unique: string) => StructInput<Q>,
-): TypicalRequest {
-  return { api: api as unknown as Api, body: body as TypicalRequest['body'] }
-}
+import { shareRequests } from './typical/share.ts'
+import { tokenRequests } from './typical/tokens.ts'
+import { type TypicalRequest, typical } from './typical/typical.ts'
 
 const subscription = (topic: string): Buffer =>
   Buffer.concat([
@@ -365,4 +345,6 @@ export const typicalRequests: readonly TypicalRequest[] = [
   ...groupRequests,
   ...adminRequests,
   ...securityRequests,
+  ...shareRequests,
+  ...tokenRequests,
 ]

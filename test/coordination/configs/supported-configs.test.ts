@@ -5,8 +5,10 @@ import { expect, it } from 'vitest'
 import {
   brokerDefinition,
   type ConfigDefinition,
+  groupDefinitions,
   topicDefinitions,
 } from '../../../src/coordination/configs/definition.ts'
+import { supportedGroupConfigs } from '../../../src/coordination/configs/group-configs.ts'
 import {
   brokerSynonymsOf,
   supportedBrokerConfigs,
@@ -65,6 +67,14 @@ it('docs/configuration.md is current', async () => {
         meaning,
       ]),
     ),
+    group: table(
+      ['Config', 'Default', 'Meaning'],
+      Object.entries(supportedGroupConfigs).map(([name, meaning]) => [
+        code(name),
+        defaultOf(name, groupDefinitions.get(name)),
+        meaning,
+      ]),
+    ),
     topic: table(
       ['Config', 'Default', 'Broker configs', 'Meaning'],
       Object.entries(supportedTopicConfigs).map(([name, meaning]) => [
@@ -91,7 +101,7 @@ it('lists only configs that the source refers to', () => {
     .map((path) => readFileSync(join(ROOT, 'src', path), 'utf8'))
     .join('')
   const builtFromParts =
-    /^(group\.consumer\.(m..\.)?(heartbeat|session)\..*|compression\.\w+\.level|ssl\.\w+\.type)$/
+    /^(group\.(consumer|share|streams)\.(m..\.)?(heartbeat|session|delivery|partition|record)\..*|compression\.\w+\.level|ssl\.\w+\.type)$/
   const names = Object.keys({ ...supportedBrokerConfigs, ...supportedTopicConfigs })
   expect(names.filter((name) => !builtFromParts.test(name) && !source.includes(`'${name}'`))).toEqual([])
 })

@@ -1,0 +1,4 @@
+/** The delegation token APIs. */
+import type { Row } from '../row.ts'
+
+export const tokenRows: readonly Row[] = []

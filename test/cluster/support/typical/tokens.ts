@@ -1,0 +1,4 @@
+/** The delegation token APIs. */
+import type { TypicalRequest } from './typical.ts'
+
+export const tokenRequests: readonly TypicalRequest[] = []
