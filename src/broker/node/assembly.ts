@@ -21,7 +21,7 @@ import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
 import { ShareCoordinators } from '../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../fetch/fetch-sessions.ts'
-import { ensureShareStateTopic } from '../handlers/common/auto-topic-creation.ts'
+import { createDeadLetterTopic, ensureShareStateTopic } from '../handlers/common/auto-topic-creation.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
@@ -38,6 +38,8 @@ import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import { ShareLeaders } from '../share/share-leaders.ts'
+import { ShareSessions } from '../share/share-sessions.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
 import { createMetering } from './metering.ts'
@@ -111,10 +113,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       LeaderConnection.open(world, slabs, host, port, options, context.security.interBroker),
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
-    shares: new ShareCoordinators(
-      () => services,
-      () => ensureShareStateTopic(services),
-    ),
+    ...createShareServices(context, () => services),
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),
@@ -125,6 +124,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   return {
     services,
     close() {
+      services.shareLeaders.close()
       services.shares.close()
       services.transactions.close()
       services.groups.close()
@@ -134,6 +134,17 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       fetchers.stop()
       partitions.stop()
     },
+  }
+}
+
+function createShareServices(
+  { metrics, settings }: NodeContext,
+  services: () => BrokerServices,
+): Pick<BrokerServices, 'shares' | 'shareLeaders' | 'shareSessions'> {
+  return {
+    shares: new ShareCoordinators(services, () => ensureShareStateTopic(services())),
+    shareLeaders: new ShareLeaders(services, metrics, (name) => createDeadLetterTopic(services(), name)),
+    shareSessions: new ShareSessions(metrics, () => settings.number('group.share.max.share.sessions')),
   }
 }
 

@@ -278,6 +278,7 @@ export class Node {
       )
       parts.services.transactions.follow(image)
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
+      parts.services.shareLeaders.follow(image)
     }
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()

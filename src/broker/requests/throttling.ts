@@ -10,6 +10,7 @@ import { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-
 import { produce } from '../../protocol/messages/produce.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
+import { shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { writeTxnMarkers } from '../../protocol/messages/write-txn-markers.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
@@ -21,6 +22,8 @@ const CONNECTION_SETUP: ReadonlySet<number> = new Set([
   saslHandshake.key,
   saslAuthenticate.key,
 ])
+/** Their requests have the same limits, and their responses hold records in the same place. */
+const FETCHES: ReadonlySet<number> = new Set([fetch.key, shareFetch.key])
 /** From this version only brokers send AddPartitionsToTxn (KIP-890). */
 const FIRST_BROKER_VERSION = 4
 
@@ -71,7 +74,7 @@ export class Throttling implements RequestInterceptor {
     // Charged on arrival, because Produce requests overlap: muting at the response would come too late for the next.
     if (context.api.key === produce.key)
       this.#mute(context, this.#quotas.chargeBytes('produce', context, context.requestSizeBytes))
-    else if (context.api.key === fetch.key) this.#shrinkFetch(request as FetchRequest, context)
+    else if (FETCHES.has(context.api.key)) this.#shrinkFetch(request as FetchRequest, context)
     return true
   }
 
@@ -84,7 +87,7 @@ export class Throttling implements RequestInterceptor {
   onResponse(body: unknown, context: RequestContext): unknown {
     if (this.#isExempt(context)) return body
     this.onDispatched(context)
-    if (context.api.key === fetch.key)
+    if (FETCHES.has(context.api.key))
       this.#mute(context, this.#quotas.chargeBytes('fetch', context, recordBytes(body as FetchResponseInput)))
     const response = body as { readonly throttleTimeMs?: number }
     // The controller reports its mutation quota in the response.

@@ -5,4 +5,17 @@ export const shareLimits = {
   persisterBackoffMsMax: 250,
   /** A state partition with this many more records than share partitions is pruned early, to keep its load short. */
   redundantStateRecordsMax: 50_000,
+  /** How far one large batch may exceed the limit of record locks. A state must fit into one record. */
+  lockOvershootMax: 10_000,
+  memberIdLengthMax: 36,
+  sessionPartitionsMax: 10_000,
+  /** A fetch yields after this many reads of one partition, for example in a long aborted transaction. */
+  readsPerAttemptMax: 16,
+  /** The size of a read until the size of the partition's records is known. */
+  firstReadBytes: 64 * 1024,
+  /** The pause after a failed load or write of share state, or a failed write of dead letters. */
+  retryMs: 500,
+  deadLettersPerWriteMax: 500,
+  deadLetterReadBytes: 1024 * 1024,
+  deadLetterWriteTimeoutMs: 5_000,
 } as const

@@ -1,3 +1,4 @@
+/** Binds an API to the error response that a fault injects for it. */
 import type { ErrorResponse } from '../../broker/handlers/common/access.ts'
 import { controllerCommands } from '../../broker/handlers/controller-commands.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'

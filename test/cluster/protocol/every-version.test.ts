@@ -49,6 +49,10 @@ beforeAll(async () => {
   subject = { topic: TOPIC, topicId: created.topics[0]?.topicId ?? '', group: GROUP }
   await connection.request(findCoordinator, 4, { coordinatorKeys: [GROUP] })
   await connection.request(findCoordinator, 4, { keyType: 1, coordinatorKeys: [GROUP] })
+  await connection.request(findCoordinator, 6, {
+    keyType: 2,
+    coordinatorKeys: [`${GROUP}:${subject.topicId}:0`],
+  })
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }]
   await connection.request(offsetCommit, 9, {
     groupId: GROUP,

@@ -9,6 +9,7 @@ import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { SHARE_STATE_TOPIC } from '../../../coordination/share/coordinator/state.ts'
+import { DEAD_LETTER_OPT_IN } from '../../../coordination/share/partition/dead-letter.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import type { Requester } from '../../controller/envelope.ts'
@@ -76,6 +77,12 @@ export async function ensureTransactionsTopic(broker: BrokerServices): Promise<v
 export async function ensureShareStateTopic(broker: BrokerServices): Promise<void> {
   if (topicByName(broker.quorum.image, SHARE_STATE_TOPIC) === undefined)
     await createMissingTopics(broker, [shareStateTopic(broker)])
+}
+
+/** Resolves with an error code. */
+export async function createDeadLetterTopic(broker: BrokerServices, name: string): Promise<number> {
+  const spec = { name, partitions: -1, replicationFactor: -1, configs: { [DEAD_LETTER_OPT_IN]: 'true' } }
+  return (await createMissingTopics(broker, [spec])).get(name) ?? 0
 }
 
 export async function ensureUsageTopic(broker: BrokerServices): Promise<void> {

@@ -25,6 +25,8 @@ import type { SupportedApi } from '../../requests/call.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
 import type { BrokerTls } from '../../security/tls/broker-tls.ts'
+import type { ShareLeaders } from '../../share/share-leaders.ts'
+import type { ShareSessions } from '../../share/share-sessions.ts'
 import type { UsageMetering } from '../../usage/usage-metering.ts'
 
 export interface BrokerServices {
@@ -49,6 +51,8 @@ export interface BrokerServices {
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators
+  readonly shareLeaders: ShareLeaders
+  readonly shareSessions: ShareSessions
   readonly usage: UsageMetering
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning

@@ -24,7 +24,7 @@ interface StateRequest<Item = { readonly partition: number }> {
   readonly topics: readonly { readonly topicId: string; readonly partitions: readonly Item[] }[]
 }
 
-type StateResponse = ReturnType<typeof errorResponse>
+type StateResponse = ReturnType<typeof stateErrorResponse>
 
 /** Has the fields of all five responses. Each schema takes its own. */
 function partitionResult(partition: number, result: ShareStateResult) {
@@ -36,7 +36,7 @@ function partitionResult(partition: number, result: ShareStateResult) {
   }
 }
 
-function errorResponse({ topics }: StateRequest, code: number) {
+export function stateErrorResponse({ topics }: StateRequest, code: number) {
   return {
     results: topics.map(({ topicId, partitions }) => ({
       topicId,
@@ -70,7 +70,7 @@ function submitEach<Item extends { readonly partition: number }>(
 }
 
 export const shareGroupStateHandlers: readonly Handler[] = [
-  serve(initializeShareGroupState, needsCluster('CLUSTER_ACTION', errorResponse), (request, call) =>
+  serve(initializeShareGroupState, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id, { stateEpoch, startOffset }) => ({
       type: 'initialize',
       id,
@@ -78,10 +78,10 @@ export const shareGroupStateHandlers: readonly Handler[] = [
       startOffset: toOffset(startOffset),
     })),
   ),
-  serve(readShareGroupState, needsCluster('CLUSTER_ACTION', errorResponse), (request, call) =>
+  serve(readShareGroupState, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id, { leaderEpoch }) => ({ type: 'read', id, leaderEpoch })),
   ),
-  serve(writeShareGroupState, needsCluster('CLUSTER_ACTION', errorResponse), (request, call) =>
+  serve(writeShareGroupState, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id, item) => ({
       ...item,
       type: 'write',
@@ -90,10 +90,10 @@ export const shareGroupStateHandlers: readonly Handler[] = [
       stateBatches: item.stateBatches.map(fromWireBatch),
     })),
   ),
-  serve(deleteShareGroupState, needsCluster('CLUSTER_ACTION', errorResponse), (request, call) =>
+  serve(deleteShareGroupState, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id) => ({ type: 'delete', id })),
   ),
-  serve(readShareGroupStateSummary, needsCluster('CLUSTER_ACTION', errorResponse), (request, call) =>
+  serve(readShareGroupStateSummary, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id) => ({ type: 'read-summary', id })),
   ),
 ]

@@ -1,0 +1,297 @@
+/**
+ * Hosts one share partition for one leader epoch: loads and stores its state, reads the log, and times its locks.
+ *
+ * It closes when the epoch ends, when the share coordinator fences it, and when no session uses it any more. The next
+ * fetch then loads the state again.
+ */
+import type { ShareConfigs } from '../../coordination/groups/share/share-configs.ts'
+import type { ShareStateResult } from '../../coordination/share/coordinator/decide.ts'
+import { type SharePartitionId, UNSET } from '../../coordination/share/coordinator/state.ts'
+import { shareLimits } from '../../coordination/share/limits.ts'
+import type { Acknowledgement, ShareError } from '../../coordination/share/partition/acknowledgements.ts'
+import { type AcquireRequest, Acquisition } from '../../coordination/share/partition/acquisition.ts'
+import { NO_DEADLINE } from '../../coordination/share/partition/in-flight-records.ts'
+import {
+  type AcquiredRange,
+  SharePartition,
+  type SharePartitionUpdate,
+} from '../../coordination/share/partition/share-partition.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import type { World } from '../../runtime/world.ts'
+import type { SharePersister } from '../coordinators/share/persister.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
+import { type AcquiredBatches, BatchReader, type ReadBounds, readableEndOffset } from './batch-reader.ts'
+import type { DeadLetterWriter } from './dead-letter-writer.ts'
+import type { ShareMetrics } from './share-metrics.ts'
+import { initialStartOffset } from './start-offset.ts'
+import { StateWriter } from './state-writer.ts'
+
+export interface ShareLeaderServices {
+  readonly world: Pick<World, 'clock' | 'calendar' | 'log'>
+  readonly persister: Pick<SharePersister, 'execute'>
+  readonly deadLetters: Pick<DeadLetterWriter, 'write'>
+  readonly metrics: ShareMetrics
+  configsOf(groupId: string): ShareConfigs
+  onClosed(leader: ShareLeader): void
+}
+
+/** Records that are acquired but not yet sent. The fetch must pass them to `lock` or `cancel`. */
+export interface Reservation extends AcquiredBatches {
+  readonly ranges: readonly AcquiredRange[]
+  readonly count: number
+}
+
+interface Loaded {
+  readonly state: SharePartition
+  readonly writer: StateWriter
+  readonly stateEpoch: number
+  storedStartOffset: number
+}
+
+export const NOT_LEADER: ShareError = { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+
+/** Java's consumer throws on the share coordinator's own error codes. */
+function clientError({ errorCode: code, errorMessage }: ShareStateResult): ShareError {
+  const isFenced = code === errorCode.FENCED_LEADER_EPOCH || code === errorCode.FENCED_STATE_EPOCH
+  if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return { errorCode: code, errorMessage }
+  return { errorCode: isFenced ? NOT_LEADER.errorCode : errorCode.UNKNOWN_SERVER_ERROR, errorMessage }
+}
+
+export class ShareLeader implements PartitionWatcher<Partition> {
+  readonly id: SharePartitionId
+  readonly partition: Partition
+  /** The parked fetches. They are called when records may be available, and when this leader closes. */
+  readonly waiters = new Set<() => void>()
+  readonly #services: ShareLeaderServices
+  readonly #leaderEpoch: number
+  readonly #watcherSlot: number
+  readonly #reader = new BatchReader()
+  #loaded: Loaded | null = null
+  #error: ShareError | null = null
+  #sessionCount = 0
+  #isReading = false
+  #isArchiving = false
+  #lockTimer: { readonly timer: Timer; readonly deadlineMs: number } | null = null
+
+  constructor(id: SharePartitionId, partition: Partition, services: ShareLeaderServices) {
+    this.id = id
+    this.partition = partition
+    this.#services = services
+    this.#leaderEpoch = partition.leaderEpoch
+    this.#watcherSlot = partition.watchers.add(this)
+    void this.#load()
+  }
+
+  /** Why this leader has closed, or null. */
+  get error(): ShareError | null {
+    return this.#error
+  }
+
+  /** Null until it is loaded, and after the close. */
+  get state(): SharePartition | null {
+    return this.#loaded?.state ?? null
+  }
+
+  get #configs(): ShareConfigs {
+    return this.#services.configsOf(this.id.groupId)
+  }
+
+  /** The number of offsets from the next one that a fetch could acquire now to the readable end of the log. */
+  get backlog(): number {
+    if (this.#loaded === null || this.#isReading || this.#loaded.writer.isStalled) return 0
+    const { state } = this.#loaded
+    const configs = this.#configs
+    const offset = state.nextAvailableOffset()
+    if (offset >= state.endOffset && state.freeLocks(configs) <= 0) return 0
+    return Math.max(0, readableEndOffset(this.partition.log, configs.readsCommitted) - offset)
+  }
+
+  /** A session begins to use this leader. */
+  retain(): void {
+    this.#sessionCount++
+    if (this.#loaded !== null) void this.#closeIfReset(this.#loaded)
+  }
+
+  /** A session ends its use, which releases the records of its member. */
+  release(memberId: string): void {
+    this.#sessionCount--
+    this.state?.releaseAll(memberId, this.#configs)
+    this.#onChanged()
+  }
+
+  /** Call only while there is a backlog. */
+  async reserve(request: AcquireRequest, bounds: Omit<ReadBounds, 'readsCommitted'>): Promise<Reservation> {
+    const configs = this.#configs
+    const acquisition = new Acquisition(this.state as SharePartition, request, configs)
+    this.#isReading = true
+    const batches = await this.#reader.read(
+      this.partition.log,
+      acquisition,
+      { ...bounds, readsCommitted: configs.readsCommitted },
+      () => this.#error === null,
+    )
+    this.#isReading = false
+    if (batches.hasAdvanced) this.#onChanged()
+    return { ...batches, ranges: acquisition.ranges, count: acquisition.count }
+  }
+
+  lock({ ranges, count }: Reservation): void {
+    const deadlineMs = this.#services.world.calendar.monotonicMs() + this.#configs.lockDurationMs
+    this.state?.lock(ranges, deadlineMs)
+    this.#services.metrics.acquired.add(count)
+    this.#expireLocksAt(deadlineMs)
+  }
+
+  cancel({ ranges }: Reservation): void {
+    this.state?.cancel(ranges)
+    this.#onChanged()
+  }
+
+  /** Resolves with null once the acknowledgements are durable. */
+  async acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+  ): Promise<ShareError | null> {
+    const { world, metrics } = this.#services
+    if (this.state === null) return this.#error ?? NOT_LEADER
+    const [configs, nowMs] = [this.#configs, world.calendar.monotonicMs()]
+    const error = this.state.acknowledge(memberId, acknowledgements, configs, nowMs)
+    if (error !== null) return error
+    metrics.onAcknowledged(acknowledgements)
+    // A renewal shortens a lock if the lock duration has been lowered.
+    this.#expireLocksAt(nowMs + configs.lockDurationMs)
+    this.#onChanged()
+    return this.whenDurable()
+  }
+
+  whenDurable(): Promise<ShareError | null> {
+    return this.#loaded?.writer.whenDurable() ?? Promise.resolve(this.#error)
+  }
+
+  onAdvanced(): void {
+    if (this.partition.leaderError(this.#leaderEpoch) !== 0) this.close(NOT_LEADER)
+    this.state?.onLogStartOffset(this.partition.log.logStartOffset)
+    this.#onChanged()
+  }
+
+  close(error: ShareError): void {
+    if (this.#error !== null) return
+    this.#error = error
+    this.#loaded?.writer.close(error)
+    this.#loaded = null
+    this.#lockTimer?.timer.cancel()
+    this.partition.watchers.remove(this.#watcherSlot)
+    this.#services.onClosed(this)
+    for (const wake of this.waiters) wake()
+  }
+
+  #onChanged(): void {
+    const loaded = this.#loaded
+    if (loaded === null) return
+    if (loaded.state.hasUpdate) loaded.writer.schedule()
+    if (this.waiters.size > 0 && this.backlog > 0) for (const wake of this.waiters) wake()
+    if (this.#sessionCount === 0 && loaded.writer.isIdle && !this.#isArchiving) this.close(NOT_LEADER)
+  }
+
+  /** The read stores this leader epoch, which fences the writes of earlier leaders. */
+  async #load(): Promise<void> {
+    const { persister, world, metrics } = this.#services
+    const startMs = world.clock.monotonicMs()
+    while (this.#error === null) {
+      const stored = await persister.execute({ type: 'read', id: this.id, leaderEpoch: this.#leaderEpoch })
+      const startOffset = stored.errorCode === 0 ? await this.#startOffsetOf(stored) : null
+      if (this.#error !== null) return
+      if (startOffset !== null) {
+        metrics.loadTime.observe(world.clock.monotonicMs() - startMs)
+        this.#onLoaded(stored, startOffset)
+        return
+      }
+      const isRetriable = stored.errorCode === 0 || stored.errorCode === errorCode.COORDINATOR_NOT_AVAILABLE
+      if (!isRetriable || this.#sessionCount === 0) this.close(clientError(stored))
+      else await this.#pause()
+    }
+  }
+
+  async #startOffsetOf({ startOffset }: ShareStateResult): Promise<number | null> {
+    if (startOffset !== UNSET || this.#error !== null) return startOffset
+    return initialStartOffset(this.partition, this.#configs.offsetReset, this.#services.world.clock.wallMs())
+  }
+
+  #onLoaded(stored: ShareStateResult, startOffset: number): void {
+    const state = new SharePartition(startOffset, stored.stateBatches)
+    const writer = new StateWriter(this.#services.world.clock, state, {
+      write: (update) => this.#write(loaded, update),
+      onWritten: (result) => {
+        if (result.errorCode !== 0) this.close(clientError(result))
+        else if (!this.#isArchiving) void this.#archiveDeadLetters(state)
+        this.#onChanged()
+      },
+    })
+    const loaded = { state, writer, stateEpoch: stored.stateEpoch, storedStartOffset: stored.startOffset }
+    this.#loaded = loaded
+    // Otherwise the next load would apply `latest` again, and skip the records in between.
+    if (stored.startOffset === UNSET) writer.schedule()
+    void this.#archiveDeadLetters(state)
+    this.onAdvanced()
+  }
+
+  async #write(loaded: Loaded, update: SharePartitionUpdate): Promise<ShareStateResult> {
+    const { persister, world, metrics } = this.#services
+    const startMs = world.clock.monotonicMs()
+    const epochs = { stateEpoch: loaded.stateEpoch, leaderEpoch: this.#leaderEpoch }
+    const result = await persister.execute({ type: 'write', id: this.id, ...epochs, ...update })
+    metrics.writeTime.observe(world.clock.monotonicMs() - startMs)
+    if (result.errorCode === 0) loaded.storedStartOffset = update.startOffset
+    else if (this.#error === null)
+      world.log.warn(`Failed to store the share state of ${this.partition.topic}-${this.partition.index}`, {
+        group: this.id.groupId,
+        reason: result.errorMessage ?? '',
+      })
+    return result
+  }
+
+  /** An expelled member's session can keep this leader open while the group's offsets are altered or deleted. */
+  async #closeIfReset({ stateEpoch, storedStartOffset }: Loaded): Promise<void> {
+    const stored = await this.#services.persister.execute({ type: 'read-summary', id: this.id })
+    if (
+      stored.errorCode === 0 &&
+      (stored.stateEpoch !== stateEpoch || stored.startOffset < storedStartOffset)
+    )
+      this.close(NOT_LEADER)
+  }
+
+  #expireLocksAt(deadlineMs: number): void {
+    const { state } = this
+    if (state === null || deadlineMs >= (this.#lockTimer?.deadlineMs ?? NO_DEADLINE)) return
+    const { world, metrics } = this.#services
+    this.#lockTimer?.timer.cancel()
+    const timer = world.calendar.schedule(Math.max(0, deadlineMs - world.calendar.monotonicMs()), () => {
+      this.#lockTimer = null
+      const nowMs = Math.max(deadlineMs, world.calendar.monotonicMs())
+      metrics.expiredLocks.add(state.expireLocks(nowMs, this.#configs))
+      this.#expireLocksAt(state.nextDeadlineMs)
+      this.#onChanged()
+    })
+    this.#lockTimer = { timer, deadlineMs }
+  }
+
+  /** A dead letter is written only once `archiving` is durable. Otherwise the next leader could deliver its record. */
+  async #archiveDeadLetters(state: SharePartition): Promise<void> {
+    const next = () => state.deadLetters(shareLimits.deadLettersPerWriteMax)
+    this.#isArchiving = true
+    for (let ranges = next(); ranges.length > 0 && this.#error === null; ranges = next()) {
+      const isDurable = (await this.whenDurable()) === null
+      const done = isDurable ? await this.#services.deadLetters.write(this, ranges, this.#configs) : []
+      state.archive(done)
+      this.#onChanged()
+      if (done.length === 0) await this.#pause()
+    }
+    this.#isArchiving = false
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => this.#services.world.clock.schedule(shareLimits.retryMs, resolve))
+  }
+}

@@ -1,0 +1,53 @@
+/** The records of a dead letter topic, and the rules for using one (KIP-1191). */
+import type { NewRecord } from '../../../protocol/records/builder.ts'
+import { configResourceType } from '../../configs/definition.ts'
+import { configsOf, type MetadataImage } from '../../metadata/image/image.ts'
+
+export const DEAD_LETTER_OPT_IN = 'errors.deadletterqueue.group.enable'
+
+export interface DeadLetterSource {
+  readonly groupId: string
+  readonly topic: string
+  readonly partition: number
+  readonly deliveryCountLimit: number
+}
+
+export interface DeadLetter {
+  readonly offset: number
+  readonly deliveryCount: number
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+}
+
+/** The stored state does not say why a record is archiving, so a rejection on the last delivery counts as exhaustion. */
+export function deadLetterRecord(source: DeadLetterSource, letter: DeadLetter, nowMs: number): NewRecord {
+  const { offset, deliveryCount, key, value } = letter
+  const headers = Object.entries({
+    topic: source.topic,
+    partition: source.partition,
+    offset,
+    group: source.groupId,
+    'delivery.count': deliveryCount,
+    message:
+      deliveryCount >= source.deliveryCountLimit
+        ? 'Offset delivery count exceeded the threshold.'
+        : 'Offset rejected by client.',
+  }).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(text)) }))
+  return { key, value, headers, timestampMs: nowMs }
+}
+
+/**
+ * Returns why the broker may not write dead letters to the topic, or null. The prefix and the topic's consent keep a
+ * client that may alter a group's configs from writing to arbitrary topics.
+ */
+export function deadLetterTopicProblem(
+  image: MetadataImage,
+  name: string,
+  broker: { readonly prefix: string; readonly createsTopics: boolean },
+): string | null {
+  if (!name.startsWith(broker.prefix))
+    return `its name does not start with errors.deadletterqueue.topic.name.prefix, "${broker.prefix}"`
+  if (!image.topicIds.has(name)) return broker.createsTopics ? null : 'it does not exist'
+  const optIn = configsOf(image, { type: configResourceType.topic, name }).get(DEAD_LETTER_OPT_IN)
+  return optIn?.trim().toLowerCase() === 'true' ? null : `its config ${DEAD_LETTER_OPT_IN} is not true`
+}
