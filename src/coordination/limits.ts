@@ -23,9 +23,13 @@ export const coordinationLimits = {
   pendingMembersPerGroupMax: 1_000,
   /** How long a new member may wait for its JoinGroup response. It cannot send heartbeats yet. */
   newMemberJoinTimeoutMs: 300_000,
-  /** Bounds on the heartbeats of a consumer group while it rebalances. */
+  /** Bounds on the heartbeats of a group with server-side assignment while it rebalances. */
   fastHeartbeatIntervalMsMin: 200,
   fastHeartbeatsPerSecondMax: 500,
+  /** As in Kafka. */
+  shareMemberIdLengthMax: 36,
+  /** When an unfinished change of share state is sent again. By then the previous attempt has timed out. */
+  shareStateRetryMs: 30_000,
   /** Replicas that the balancer copies to one broker at a time. They share its throttle. */
   balancerCopiesPerBrokerMax: 20,
   balancerRecordsPerStepMax: 500,

@@ -17,6 +17,7 @@ import { alterClientQuotas } from '../protocol/messages/alter-client-quotas.ts'
 import { alterConfigs } from '../protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../protocol/messages/alter-partition-reassignments.ts'
 import { alterReplicaLogDirs } from '../protocol/messages/alter-replica-log-dirs.ts'
+import { alterShareGroupOffsets } from '../protocol/messages/alter-share-group-offsets.ts'
 import { alterUserScramCredentials } from '../protocol/messages/alter-user-scram-credentials.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
 import { consumerGroupDescribe } from '../protocol/messages/consumer-group-describe.ts'
@@ -27,6 +28,7 @@ import { createTopics } from '../protocol/messages/create-topics.ts'
 import { deleteAcls } from '../protocol/messages/delete-acls.ts'
 import { deleteGroups } from '../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../protocol/messages/delete-records.ts'
+import { deleteShareGroupOffsets } from '../protocol/messages/delete-share-group-offsets.ts'
 import { deleteTopics } from '../protocol/messages/delete-topics.ts'
 import { describeAcls } from '../protocol/messages/describe-acls.ts'
 import { describeClientQuotas } from '../protocol/messages/describe-client-quotas.ts'
@@ -36,6 +38,7 @@ import { describeGroups } from '../protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../protocol/messages/describe-log-dirs.ts'
 import { describeProducers } from '../protocol/messages/describe-producers.ts'
 import { describeQuorum } from '../protocol/messages/describe-quorum.ts'
+import { describeShareGroupOffsets } from '../protocol/messages/describe-share-group-offsets.ts'
 import { describeTopicPartitions } from '../protocol/messages/describe-topic-partitions.ts'
 import { describeTransactions } from '../protocol/messages/describe-transactions.ts'
 import { describeUserScramCredentials } from '../protocol/messages/describe-user-scram-credentials.ts'
@@ -62,6 +65,8 @@ import { produce } from '../protocol/messages/produce.ts'
 import { removeRaftVoter } from '../protocol/messages/remove-raft-voter.ts'
 import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
+import { shareGroupDescribe } from '../protocol/messages/share-group-describe.ts'
+import { shareGroupHeartbeat } from '../protocol/messages/share-group-heartbeat.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
@@ -90,6 +95,11 @@ export const errorResponders = {
   SyncGroup: responder(syncGroup, errorResponses.SyncGroup),
   ConsumerGroupHeartbeat: responder(consumerGroupHeartbeat, errorResponses.ConsumerGroupHeartbeat),
   ConsumerGroupDescribe: responder(consumerGroupDescribe, errorResponses.ConsumerGroupDescribe),
+  ShareGroupHeartbeat: responder(shareGroupHeartbeat, errorResponses.ShareGroupHeartbeat),
+  ShareGroupDescribe: responder(shareGroupDescribe, errorResponses.ShareGroupDescribe),
+  DescribeShareGroupOffsets: responder(describeShareGroupOffsets, errorResponses.DescribeShareGroupOffsets),
+  AlterShareGroupOffsets: responder(alterShareGroupOffsets, errorResponses.AlterShareGroupOffsets),
+  DeleteShareGroupOffsets: responder(deleteShareGroupOffsets, errorResponses.DeleteShareGroupOffsets),
   ApiVersions: responder(apiVersions, errorResponses.ApiVersions),
   CreateTopics: commandResponder(createTopics),
   DeleteTopics: commandResponder(deleteTopics),

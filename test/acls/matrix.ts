@@ -1,4 +1,5 @@
 /** Sends each row's request in every version: without rights, with exactly its rights, and with a DENY of each. */
+
 import { randomUUID } from 'node:crypto'
 import type { Acl } from '../../src/coordination/acls/acl.ts'
 import { errorName } from '../../src/protocol/errors.ts'
@@ -15,6 +16,7 @@ import { clusterRows } from './rows/cluster.ts'
 import { groupRows } from './rows/groups.ts'
 import { recordRows } from './rows/records.ts'
 import { shareRows } from './rows/share.ts'
+import { shareGroupRows } from './rows/share-groups.ts'
 import { tokenRows } from './rows/tokens.ts'
 import { topicRows } from './rows/topics.ts'
 import { transactionRows } from './rows/transactions.ts'
@@ -26,6 +28,7 @@ export const rows: readonly Row[] = [
   ...groupRows,
   ...transactionRows,
   ...clusterRows,
+  ...shareGroupRows,
   ...shareRows,
   ...tokenRows,
 ]

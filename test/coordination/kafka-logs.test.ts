@@ -116,7 +116,6 @@ describe("Kafka's metadata log", () => {
 describe("Kafka's __consumer_offsets log", () => {
   it('loads the classic and consumer groups with their offsets, and reports share groups', () => {
     let state = emptyGroups
-    const notices = new Set<string>()
     let inTransaction: CommittedOffset | undefined
     for (const record of recordsOf('__consumer_offsets-0/00000000000000000000.log')) {
       if (record.isControl) {
@@ -128,9 +127,7 @@ describe("Kafka's __consumer_offsets log", () => {
       const read = decodeGroupRecord(record.key ?? Buffer.alloc(0), record.value)
       if (!read.ok) throw new Error(read.error.message)
       const position = { offset: BigInt(record.offset), producerId: record.producerId }
-      const outcome = applyRecord(state, read.value, position)
-      state = outcome.state
-      if (outcome.notice !== null) notices.add(outcome.notice.recordType)
+      state = applyRecord(state, read.value, position).state
     }
     expect(state.groups.get('classic')).toMatchObject({
       phase: 'Empty',
@@ -139,13 +136,12 @@ describe("Kafka's __consumer_offsets log", () => {
       protocolName: null,
       leaderId: null,
     })
-    expect(Object.fromEntries(state.foreign)).toMatchObject({ sharing: 'share' })
+    expect(state.shareGroups.get('sharing')?.initialized.size).toBe(1)
     expect(state.consumerGroups.get('modern')?.epoch).toBeGreaterThan(1)
     expect(committedOffset(state, 'modern', 'plain', 0)).toMatchObject({ offset: 120n, leaderEpoch: 0 })
     expect(inTransaction).toMatchObject({ offset: 30n, metadata: 'in a transaction' })
     // The group was deleted afterwards.
     expect([state.offsets.has('tx-group'), state.groups.has('tx-group')]).toEqual([false, false])
     expect(state.transactions.size).toBe(0)
-    expect([...notices]).toContain('ShareGroupMetadata')
   })
 })

@@ -72,6 +72,9 @@ const privateGroup: ValueSource = (context) => ({
   edge: [context.session.name('ü €')],
 })
 
+/** AlterShareGroupOffsets creates the share group `s`. */
+const shareGroup = groupIds('s')
+
 const offsetCommitFields: FieldTable = {
   groupId: privateGroup,
   generationIdOrMemberEpoch: ({ session, siblings }) => ({
@@ -247,6 +250,19 @@ export const profiles: Readonly<Record<string, Profile>> = {
   ConsumerGroupDescribe: {},
   // Kafka assigns in the background, so no member joins here. `test/consumer-groups` compares whole conversations.
   ConsumerGroupHeartbeat: { fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]) } },
+  ShareGroupDescribe: {},
+  ShareGroupHeartbeat: {
+    fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]), memberId: oneOf(['member']) },
+  },
+  DescribeShareGroupOffsets: {
+    neverRepeat: ['groups', 'topics', 'partitions'],
+    fields: { 'groups.groupId': shareGroup },
+  },
+  AlterShareGroupOffsets: {
+    neverRepeat: ['topics', 'partitions'],
+    fields: { groupId: shareGroup, startOffset: offset },
+  },
+  DeleteShareGroupOffsets: { neverRepeat: ['topics'], fields: { groupId: shareGroup } },
   ListGroups: {
     fields: {
       'statesFilter[]': keys(['Empty', 'Stable', 'CompletingRebalance'], ['', 'EMPTY', ' stable ', 'other']),

@@ -8,8 +8,6 @@ import { alterReplicaLogDirsHandler } from './alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './api-versions.ts'
 import { balanceHandler } from './balance.ts'
 import type { Handler } from './common/handler.ts'
-import { consumerGroupDescribeHandler } from './consumer-group-describe.ts'
-import { consumerGroupHeartbeatHandler } from './consumer-group-heartbeat.ts'
 import { createPartitionsHandler } from './create-partitions.ts'
 import { createTopicsHandler } from './create-topics.ts'
 import { deleteGroupsHandler } from './delete-groups.ts'
@@ -29,6 +27,7 @@ import { endTxnHandler } from './end-txn.ts'
 import { explainHandler } from './explain.ts'
 import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
+import { groupHandlers } from './groups/index.ts'
 import { heartbeatHandler } from './heartbeat.ts'
 import { incrementalAlterConfigsHandler } from './incremental-alter-configs.ts'
 import { initProducerIdHandler } from './init-producer-id.ts'
@@ -73,8 +72,7 @@ export const handlers: readonly Handler[] = [
   heartbeatHandler,
   leaveGroupHandler,
   syncGroupHandler,
-  consumerGroupHeartbeatHandler,
-  consumerGroupDescribeHandler,
+  ...groupHandlers,
   apiVersionsHandler,
   createTopicsHandler,
   deleteTopicsHandler,

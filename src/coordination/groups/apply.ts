@@ -14,7 +14,10 @@ import { applyToGroup } from './consumer/apply.ts'
 import { newConsumerGroup } from './consumer/consumer-group.ts'
 import { type ConsumerGroupRecord, isConsumerGroupRecord } from './consumer/records.ts'
 import type { GroupsDecision } from './decision.ts'
+import { groupTypeOf } from './group-type.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
+import { applyToShareGroup, isShareGroupRecord, type ShareGroupRecord } from './share/records.ts'
+import { newShareGroup } from './share/share-group.ts'
 import type { CommittedOffset, ForeignGroupKind, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
 
 export interface RecordPosition {
@@ -40,6 +43,7 @@ export function applyRecord(
   position: RecordPosition,
 ): AppliedRecord {
   if (isConsumerGroupRecord(record)) return { state: withConsumerRecord(state, record), notice: null }
+  if (isShareGroupRecord(record)) return { state: withShareRecord(state, record), notice: null }
   switch (record.type) {
     case 'OffsetCommit':
     case 'LegacyOffsetCommit': {
@@ -126,8 +130,7 @@ function withPending(state: GroupsState, write: PendingOffset, position: RecordP
 
 /** A commit for an unknown group creates a simple group, which has offsets but no members. */
 function withSimpleGroup(state: GroupsState, groupId: string): GroupsState {
-  if (state.groups.has(groupId) || state.consumerGroups.has(groupId) || state.foreign.has(groupId))
-    return state
+  if (groupTypeOf(state, groupId) !== undefined) return state
   return { ...state, groups: state.groups.with(groupId, newGroup(groupId)) }
 }
 
@@ -233,9 +236,24 @@ function withConsumerRecord(state: GroupsState, record: ConsumerGroupRecord): Gr
   return { ...state, consumerGroups, groups: state.groups.without(groupId) }
 }
 
+function withShareRecord(state: GroupsState, record: ShareGroupRecord): GroupsState {
+  const { groupId } = record.key
+  const group = state.shareGroups.get(groupId)
+  if (group === undefined && record.value === null) return state
+  if (record.type === 'ShareGroupMetadata' && record.value === null)
+    return { ...state, shareGroups: state.shareGroups.without(groupId) }
+  const shareGroups = state.shareGroups.with(
+    groupId,
+    applyToShareGroup(group ?? newShareGroup(groupId), record),
+  )
+  return { ...state, shareGroups, groups: state.groups.without(groupId) }
+}
+
 type ForeignRecord = Exclude<
   GroupRecord,
-  ConsumerGroupRecord | { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
+  | ConsumerGroupRecord
+  | ShareGroupRecord
+  | { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
 >
 
 /** Tracks which share and Streams groups exist, from their metadata records and tombstones. */
@@ -253,8 +271,6 @@ function withForeign(state: GroupsState, record: ForeignRecord): GroupsState {
 
 function foreignKind(type: ForeignRecord['type']): ForeignGroupKind | null {
   switch (type) {
-    case 'ShareGroupMetadata':
-      return 'share'
     case 'StreamsGroupMetadata':
       return 'streams'
     default:

@@ -18,6 +18,13 @@ import {
 } from './decide/timers.ts'
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
+import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
+import {
+  decideDeleteShareState,
+  decideResetShareState,
+  decideResumeShareState,
+  decideShareStateChanged,
+} from './share/share-state.ts'
 import type { GroupsState } from './state.ts'
 
 export function decide(state: GroupsState, command: GroupCommand, context: GroupsContext): GroupsDecision {
@@ -32,6 +39,16 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideLeaveGroup(state, command, context)
     case 'consumer-group-heartbeat':
       return decideConsumerGroupHeartbeat(state, command, context)
+    case 'share-group-heartbeat':
+      return decideShareGroupHeartbeat(state, command, context)
+    case 'reset-share-state':
+      return decideResetShareState(state, command, context)
+    case 'delete-share-state':
+      return decideDeleteShareState(state, command, context)
+    case 'share-state-changed':
+      return decideShareStateChanged(state, command, context)
+    case 'resume-share-state':
+      return decideResumeShareState(state, command.groupId, context)
     case 'offset-commit':
       return decideOffsetCommit(state, command, context)
     case 'txn-offset-commit':

@@ -5,6 +5,7 @@
  * `replies` once everything appended so far has committed. A reply may complete any parked request. An
  * expired timer comes back as its command.
  */
+
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponseInput,
@@ -15,12 +16,18 @@ import type { JoinGroupRequest, JoinGroupResponseInput } from '../../protocol/me
 import type { LeaveGroupRequest, LeaveGroupResponseInput } from '../../protocol/messages/leave-group.ts'
 import type { OffsetCommitRequest, OffsetCommitResponseInput } from '../../protocol/messages/offset-commit.ts'
 import type { OffsetDeleteRequest, OffsetDeleteResponseInput } from '../../protocol/messages/offset-delete.ts'
+import type {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponseInput,
+} from '../../protocol/messages/share-group-heartbeat.ts'
 import type { SyncGroupRequest, SyncGroupResponseInput } from '../../protocol/messages/sync-group.ts'
 import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponseInput,
 } from '../../protocol/messages/txn-offset-commit.ts'
+import type { Problem } from '../problem.ts'
 import type { ClassicGroup } from './classic-group.ts'
+import type { TopicIdPartition } from './consumer/partitions.ts'
 import type { GroupRecord } from './record.ts'
 
 /** A command that a client request waits on. The host assigns the token. */
@@ -66,6 +73,42 @@ export interface ConsumerGroupHeartbeatCommand extends ClientRequest {
   readonly mayDescribe: (topic: string) => boolean
 }
 
+export interface ShareGroupHeartbeatCommand extends ClientRequest {
+  readonly type: 'share-group-heartbeat'
+  readonly request: ShareGroupHeartbeatRequest
+  readonly clientId: string
+  readonly clientHost: string
+}
+
+export interface StartOffset extends TopicIdPartition {
+  /** -1 leaves it to `share.auto.offset.reset`. */
+  readonly startOffset: bigint
+}
+
+/** What the host sends to the share coordinators. It reports the result as `share-state-changed`. */
+export interface ShareStateChange {
+  readonly groupId: string
+  readonly stateEpoch: number
+  readonly initialize: readonly StartOffset[]
+  readonly delete: readonly TopicIdPartition[]
+}
+
+export interface ResetShareStateCommand {
+  readonly type: 'reset-share-state'
+  readonly token: number
+  readonly groupId: string
+  /** The partitions exist. */
+  readonly offsets: readonly StartOffset[]
+}
+
+export interface DeleteShareStateCommand {
+  readonly type: 'delete-share-state'
+  readonly token: number
+  readonly groupId: string
+  /** Null means all. */
+  readonly topicIds: ReadonlySet<string> | null
+}
+
 export interface OffsetCommitCommand extends ClientRequest {
   readonly type: 'offset-commit'
   readonly request: OffsetCommitRequest
@@ -107,6 +150,14 @@ export type GroupEvent =
   /** Every `offsets.retention.check.interval.ms`. */
   | { readonly type: 'expire-offsets' }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
+  /** The parts of a `ShareStateChange` that succeeded. */
+  | {
+      readonly type: 'share-state-changed'
+      readonly groupId: string
+      readonly initialized: readonly TopicIdPartition[]
+      readonly deletedTopicIds: ReadonlySet<string>
+    }
+  | { readonly type: 'resume-share-state'; readonly groupId: string }
 
 export type GroupCommand =
   | JoinGroupCommand
@@ -114,6 +165,9 @@ export type GroupCommand =
   | HeartbeatCommand
   | LeaveGroupCommand
   | ConsumerGroupHeartbeatCommand
+  | ShareGroupHeartbeatCommand
+  | ResetShareStateCommand
+  | DeleteShareStateCommand
   | OffsetCommitCommand
   | TxnOffsetCommitCommand
   | OffsetDeleteCommand
@@ -130,6 +184,12 @@ export type GroupReply =
       readonly api: 'consumer-group-heartbeat'
       readonly body: ConsumerGroupHeartbeatResponseInput
     }
+  | {
+      readonly token: number
+      readonly api: 'share-group-heartbeat'
+      readonly body: ShareGroupHeartbeatResponseInput
+    }
+  | { readonly token: number; readonly api: 'share-state'; readonly body: ShareStateChange | Problem }
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
@@ -159,12 +219,15 @@ export interface GroupsDecision {
   readonly changes: readonly GroupChange[]
   readonly replies: readonly GroupReply[]
   readonly timers: readonly TimerChange[]
+  /** Starts once the decision has committed. */
+  readonly shareStateChange?: ShareStateChange | undefined
 }
 
 export interface GroupsContext {
   readonly nowMs: number
   readonly config: GroupsConfig
   readonly consumer: ConsumerGroupsConfig
+  readonly share: MembershipConfig
   readonly topics: TopicLookup
   readonly patterns: PatternLookup
 }
@@ -184,11 +247,14 @@ export interface GroupsConfig {
   readonly offsetsRetentionMs: number
 }
 
-/** The `group.consumer.*` configs. A group's own configs override the two times. */
-export interface ConsumerGroupsConfig {
+/** The `group.TYPE.*` configs of every type with server-side assignment. A group's own configs override the two times. */
+export interface MembershipConfig {
   sessionTimeoutMs(groupId: string): number
   heartbeatIntervalMs(groupId: string): number
   readonly groupSizeMax: number
+}
+
+export interface ConsumerGroupsConfig extends MembershipConfig {
   /** The first is the default. */
   readonly assignors: readonly string[]
   readonly allowsUpgrade: boolean
@@ -217,4 +283,5 @@ export const timerKey = {
   rebalance: (groupId: string, memberId: string) => `rebalance/${groupId.length}/${groupId}/${memberId}`,
   join: (groupId: string) => `join/${groupId}`,
   sync: (groupId: string) => `sync/${groupId}`,
+  shareState: (groupId: string) => `share-state/${groupId}`,
 } as const

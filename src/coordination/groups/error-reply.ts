@@ -7,11 +7,13 @@ import { consumerHeartbeatError } from './consumer/heartbeat.ts'
 import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
 import { joinGroupError, syncGroupError } from './responses.ts'
+import { shareHeartbeatError } from './share/heartbeat.ts'
 
 type RequestCommand = Extract<GroupCommand, { readonly token: number }>
 
 export function errorReply(command: RequestCommand, code: number): GroupReply {
   const { token } = command
+  const problem = { errorCode: code, errorMessage: null }
   switch (command.type) {
     case 'join-group': {
       const body = joinGroupError(code, command.apiVersion, command.request.memberId)
@@ -24,11 +26,12 @@ export function errorReply(command: RequestCommand, code: number): GroupReply {
     case 'leave-group':
       return { token, api: 'leave-group', body: { throttleTimeMs: 0, errorCode: code, members: [] } }
     case 'consumer-group-heartbeat':
-      return {
-        token,
-        api: command.type,
-        body: consumerHeartbeatError({ errorCode: code, errorMessage: null }),
-      }
+      return { token, api: command.type, body: consumerHeartbeatError(problem) }
+    case 'share-group-heartbeat':
+      return { token, api: command.type, body: shareHeartbeatError(problem) }
+    case 'reset-share-state':
+    case 'delete-share-state':
+      return { token, api: 'share-state', body: problem }
     case 'offset-commit':
       return { token, api: 'offset-commit', body: offsetCommitError(command.request, code) }
     case 'txn-offset-commit':

@@ -1,6 +1,9 @@
 /** Derives timers and parked requests from the state, for when a coordinator loads or unloads. */
-import { rebalanceTimer, sessionTimer } from './consumer/draft.ts'
+
+import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
+import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
+import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
 import type { GroupsState } from './state.ts'
 
 /** Gives every member a full session timeout, because members could not heartbeat during the load. */
@@ -22,6 +25,11 @@ export function timersAfterLoad(state: GroupsState, context: GroupsContext): Tim
       if (member.state === 'unrevoked' && member.revoking.size > 0)
         timers.push(rebalanceTimer(group.id, member))
     }
+  }
+  for (const group of state.shareGroups.values()) {
+    for (const memberId of group.members.keys())
+      timers.push(sessionTimeout(group.id, memberId, context.share.sessionTimeoutMs(group.id)))
+    if (hasUnfinishedChange(group)) timers.push(resumeTimer(group.id, 0))
   }
   return timers
 }

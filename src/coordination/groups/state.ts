@@ -10,6 +10,7 @@ import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { ConsumerGroup } from './consumer/consumer-group.ts'
+import type { ShareGroup } from './share/share-group.ts'
 
 export interface CommittedOffset {
   readonly offset: bigint
@@ -38,9 +39,10 @@ export interface PendingOffset {
 export type ForeignGroupKind = 'share' | 'streams'
 
 export interface GroupsState {
-  /** A group id is in at most one of `groups`, `consumerGroups` and `foreign`. */
+  /** A group id is in at most one of the maps of groups. `groups` has the classic ones. */
   readonly groups: OrderedMap<string, ClassicGroup>
   readonly consumerGroups: OrderedMap<string, ConsumerGroup>
+  readonly shareGroups: OrderedMap<string, ShareGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
   /** The pending offsets of open transactions, by producer id. */
   readonly transactions: OrderedMap<string, readonly PendingOffset[]>
@@ -51,6 +53,7 @@ export interface GroupsState {
 export const emptyGroups: GroupsState = {
   groups: OrderedMap.empty(),
   consumerGroups: OrderedMap.empty(),
+  shareGroups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
   transactions: OrderedMap.empty(),
   foreign: OrderedMap.empty(),

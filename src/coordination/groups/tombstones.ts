@@ -1,6 +1,8 @@
 /** Builds the tombstones that delete offsets and groups from the log. */
+
 import { consumerGroupTombstones } from './consumer/records.ts'
 import type { GroupRecord } from './record.ts'
+import { shareGroupTombstones } from './share/records.ts'
 import type { GroupsState } from './state.ts'
 
 export function offsetTombstone(group: string, topic: string, partition: number): GroupRecord {
@@ -20,5 +22,7 @@ export function* tombstonesOf(state: GroupsState, groupId: string): Generator<Gr
     for (const partition of partitions.keys()) yield offsetTombstone(groupId, topic, partition)
   }
   const consumerGroup = state.consumerGroups.get(groupId)
-  yield* consumerGroup === undefined ? [groupTombstone(groupId)] : consumerGroupTombstones(consumerGroup)
+  if (consumerGroup !== undefined) yield* consumerGroupTombstones(consumerGroup)
+  else if (state.shareGroups.has(groupId)) yield* shareGroupTombstones(groupId)
+  else yield groupTombstone(groupId)
 }

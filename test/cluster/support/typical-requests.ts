@@ -70,6 +70,7 @@ import { writeTxnMarkers } from '../../../src/protocol/messages/write-txn-marker
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { shareRequests } from './typical/share.ts'
+import { shareGroupRequests } from './typical/share-groups.ts'
 import { tokenRequests } from './typical/tokens.ts'
 import { type TypicalRequest, typical } from './typical/typical.ts'
 
@@ -345,6 +346,7 @@ export const typicalRequests: readonly TypicalRequest[] = [
   ...groupRequests,
   ...adminRequests,
   ...securityRequests,
+  ...shareGroupRequests,
   ...shareRequests,
   ...tokenRequests,
 ]

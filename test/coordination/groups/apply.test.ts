@@ -171,16 +171,6 @@ describe('share groups', () => {
     value: { epoch: 2, metadataHash: 1n },
   }
 
-  it('are reported and ignored, but their offsets are served', () => {
-    const outcome = applyRecord(emptyGroups, metadata, { offset: 0n, producerId: -1n })
-    expect(outcome.notice).toEqual({ kind: 'foreign-group', recordType: 'ShareGroupMetadata' })
-    const state = replay([[offset(5n, 'modern'), -1n]], outcome.state)
-    expect(state.groups.size).toBe(0)
-    expect(committedOffset(state, 'modern', 'orders', 0)?.offset).toBe(5n)
-    const gone = replay([[{ ...metadata, value: null }, -1n]], state)
-    expect(gone.foreign.size).toBe(0)
-  })
-
   it('reject classic members and commits', () => {
     const state = replay([[metadata, -1n]])
     const join = decide(

@@ -1,31 +1,53 @@
 /** The group coordinators of this broker: one for each `__consumer_offsets` partition that it leads. */
+
 import type { GroupChangeEvent } from '../../../coordination/explain/group-changes.ts'
-import type { GroupReply, GroupsContext } from '../../../coordination/groups/decision.ts'
-import { GROUP_FEATURE } from '../../../coordination/metadata/features.ts'
+import type {
+  DeleteShareStateCommand,
+  GroupReply,
+  GroupsContext,
+  ResetShareStateCommand,
+} from '../../../coordination/groups/decision.ts'
+import type { GroupsState } from '../../../coordination/groups/state.ts'
+import { GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE } from '../../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { isProblem, type Problem } from '../../../coordination/problem.ts'
+import { errorCode } from '../../../protocol/errors.ts'
 import { EventHistory } from '../../../runtime/history/event-history.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
+import type { PartitionResult, SharePersister } from '../share/persister.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
-import { type GroupServices, groupsContext } from './groups-context.ts'
+import { type GroupServices, groupsContext, type ServerSideType } from './groups-context.ts'
+import { sendShareStateChange } from './share-state-changes.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 const PROTOCOLS = 'group.coordinator.rebalance.protocols'
+const FEATURES = { consumer: GROUP_FEATURE, share: SHARE_FEATURE, streams: STREAMS_FEATURE }
+
+type Services = GroupServices & { readonly shares: { readonly persister: SharePersister } }
 
 export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly context: () => GroupsContext
   /** Why groups rebalanced. It outlives this broker's coordinators, but not the process. */
   readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
-  readonly #services: () => GroupServices
+  readonly #services: () => Services
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 
-  constructor(services: () => GroupServices) {
+  constructor(services: () => Services) {
     const patterns = new TopicPatterns()
     const context = (): GroupsContext => groupsContext(services(), patterns)
     super(services, {
       topic: OFFSETS_TOPIC,
-      machine: groupStateMachine(context, (change) => this.#onChange(change)),
+      machine: groupStateMachine(
+        context,
+        (change) => this.#onChange(change),
+        (change) => (host) => {
+          void sendShareStateChange(services().shares.persister, change).then(({ event }) =>
+            host.submit(event),
+          )
+        },
+      ),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {
         event: { type: 'expire-offsets' },
@@ -42,21 +64,53 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     log.info(`Group ${JSON.stringify(groupId)}: ${change.message}`, { cause: change.cause })
   }
 
-  /** Why clients cannot use `group.protocol=consumer`, or null if they can. Clients do not show the reason, so it is logged. */
-  refuseConsumerProtocol(): string | null {
-    const { quorum, settings, world } = this.#services()
+  /** Includes uncommitted changes. Returns an error code if this broker is not serving the group. */
+  stateOf(groupId: string): GroupsState | number {
+    const coordinator = this.of(groupId)
+    return typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode || coordinator.state
+  }
+
+  /** Null if clients can use this type of group. */
+  whyDisabled(type: ServerSideType): string | null {
+    const { quorum, settings } = this.#services()
     let reason: string
-    if (!quorum.image.features.has(GROUP_FEATURE))
-      reason = `${GROUP_FEATURE} is 0. Once all nodes run this version, enable it with \`sluice cluster upgrade\``
-    else if (!settings.list(PROTOCOLS).includes('consumer')) reason = `${PROTOCOLS} does not list it`
+    if (!quorum.image.features.has(FEATURES[type]))
+      reason = `${FEATURES[type]} is 0. Once all nodes run this version, enable it with \`sluice cluster upgrade\``
+    // As in Kafka, only their feature controls share groups.
+    else if (type !== 'share' && !settings.list(PROTOCOLS).includes(type))
+      reason = `${PROTOCOLS} does not list it`
     else return null
-    const message = `The consumer group protocol is disabled because ${reason}.`
-    const nowMs = world.clock.monotonicMs()
-    if (nowMs - this.#refusalWarningMs >= limits.disabledFeatureWarningIntervalMs) {
-      this.#refusalWarningMs = nowMs
-      world.log.warn(`Rejected a consumer. ${message}`)
+    return `The ${type} group protocol is disabled because ${reason}.`
+  }
+
+  /** Like `whyDisabled`, and logs the reason, because clients do not show it. */
+  refuseMember(type: ServerSideType): string | null {
+    const message = this.whyDisabled(type)
+    if (message === null) return null
+    const { clock, log } = this.#services().world
+    if (clock.monotonicMs() - this.#refusalWarningMs >= limits.disabledFeatureWarningIntervalMs) {
+      this.#refusalWarningMs = clock.monotonicMs()
+      log.warn(`Rejected a consumer. ${message}`)
     }
     return message
+  }
+
+  /** Resolves once the group has recorded the outcome, with a result for each partition that the change involved. */
+  async changeShareState(
+    command: Omit<ResetShareStateCommand, 'token'> | Omit<DeleteShareStateCommand, 'token'>,
+  ): Promise<readonly PartitionResult[] | Problem> {
+    const coordinator = this.of(command.groupId)
+    if (typeof coordinator === 'number') return { errorCode: coordinator, errorMessage: null }
+    const reply = await new Promise<GroupReply>((resolve) =>
+      coordinator.request((token) => ({ ...command, token }), resolve),
+    )
+    const change = replyBody(reply, 'share-state')
+    if (isProblem(change)) return change
+    const { results, event } = await sendShareStateChange(this.#services().shares.persister, change)
+    const isRecorded = coordinator.unavailableCode === 0 && coordinator.execute(event)
+    const isCommitted =
+      isRecorded && (await new Promise((resolve) => coordinator.whenCommitted(resolve))) === 0
+    return isCommitted ? results : { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE, errorMessage: null }
   }
 
   /** Also deletes the committed offsets of `deletedTopics`. */

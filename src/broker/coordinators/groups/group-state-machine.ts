@@ -8,6 +8,7 @@ import type {
   GroupReply,
   GroupsContext,
   GroupsDecision,
+  ShareStateChange,
 } from '../../../coordination/groups/decision.ts'
 import { errorReply } from '../../../coordination/groups/error-reply.ts'
 import { timersAfterLoad } from '../../../coordination/groups/loaded.ts'
@@ -15,7 +16,7 @@ import { type GroupRecord, storedValueVersion } from '../../../coordination/grou
 import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'
-import type { LoadedRecord, ReplayResult, StateMachine } from '../runtime/state-machine.ts'
+import type { Effect, LoadedRecord, ReplayResult, StateMachine } from '../runtime/state-machine.ts'
 
 export interface GroupTypes {
   readonly state: GroupsState
@@ -51,6 +52,7 @@ function assignsMemberId({ replies: [reply] }: GroupsDecision): boolean {
 export function groupStateMachine(
   context: () => GroupsContext,
   onChange: (change: GroupChangeEvent) => void = () => {},
+  changeShareState: (change: ShareStateChange) => Effect<GroupEvent> = () => () => {},
 ): StateMachine<GroupTypes> {
   return {
     name: 'group',
@@ -63,6 +65,7 @@ export function groupStateMachine(
     timersAfterLoad: (state) => timersAfterLoad(state, context()),
     errorReply: errorReply,
     repliesImmediately: assignsMemberId,
+    effectsOf: ({ shareStateChange }) => (shareStateChange ? [changeShareState(shareStateChange)] : []),
     observe(before, after, command) {
       for (const change of groupChanges(before, after, command)) onChange(change)
     },

@@ -4,6 +4,7 @@ import { enabledAssignors } from '../../../coordination/groups/consumer/assignor
 import type {
   ConsumerGroupsConfig,
   GroupsContext,
+  MembershipConfig,
   TopicLookup,
 } from '../../../coordination/groups/decision.ts'
 import { configsOf, type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -14,6 +15,15 @@ import type { TopicPatterns } from './topic-patterns.ts'
 export type GroupServices = CoordinatorServices & {
   readonly settings: Pick<Settings, 'number' | 'text' | 'list'>
 }
+
+const SIZE_CONFIGS = {
+  consumer: 'group.consumer.max.size',
+  share: 'group.share.max.size',
+  streams: 'group.streams.max.size',
+}
+
+/** The types of groups with server-side assignment. */
+export type ServerSideType = keyof typeof SIZE_CONFIGS
 
 export function groupsContext(
   { world, settings, quorum }: GroupServices,
@@ -31,6 +41,7 @@ export function groupsContext(
       offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
     },
     consumer: consumerGroupsConfig(settings, image),
+    share: membershipConfig('share', settings, image),
     topics: topicLookup(image),
     patterns: {
       problemOf: (regex) => patterns.problemOf(regex),
@@ -48,20 +59,38 @@ export function topicLookup(image: MetadataImage): TopicLookup {
   }
 }
 
-function consumerGroupsConfig(
+/** The group's own value, or else the broker's. */
+function groupConfig(
+  name: string,
   settings: GroupServices['settings'],
   image: MetadataImage,
-): ConsumerGroupsConfig {
-  const ofGroup = (name: string) => (groupId: string) =>
+): (groupId: string) => number {
+  return (groupId) =>
     Number(
       configsOf(image, { type: configResourceType.group, name: groupId }).get(name) ??
         settings.number(`group.${name}`),
     )
+}
+
+function membershipConfig(
+  type: ServerSideType,
+  settings: GroupServices['settings'],
+  image: MetadataImage,
+): MembershipConfig {
+  return {
+    sessionTimeoutMs: groupConfig(`${type}.session.timeout.ms`, settings, image),
+    heartbeatIntervalMs: groupConfig(`${type}.heartbeat.interval.ms`, settings, image),
+    groupSizeMax: settings.number(SIZE_CONFIGS[type]),
+  }
+}
+
+function consumerGroupsConfig(
+  settings: GroupServices['settings'],
+  image: MetadataImage,
+): ConsumerGroupsConfig {
   const policy = settings.text('group.consumer.migration.policy')?.toLowerCase()
   return {
-    sessionTimeoutMs: ofGroup('consumer.session.timeout.ms'),
-    heartbeatIntervalMs: ofGroup('consumer.heartbeat.interval.ms'),
-    groupSizeMax: settings.number('group.consumer.max.size'),
+    ...membershipConfig('consumer', settings, image),
     get assignors() {
       return enabledAssignors(settings.list('group.consumer.assignors'))
     },

@@ -119,6 +119,21 @@ export function needsGroup<Request extends { readonly groupId: string }, Respons
   )
 }
 
+/** Fails the whole request unless the client may use every one of the topics. */
+export function needsAllTopics<Request, Response>(
+  operation: Operation,
+  topicsOf: (request: NoInfer<Request>) => readonly string[],
+  errorResponse: ErrorResponse<NoInfer<Request>, NoInfer<Response>>,
+): Access<Request, Response> {
+  return needs(
+    (request, permissions) =>
+      topicsOf(request).every((name) => permissions.authorize(operation, 'Topic', name))
+        ? 0
+        : denialCodes.Topic,
+    errorResponse,
+  )
+}
+
 export function needsTransactionalId<Request extends { readonly transactionalId: string }, Response>(
   operation: Operation,
   errorResponse: ErrorResponse<NoInfer<Request>, NoInfer<Response>>,

@@ -6,8 +6,8 @@
 
 import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
 import { offsetCommitError } from '../../../coordination/groups/decide/offset-commit.ts'
-import { describeConsumerGroupError } from '../../../coordination/groups/describe/describe-consumer-group.ts'
 import { describeGroupError } from '../../../coordination/groups/describe/describe-groups.ts'
+import { describeError } from '../../../coordination/groups/describe/described-group.ts'
 import { findCoordinatorError } from '../../../coordination/groups/describe/find-coordinator.ts'
 import {
   fetchOffsetsError,
@@ -15,6 +15,7 @@ import {
   requestedGroups,
 } from '../../../coordination/groups/describe/offset-fetch.ts'
 import { joinGroupError, syncGroupError } from '../../../coordination/groups/responses.ts'
+import { shareHeartbeatError } from '../../../coordination/groups/share/heartbeat.ts'
 import {
   describeTransactionError,
   listTransactionsError,
@@ -23,16 +24,19 @@ import { addOffsetsToTxn } from '../../../protocol/messages/add-offsets-to-txn.t
 import { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
 import { alterConfigs } from '../../../protocol/messages/alter-configs.ts'
 import { alterReplicaLogDirs } from '../../../protocol/messages/alter-replica-log-dirs.ts'
+import { alterShareGroupOffsets } from '../../../protocol/messages/alter-share-group-offsets.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { consumerGroupDescribe } from '../../../protocol/messages/consumer-group-describe.ts'
 import { consumerGroupHeartbeat } from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { deleteGroups } from '../../../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../../../protocol/messages/delete-records.ts'
+import { deleteShareGroupOffsets } from '../../../protocol/messages/delete-share-group-offsets.ts'
 import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
 import { describeConfigs } from '../../../protocol/messages/describe-configs.ts'
 import { describeGroups } from '../../../protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../../../protocol/messages/describe-log-dirs.ts'
 import { describeProducers } from '../../../protocol/messages/describe-producers.ts'
+import { describeShareGroupOffsets } from '../../../protocol/messages/describe-share-group-offsets.ts'
 import { describeTopicPartitions } from '../../../protocol/messages/describe-topic-partitions.ts'
 import { describeTransactions } from '../../../protocol/messages/describe-transactions.ts'
 import { electLeaders } from '../../../protocol/messages/elect-leaders.ts'
@@ -54,6 +58,8 @@ import { offsetDelete } from '../../../protocol/messages/offset-delete.ts'
 import { offsetFetch } from '../../../protocol/messages/offset-fetch.ts'
 import { offsetForLeaderEpoch } from '../../../protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../../../protocol/messages/produce.ts'
+import { shareGroupDescribe } from '../../../protocol/messages/share-group-describe.ts'
+import { shareGroupHeartbeat } from '../../../protocol/messages/share-group-heartbeat.ts'
 import { syncGroup } from '../../../protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../../../protocol/messages/txn-offset-commit.ts'
 import { writeTxnMarkers } from '../../../protocol/messages/write-txn-markers.ts'
@@ -77,6 +83,14 @@ const noOffset = -1n
 
 function fetchPartitionError(partitionIndex: number, errorCode: number) {
   return { partitionIndex, errorCode, highWatermark: noOffset, abortedTransactions: null, records: null }
+}
+
+function describeErrors({ groupIds }: { readonly groupIds: readonly string[] }, code: number) {
+  return { throttleTimeMs: 0, groups: groupIds.map((groupId) => describeError(groupId, code)) }
+}
+
+function shareOffsetsError(_request: unknown, errorCode: number, errorMessage: string) {
+  return { throttleTimeMs: 0, errorCode, errorMessage, responses: [] }
 }
 
 export const errorResponses = {
@@ -131,10 +145,17 @@ export const errorResponses = {
   ConsumerGroupHeartbeat: forApi(consumerGroupHeartbeat, (_request, errorCode) =>
     consumerHeartbeatError({ errorCode, errorMessage: null }),
   ),
-  ConsumerGroupDescribe: forApi(consumerGroupDescribe, ({ groupIds }, code) => ({
+  ConsumerGroupDescribe: forApi(consumerGroupDescribe, describeErrors),
+  ShareGroupHeartbeat: forApi(shareGroupHeartbeat, (_request, errorCode) =>
+    shareHeartbeatError({ errorCode, errorMessage: null }),
+  ),
+  ShareGroupDescribe: forApi(shareGroupDescribe, describeErrors),
+  DescribeShareGroupOffsets: forApi(describeShareGroupOffsets, ({ groups }, errorCode, errorMessage) => ({
     throttleTimeMs: 0,
-    groups: groupIds.map((groupId) => describeConsumerGroupError(groupId, code)),
+    groups: groups.map(({ groupId }) => ({ groupId, topics: [], errorCode, errorMessage })),
   })),
+  AlterShareGroupOffsets: forApi(alterShareGroupOffsets, shareOffsetsError),
+  DeleteShareGroupOffsets: forApi(deleteShareGroupOffsets, shareOffsetsError),
   FindCoordinator: forApi(findCoordinator, (request, code, message, apiVersion) =>
     findCoordinatorError(request, apiVersion, code, message),
   ),

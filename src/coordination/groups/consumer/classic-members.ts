@@ -16,17 +16,11 @@ import type {
   SyncGroupCommand,
 } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
+import { cancelRebalanceTimer, finish, rebalanceTimer } from '../record-draft.ts'
 import { heartbeatResponse, joinGroupError, syncGroupError } from '../responses.ts'
 import { byTopicId, decodeSubscription, encodeAssignment } from './classic-protocol.ts'
 import { type ConsumerGroup, type ConsumerMember, newMember, staticMember } from './consumer-group.ts'
-import {
-  type ConsumerDraft,
-  cancelRebalanceTimer,
-  consumerDraft,
-  finish,
-  rebalanceTimer,
-  renewSession,
-} from './draft.ts'
+import { type ConsumerDraft, consumerDraft, renewSession } from './draft.ts'
 import { findMember, replaceStaticMember, updateMember } from './members.ts'
 import { waitsForPartitions } from './reconcile.ts'
 import { updateGroupEpoch } from './target-assignment.ts'

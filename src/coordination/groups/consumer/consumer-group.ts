@@ -78,7 +78,7 @@ export interface ConsumerGroup {
 }
 
 /** As in Kafka, the first assignment has epoch 2. */
-const INITIAL_EPOCH = 1
+export const INITIAL_EPOCH = 1
 
 export function newConsumerGroup(id: string): ConsumerGroup {
   return {

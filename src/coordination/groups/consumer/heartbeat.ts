@@ -4,6 +4,7 @@
  * A null field of the request means "unchanged", and so does a null assignment in the response. A client that misses a
  * response sends all fields, and gets its assignment again.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
@@ -14,6 +15,8 @@ import { isProblem, type Problem } from '../../problem.ts'
 import { andThen } from '../apply.ts'
 import type { ConsumerGroupHeartbeatCommand, GroupReply, GroupsContext, GroupsDecision } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
+import { fencedEpoch, groupFull, groupNotFound, groupTypeOf } from '../group-type.ts'
+import { cancelRebalanceTimer, finish, heartbeatIntervalMs, rebalanceTimer, write } from '../record-draft.ts'
 import type { GroupsState } from '../state.ts'
 import {
   type ConsumerGroup,
@@ -26,15 +29,7 @@ import {
   STATIC_LEAVE_EPOCH,
   staticMember,
 } from './consumer-group.ts'
-import {
-  type ConsumerDraft,
-  cancelRebalanceTimer,
-  consumerDraft,
-  finish,
-  rebalanceTimer,
-  renewSession,
-  write,
-} from './draft.ts'
+import { type ConsumerDraft, consumerDraft, renewSession } from './draft.ts'
 import { requestProblem } from './heartbeat-validation.ts'
 import { findMember, replaceStaticMember, updateMember } from './members.ts'
 import { upgrade } from './migration.ts'
@@ -70,14 +65,8 @@ function route(state: GroupsState, command: Command, context: GroupsContext): Gr
   if (group !== undefined)
     return memberEpoch < JOIN_EPOCH ? leave(group, command, context) : heartbeat(group, command, context)
   const classic = state.groups.get(groupId)
-  const notFound = (errorMessage: string): Problem => ({
-    errorCode: errorCode.GROUP_ID_NOT_FOUND,
-    errorMessage,
-  })
-  if (state.foreign.has(groupId) || (classic !== undefined && memberEpoch !== JOIN_EPOCH))
-    return notFound(`Group ${groupId} is not a consumer group.`)
-  if (memberEpoch !== JOIN_EPOCH)
-    return notFound(`${memberEpoch < JOIN_EPOCH ? 'Group' : 'Consumer group'} ${groupId} not found.`)
+  if (memberEpoch !== JOIN_EPOCH || (classic === undefined && groupTypeOf(state, groupId) !== undefined))
+    return groupNotFound(state, groupId, 'consumer', memberEpoch < JOIN_EPOCH ? 'Group' : 'Consumer group')
   if (classic === undefined) return heartbeat(newConsumerGroup(groupId), command, context)
   const upgraded = upgrade(classic, context)
   // If the join is refused, the group stays classic.
@@ -108,7 +97,11 @@ function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContex
       errorCode: errorCode.NONE,
       memberId: member.id,
       memberEpoch: member.epoch,
-      heartbeatIntervalMs: heartbeatIntervalMs(draft, member),
+      heartbeatIntervalMs: heartbeatIntervalMs(
+        draft,
+        context.consumer.heartbeatIntervalMs(group.id),
+        isReconciled(draft.group, member),
+      ),
       assignment: sendsAssignment ? { topicPartitions: toList(member.assigned) } : null,
     }),
   )
@@ -129,9 +122,7 @@ function joiningMember(draft: ConsumerDraft, { request, newMemberId }: Command):
   if (known !== undefined) return known
   if (former === undefined) {
     const { groupSizeMax } = context.consumer
-    if (group.members.size < groupSizeMax) return newMember(memberId)
-    const errorMessage = `The consumer group has reached its maximum capacity of ${groupSizeMax} members.`
-    return { errorCode: errorCode.GROUP_MAX_SIZE_REACHED, errorMessage }
+    return group.members.size < groupSizeMax ? newMember(memberId) : groupFull('consumer', groupSizeMax)
   }
   // A classic static member never reports that it has left.
   if (former.epoch === STATIC_LEAVE_EPOCH || former.classic !== null)
@@ -152,12 +143,7 @@ function knownMember(group: ConsumerGroup, request: ConsumerGroupHeartbeatReques
     member.epoch !== STATIC_LEAVE_EPOCH &&
     topicPartitions !== null &&
     isSubset(fromList(topicPartitions), member.assigned)
-  if (missedResponse) return member
-  const relation = memberEpoch > member.epoch ? 'greater' : 'smaller'
-  return {
-    errorCode: errorCode.FENCED_MEMBER_EPOCH,
-    errorMessage: `The consumer group member has a ${relation} member epoch (${memberEpoch}) than the one known by the group coordinator (${member.epoch}). The member must abandon all its partitions and rejoin.`,
-  }
+  return missedResponse ? member : fencedEpoch('consumer', memberEpoch, member.epoch)
 }
 
 function reportedMetadata(
@@ -186,18 +172,6 @@ function reportedMetadata(
 function isFullRequest(request: ConsumerGroupHeartbeatRequest): boolean {
   const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null
   return hasSubscription && request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null
-}
-
-/**
- * Each step of a rebalance waits for a heartbeat, and changes come in bursts. So members heartbeat faster until they
- * have reconciled, and for one normal interval after the latest assignment. A large group speeds up less.
- */
-function heartbeatIntervalMs({ group, context }: ConsumerDraft, member: ConsumerMember): number {
-  const configuredMs = context.consumer.heartbeatIntervalMs(group.id)
-  if (isReconciled(group, member) && context.nowMs - group.assignedMs >= configuredMs) return configuredMs
-  const { fastHeartbeatIntervalMsMin, fastHeartbeatsPerSecondMax } = coordinationLimits
-  const affordableMs = Math.ceil((group.members.size / fastHeartbeatsPerSecondMax) * 1_000)
-  return Math.min(configuredMs, Math.max(fastHeartbeatIntervalMsMin, affordableMs))
 }
 
 function leave(group: ConsumerGroup, command: Command, context: GroupsContext): GroupsDecision | Problem {

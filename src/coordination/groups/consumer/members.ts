@@ -2,6 +2,7 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import { hasSameProtocols } from '../classic-group.ts'
+import { cancelTimers, write } from '../record-draft.ts'
 import {
   type ConsumerGroup,
   type ConsumerMember,
@@ -9,7 +10,7 @@ import {
   type MemberMetadata,
   staticMember,
 } from './consumer-group.ts'
-import { type ConsumerDraft, cancelTimers, write } from './draft.ts'
+import type { ConsumerDraft } from './draft.ts'
 import { noPartitions, type PartitionSet } from './partitions.ts'
 import { reconcile } from './reconcile.ts'
 import { currentAssignmentRecord, memberMetadataRecord, memberTombstones, targetRecord } from './records.ts'

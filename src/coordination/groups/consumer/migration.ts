@@ -17,6 +17,7 @@ import {
 import { type GroupsContext, type GroupsDecision, timerKey } from '../decision.ts'
 import { draftOf, noChange, persistGroup, renewSession, toDecision } from '../draft.ts'
 import { failParkedRequests, prepareRebalance } from '../rebalance.ts'
+import { cancelTimers, write } from '../record-draft.ts'
 import { groupTombstone } from '../tombstones.ts'
 import {
   byTopicId,
@@ -32,7 +33,7 @@ import {
   newMember,
   topicsOfMember,
 } from './consumer-group.ts'
-import { cancelTimers, consumerDraft, sessionTimer, write } from './draft.ts'
+import { consumerDraft, sessionTimer } from './draft.ts'
 import { eachPartition, filter, type PartitionSet, partitionKey, union } from './partitions.ts'
 import {
   assignmentEpochRecord,

@@ -1,7 +1,8 @@
 /** Removes members that have left or timed out. Their partitions become free at once. */
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
+import { finish, write } from '../record-draft.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
-import { consumerDraft, finish, write } from './draft.ts'
+import { consumerDraft } from './draft.ts'
 import { deleteMember } from './members.ts'
 import { downgrade, mayDowngrade } from './migration.ts'
 import { assignmentEpochRecord } from './records.ts'

@@ -1,24 +1,14 @@
 /** Raises the group epoch when subscriptions or topics have changed, and computes the target assignment for it. */
-import { crc32c } from '../../../protocol/records/crc32c.ts'
+
 import type { GroupsContext, TopicLookup } from '../decision.ts'
+import { hashOf } from '../metadata-hash.ts'
+import { write } from '../record-draft.ts'
 import { assignors } from './assignors/index.ts'
 import { assignUniformly } from './assignors/uniform.ts'
 import { type ConsumerGroup, subscribedTopicsOf, topicsOfMember } from './consumer-group.ts'
-import { type ConsumerDraft, write } from './draft.ts'
+import type { ConsumerDraft } from './draft.ts'
 import { isSameSet, noPartitions } from './partitions.ts'
 import { assignmentEpochRecord, groupEpochRecord, regexRecord, targetRecord } from './records.ts'
-
-/** Does not depend on the order. It differs from Kafka's hash, which costs a migrated group one epoch. */
-function hashOf(texts: Iterable<string>): bigint {
-  let sum = 0
-  let count = 0
-  for (const text of texts) {
-    const bytes = Buffer.from(text)
-    sum += crc32c(bytes, 0, bytes.length) >>> 0
-    count++
-  }
-  return BigInt.asIntN(64, (BigInt(count) << 48n) + BigInt(sum))
-}
 
 /** By topic id, for the subscribed topics that exist. */
 function partitionCounts(group: ConsumerGroup, topics: TopicLookup): Map<string, number> {

@@ -1,8 +1,10 @@
 /** DeleteGroups: deletes empty groups and their committed offsets (KIP-229). */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DeleteGroupsCommand, GroupChange, GroupsDecision, TimerChange } from '../decision.ts'
 import { timerKey } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
+import { topicIdsWithState } from '../share/share-group.ts'
 import { type GroupsState, hasPendingOffsets } from '../state.ts'
 import { tombstonesOf } from '../tombstones.ts'
 
@@ -27,6 +29,12 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
 }
 
 function validateDelete(state: GroupsState, groupId: string): number {
+  const shareGroup = state.shareGroups.get(groupId)
+  // The host deletes the group's share state first. If some is left, a member has joined since.
+  if (shareGroup !== undefined)
+    return shareGroup.members.size > 0 || topicIdsWithState(shareGroup).size > 0
+      ? errorCode.NON_EMPTY_GROUP
+      : 0
   const group = state.groups.get(groupId)
   const consumerGroup = state.consumerGroups.get(groupId)
   if (group === undefined && consumerGroup === undefined) return errorCode.GROUP_ID_NOT_FOUND

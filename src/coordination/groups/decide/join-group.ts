@@ -65,7 +65,8 @@ export function decideJoinGroup(
   }
   const consumerGroup = state.consumerGroups.get(request.groupId)
   if (consumerGroup !== undefined) return joinConsumerGroup(state, consumerGroup, command, context)
-  if (state.foreign.has(request.groupId)) return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
+  if (state.shareGroups.has(request.groupId) || state.foreign.has(request.groupId))
+    return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return reject(command, errorCode.UNKNOWN_MEMBER_ID)
   const group = existing ?? newGroup(request.groupId)

@@ -86,6 +86,7 @@ function validateConsumerCommit(
   apiVersion: number | null,
   { topics }: GroupsContext,
 ): number | null {
+  if (state.shareGroups.has(request.groupId)) return errorCode.GROUP_ID_NOT_FOUND
   const group = state.consumerGroups.get(request.groupId)
   if (group === undefined) return null
   const partitions = request.topics.flatMap(({ name, topicId, partitions }) =>

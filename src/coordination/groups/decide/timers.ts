@@ -17,6 +17,7 @@ import {
   rebalanceAfterRemoval,
   removeMember,
 } from '../rebalance.ts'
+import { removeShareMember } from '../share/heartbeat.ts'
 import type { GroupsState } from '../state.ts'
 
 type Timed<T extends GroupEvent['type']> = Extract<GroupEvent, { readonly type: T }>
@@ -29,6 +30,9 @@ export function decideSessionExpired(
   const consumerGroup = state.consumerGroups.get(command.groupId)
   if (consumerGroup?.members.has(command.memberId))
     return removeMembers(consumerGroup, new Set([command.memberId]), context)
+  const shareGroup = state.shareGroups.get(command.groupId)
+  if (shareGroup?.members.has(command.memberId))
+    return removeShareMember(shareGroup, command.memberId, context)
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
   if (group === undefined || member === undefined) return noChange

@@ -3,8 +3,10 @@
  *
  * The new topic may already exist and have commits, which are kept.
  */
+
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
+import { forgetDeletedTopics } from '../share/share-state.ts'
 import { committedOffset, type GroupsState } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
@@ -13,7 +15,7 @@ export function decideTopicsDeleted(
   topics: readonly string[],
   context: GroupsContext,
 ): GroupsDecision {
-  const records: GroupRecord[] = []
+  const records: GroupRecord[] = forgetDeletedTopics(state, context.topics)
   for (const [groupId, offsets] of state.offsets) {
     for (const topic of topics) {
       const presentId = context.topics.idOf(topic)

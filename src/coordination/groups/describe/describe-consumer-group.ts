@@ -1,32 +1,18 @@
 /** ConsumerGroupDescribe, versions 0–1: a consumer group's epochs, members and assignments (KIP-848). */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type { ConsumerGroupDescribeResponseInput } from '../../../protocol/messages/consumer-group-describe.ts'
 import { groupState } from '../consumer/consumer-group.ts'
-import { noPartitions, type PartitionSet, toList, union } from '../consumer/partitions.ts'
+import { noPartitions, type PartitionSet, union } from '../consumer/partitions.ts'
 import { preferredAssignor } from '../consumer/target-assignment.ts'
 import type { GroupsContext } from '../decision.ts'
+import { groupNotFound } from '../group-type.ts'
 import type { GroupsState } from '../state.ts'
+import { describeError, namedAssignment } from './described-group.ts'
 
 export type DescribedConsumerGroup = ConsumerGroupDescribeResponseInput['groups'][number]
 
 const MEMBER_TYPES = { classic: 0, consumer: 1 } as const
-
-export function describeConsumerGroupError(
-  groupId: string,
-  code: number,
-  errorMessage: string | null = null,
-): DescribedConsumerGroup {
-  return {
-    errorCode: code,
-    errorMessage,
-    groupId,
-    groupState: '',
-    groupEpoch: 0,
-    assignmentEpoch: 0,
-    assignorName: '',
-    members: [],
-  }
-}
 
 export function describeConsumerGroup(
   state: GroupsState,
@@ -35,16 +21,10 @@ export function describeConsumerGroup(
 ): DescribedConsumerGroup {
   const group = state.consumerGroups.get(groupId)
   if (group === undefined) {
-    const exists = state.groups.has(groupId) || state.foreign.has(groupId)
-    const message = exists ? `Group ${groupId} is not a consumer group.` : `Group ${groupId} not found.`
-    return describeConsumerGroupError(groupId, errorCode.GROUP_ID_NOT_FOUND, message)
+    const problem = groupNotFound(state, groupId, 'consumer')
+    return describeError(groupId, problem.errorCode, problem.errorMessage)
   }
-  const named = (partitions: PartitionSet) => ({
-    topicPartitions: toList(partitions).flatMap((topic) => {
-      const topicName = context.topics.nameOf(topic.topicId)
-      return topicName === undefined ? [] : { ...topic, topicName }
-    }),
-  })
+  const named = (partitions: PartitionSet) => namedAssignment(partitions, context.topics)
   return {
     errorCode: errorCode.NONE,
     groupId,

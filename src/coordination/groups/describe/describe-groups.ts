@@ -4,10 +4,12 @@
  * Member metadata is included only for a stable group. An unknown group gets GROUP_ID_NOT_FOUND from version
  * 6 (KIP-1043). Older versions describe it as Dead, without an error.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DescribeGroupsResponseInput } from '../../../protocol/messages/describe-groups.ts'
 import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import { type ClassicGroup, metadataFor, noBytes } from '../classic-group.ts'
+import { groupNotFound } from '../group-type.ts'
 import type { GroupsState } from '../state.ts'
 
 export type DescribedGroup = DescribeGroupsResponseInput['groups'][number]
@@ -55,11 +57,10 @@ function missingGroup(
   operations: number | null,
 ): DescribedGroup {
   const isError = apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND
-  const reason = state.consumerGroups.has(groupId) ? 'is not a classic group' : 'not found'
   return {
     ...emptyDescription(groupId),
     errorCode: isError ? errorCode.GROUP_ID_NOT_FOUND : 0,
-    errorMessage: isError ? `Group ${groupId} ${reason}.` : null,
+    errorMessage: isError ? groupNotFound(state, groupId, 'classic').errorMessage : null,
     groupState: 'Dead',
     authorizedOperations: isError ? authorizedOperationsOmitted : (operations ?? authorizedOperationsOmitted),
   }

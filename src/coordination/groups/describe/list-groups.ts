@@ -7,6 +7,7 @@
 
 import type { ListGroupsRequest, ListGroupsResponseInput } from '../../../protocol/messages/list-groups.ts'
 import { groupState } from '../consumer/consumer-group.ts'
+import { shareGroupState } from '../share/share-group.ts'
 import type { GroupsState } from '../state.ts'
 
 export type ListedGroup = ListGroupsResponseInput['groups'][number]
@@ -20,13 +21,17 @@ export function listGroups(state: GroupsState, request: ListGroupsRequest): List
     groupState: group.phase,
     groupType: 'classic',
   }))
-  const consumer = [...state.consumerGroups.values()].map((group) => ({
-    groupId: group.id,
-    protocolType: 'consumer',
-    groupState: groupState(group),
-    groupType: 'consumer',
-  }))
-  return [...classic, ...consumer].filter(
+  const listed = (type: string, groupId: string, groupState: string) => ({
+    groupId,
+    protocolType: type,
+    groupState,
+    groupType: type,
+  })
+  return [
+    ...classic,
+    ...[...state.consumerGroups].map(([id, group]) => listed('consumer', id, groupState(group))),
+    ...[...state.shareGroups].map(([id, group]) => listed('share', id, shareGroupState(group))),
+  ].filter(
     (group) => (types?.has(group.groupType) ?? true) && (states?.has(group.groupState.toLowerCase()) ?? true),
   )
 }

@@ -1,20 +1,18 @@
 /** ConsumerGroupHeartbeat (68), versions 0–1: membership of a group with server-side assignment (KIP-848). */
-import { consumerHeartbeatError } from '../../coordination/groups/consumer/heartbeat.ts'
-import { errorCode } from '../../protocol/errors.ts'
-import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
-import { randomUuid } from '../../runtime/random.ts'
-import { replyBody } from '../coordinators/groups/group-coordinators.ts'
-import { allOf, needs, needsGroup } from './common/access.ts'
-import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, serve } from './common/handler.ts'
+import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import { consumerGroupHeartbeat } from '../../../protocol/messages/consumer-group-heartbeat.ts'
+import { randomUuid } from '../../../runtime/random.ts'
+import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
+import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'
+import { errorResponses } from '../common/error-responses.ts'
+import { type AccessTo, serve } from '../common/handler.ts'
 
 const access: AccessTo<typeof consumerGroupHeartbeat> = allOf(
   needsGroup('READ', errorResponses.ConsumerGroupHeartbeat),
-  needs(
-    ({ subscribedTopicNames }, permissions) =>
-      (subscribedTopicNames ?? []).every((name) => permissions.authorize('DESCRIBE', 'Topic', name))
-        ? 0
-        : errorCode.TOPIC_AUTHORIZATION_FAILED,
+  needsAllTopics(
+    'DESCRIBE',
+    ({ subscribedTopicNames }) => subscribedTopicNames ?? [],
     errorResponses.ConsumerGroupHeartbeat,
   ),
 )
@@ -24,7 +22,7 @@ export const consumerGroupHeartbeatHandler = serve(
   access,
   (request, call, permissions) => {
     const { broker, apiVersion } = call
-    const errorMessage = broker.groups.refuseConsumerProtocol()
+    const errorMessage = broker.groups.refuseMember('consumer')
     if (errorMessage !== null) {
       call.reply(consumerHeartbeatError({ errorCode: errorCode.UNSUPPORTED_VERSION, errorMessage }))
       return
