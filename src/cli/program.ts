@@ -10,6 +10,7 @@ import { SOFTWARE_VERSION } from '../protocol/software-version.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { registerAclCommands } from './access/acl.ts'
 import { addQuotaCommands } from './access/quota.ts'
+import { addTokenCommands } from './access/token.ts'
 import { addUserCommands } from './access/user.ts'
 import { addClusterCommands } from './cluster/cluster.ts'
 import { addConfigCommands } from './cluster/config.ts'
@@ -100,6 +101,7 @@ export async function runProgram(
   addTransactionCommands(program, context)
   addConfigCommands(program, context)
   addUserCommands(program, context)
+  addTokenCommands(program, context)
   addQuotaCommands(program, context)
   registerAclCommands(program, context)
   addClusterCommands(program, context)

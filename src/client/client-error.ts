@@ -79,6 +79,12 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   INVALID_PRODUCER_EPOCH: 'the producer epoch is not the current one',
   TRANSACTIONAL_ID_NOT_FOUND: 'the transactional id does not exist',
   UNSTABLE_OFFSET_COMMIT: 'an open transaction has committed offsets for the partition',
+  DELEGATION_TOKEN_AUTH_DISABLED: 'tokens are disabled; set delegation.token.secret.key on every node',
+  DELEGATION_TOKEN_NOT_FOUND: 'no token has this HMAC',
+  DELEGATION_TOKEN_EXPIRED: 'the token has expired',
+  DELEGATION_TOKEN_OWNER_MISMATCH: "only the token's owner and its renewers may change it",
+  DELEGATION_TOKEN_AUTHORIZATION_FAILED: 'a token for another user needs CREATE_TOKENS on that user',
+  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: 'log in with SASL or a client certificate, and not with a token',
   INVALID_REPLICATION_FACTOR: 'the replication factor is larger than the number of brokers',
 }
 

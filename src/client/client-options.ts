@@ -128,10 +128,12 @@ function checkSasl(sasl: SaslOptions): void {
     checkOptions<PasswordOptions>(
       'sasl',
       sasl,
-      { mechanism, username: rule.text, password: rule.text },
+      { mechanism, username: rule.text, password: rule.text, tokenAuth: rule.boolean },
       { user: 'username' },
     )
     requireOptions('sasl', sasl, 'username', 'password')
+    if (sasl.tokenAuth && sasl.mechanism === 'plain')
+      throw invalidOption('tokenAuth of sasl needs a SCRAM mechanism')
   }
 }
 

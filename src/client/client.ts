@@ -20,6 +20,14 @@ import {
 import { Processor } from './processing/processor.ts'
 import { Transformer, type TransformHandler } from './processing/transformer.ts'
 import { Producer, type ProducerOptions } from './producer/producer.ts'
+import { ShareConsumer } from './share/share-consumer.ts'
+import {
+  checkWorkOptions,
+  type ShareConsumerOptions,
+  type WorkHandler,
+  type WorkOptions,
+} from './share/share-options.ts'
+import { Worker } from './share/worker.ts'
 
 interface Closable {
   close(options?: CallOptions): Promise<void>
@@ -57,6 +65,27 @@ export class Client implements AsyncDisposable {
   consumer<Key = Buffer, Value = Buffer>(options: ConsumerOptions<Key, Value> = {}): Consumer<Key, Value> {
     this.#requireOpen()
     return own(this.#consumers, new Consumer(this.#cluster, options))
+  }
+
+  shareConsumer<Key = Buffer, Value = Buffer>(
+    options: ShareConsumerOptions<Key, Value>,
+  ): ShareConsumer<Key, Value> {
+    this.#requireOpen()
+    return own(this.#consumers, new ShareConsumer(this.#cluster, options))
+  }
+
+  /**
+   * Works on a queue: runs `handler` on a share group's records, concurrently and in no order. Any number of workers
+   * can share a partition. Resolves after `signal` aborts or the client closes, when the acquired jobs are done.
+   */
+  async work<Key = Buffer, Value = Buffer>(
+    options: WorkOptions<Key, Value>,
+    handler: WorkHandler<Key, Value>,
+  ): Promise<void> {
+    checkWorkOptions(options, handler)
+    await this.#runUntilStopped(options.signal, (lifetime) =>
+      new Worker(this.#cluster, options, handler).run(lifetime),
+    )
   }
 
   /**
@@ -128,7 +157,7 @@ export class Client implements AsyncDisposable {
     const processing = {
       close: () => {
         stop.abort()
-        // The caller of `process` or `transform` receives the error.
+        // The caller of `process`, `transform` or `work` receives the error.
         return running.catch(() => {})
       },
     }

@@ -17,10 +17,22 @@ export type {
 export type { ConfigAlteration, ConfigResource, ResourceConfigs } from './admin/configs.ts'
 export type { FeatureUpdate } from './admin/features.ts'
 export type { PartitionLag } from './admin/group-offsets.ts'
+export type {
+  ShareGroupDetails,
+  ShareGroupMember,
+  SharePartitionOffset,
+} from './admin/group-types/share-groups.ts'
+export type {
+  StreamsGroupDetails,
+  StreamsGroupMember,
+  StreamsTask,
+  Subtopology,
+} from './admin/group-types/streams-groups.ts'
 export type { GroupDetails, GroupListing, GroupMember, MemberIdentity } from './admin/groups.ts'
 export type { LogDir, LogDirReplica, ReplicaLogDir } from './admin/log-dirs.ts'
 export type { ListedOffset, OffsetSpec } from './admin/offsets.ts'
 export type { EntityQuotas, QuotaAlteration, QuotaEntity } from './admin/quotas.ts'
+export type { DelegationToken, NewDelegationToken } from './admin/tokens.ts'
 export type { CreatedTopic, NewPartitions, NewTopic, PartitionDetails, TopicDetails } from './admin/topics.ts'
 export type {
   ActiveProducer,
@@ -73,5 +85,8 @@ export {
   type RecordMetadata,
   type Transaction,
 } from './producer/producer.ts'
+export type { ShareConsumer } from './share/share-consumer.ts'
+export type { ShareConsumerOptions, ShareOptions, WorkHandler, WorkOptions } from './share/share-options.ts'
+export type { ShareRecord } from './share/share-record.ts'
 export { defineTopic, type Serializer, type SerializerContext, serializers, type Topic } from './topic.ts'
 export type { GroupMetadata, HeadersInput, PartitionOffset, RecordHeaders, TopicPartition } from './types.ts'

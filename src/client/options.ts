@@ -23,6 +23,10 @@ export const rule = {
     expected: 'an AbortSignal',
     accepts: (value: unknown) => typeof (value as Partial<AbortSignal> | null)?.aborted === 'boolean',
   },
+  duration: {
+    expected: 'a number that is not negative',
+    accepts: (value: unknown) => typeof value === 'number' && value >= 0,
+  },
   integer: (min: number, max = 2 ** 31 - 1): OptionRule => ({
     expected: `an integer from ${min} to ${max}`,
     accepts: (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,

@@ -15,9 +15,10 @@ export const supportedOperations = {
     'IDEMPOTENT_WRITE',
   ],
   TransactionalId: ['WRITE', 'DESCRIBE', 'TWO_PHASE_COMMIT'],
+  DelegationToken: ['DESCRIBE'],
+  User: ['CREATE_TOKENS', 'DESCRIBE_TOKENS'],
 } as const satisfies Readonly<Record<string, readonly Operation[]>>
 
-/** The resource types that Sluice has. ACLs for the others are stored, but never consulted. */
 export type ServedResourceType = keyof typeof supportedOperations
 
 export function authorizedOperations(

@@ -1,4 +1,4 @@
-/** `sluice user` and the client properties of all commands, against a cluster with TLS and SASL. */
+/** `sluice user`, `sluice token` and the client properties of all commands, against a cluster with TLS and SASL. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { runProgram } from '../../src/cli/program.ts'
 import { type StartedCluster, startCluster } from '../../src/embedded/testing.ts'
@@ -30,6 +30,7 @@ beforeAll(async () => {
   provider = await IdentityProvider.start()
   const configs = {
     ...provider.brokerConfigs,
+    'delegation.token.secret.key': 'secret',
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
   }
   cluster = await startCluster({ tls: true, users: { admin: 'hunter2' }, topics: ['orders'], configs })
@@ -88,6 +89,22 @@ async function canLogIn(user: string, password: string, mechanism = 'SCRAM-SHA-5
   )
   return output.includes('orders')
 }
+
+test('creates, lists, renews and expires a delegation token', async () => {
+  const { output } = await sluice('token create --owner carol --renewer admin --max-lifetime 2h')
+  const [, tokenId, hmac] = /username="(.+)" password="(.+)"/.exec(output)
+  const login = properties('sasl.mechanism=SCRAM-SHA-256', output.trim().split('\n').at(-1))
+  expect((await listWith(login)).output).toContain('orders')
+  const [listed] = JSON.parse((await sluice('token list -o json')).output)
+  expect(listed).toMatchObject({ tokenId, owner: 'User:carol', maxExpiresMs: listed.issuedMs + 7_200_000 })
+  expect(listed).not.toHaveProperty('hmac')
+  expect((await sluice('token list --show-hmac')).output).toContain(hmac)
+  const renewed = JSON.parse((await sluice(`token renew ${tokenId} --period 1m -o json`)).output)
+  expect(renewed.expiresMs).toBeLessThan(listed.expiresMs)
+  expect((await sluice(`token expire ${tokenId}`)).output).toBe(`Expired token ${tokenId}\n`)
+  expect((await listWith(login)).exitCode).toBe(1)
+  expect((await sluice(`token renew ${tokenId}`)).errors).toContain('no token that you may see has this id')
+})
 
 test('creates, changes and deletes a user', async () => {
   const created = await sluice('user create carol --iterations 5000', {

@@ -17,6 +17,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
 import type { Balancer } from './balancer.ts'
+import type { DelegationTokenManager } from './delegation-token-manager.ts'
 import type { Requester } from './envelope.ts'
 
 export interface ControllerContext {
@@ -29,6 +30,7 @@ export interface ControllerContext {
   readonly requester: Requester | null
   readonly mutationQuotas: MutationQuotas
   readonly balancer: Balancer
+  readonly tokens: DelegationTokenManager
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined

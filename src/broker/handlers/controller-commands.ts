@@ -20,6 +20,7 @@ import { incrementalAlterConfigsCommand } from './incremental-alter-configs.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand, updateRaftVoterCommand } from './raft-voters.ts'
 import { aclCommands } from './security/acls.ts'
 import { quotaCommands } from './security/client-quotas.ts'
+import { tokenCommands } from './security/delegation-tokens.ts'
 import { scramCommands } from './security/scram-credentials.ts'
 import { unregisterBrokerCommand } from './unregister-broker.ts'
 import { updateFeaturesCommand } from './update-features.ts'
@@ -45,6 +46,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(reportLoadCommand),
   untyped(balanceCommand),
   ...scramCommands,
+  ...tokenCommands,
   ...aclCommands,
   ...quotaCommands,
 ]

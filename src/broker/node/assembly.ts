@@ -13,6 +13,7 @@ import { ClusterHealth } from '../controller/cluster-health.ts'
 import { Controller } from '../controller/controller.ts'
 import { ControllerDuties } from '../controller/controller-duties.ts'
 import { ControllerLease, ownControllerLeaseMs } from '../controller/controller-lease.ts'
+import { DelegationTokenManager } from '../controller/delegation-token-manager.ts'
 import { IsrChangeLog } from '../controller/isr-change-log.ts'
 import { LoadReporter } from '../controller/load-reporter.ts'
 import { ProducerIdManager } from '../controller/producer-id-manager.ts'
@@ -261,6 +262,7 @@ function createController({ security, config, world, metrics, settings, quorum }
       node,
       random: world.random,
       balancer: new Balancer(quorum, node, world, settings),
+      tokens: new DelegationTokenManager(quorum, node, world),
       mutationQuotas: new MutationQuotas(world.clock, metrics, settings),
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)

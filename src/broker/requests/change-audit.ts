@@ -9,20 +9,26 @@ import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.t
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { alterReplicaLogDirs } from '../../protocol/messages/alter-replica-log-dirs.ts'
+import { alterShareGroupOffsets } from '../../protocol/messages/alter-share-group-offsets.ts'
 import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
 import { createAcls } from '../../protocol/messages/create-acls.ts'
+import { createDelegationToken } from '../../protocol/messages/create-delegation-token.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { createTopics } from '../../protocol/messages/create-topics.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
 import { deleteRecords } from '../../protocol/messages/delete-records.ts'
+import { deleteShareGroupOffsets } from '../../protocol/messages/delete-share-group-offsets.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
+import { expireDelegationToken } from '../../protocol/messages/expire-delegation-token.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { offsetDelete } from '../../protocol/messages/offset-delete.ts'
 import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
+import { renewDelegationToken } from '../../protocol/messages/renew-delegation-token.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
 import { updateFeatures } from '../../protocol/messages/update-features.ts'
+import { formatPrincipal } from '../../protocol/principal.ts'
 import type { Fields, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import type { AuditLog } from '../security/audit-log.ts'
@@ -39,6 +45,18 @@ function audited<Q extends Fields, R extends Fields>(
 
 function topicNames({ topics }: { readonly topics: readonly { readonly name: string }[] }): string[] {
   return topics.map(({ name }) => `topic ${name}`)
+}
+
+function shareGroupTopics(request: {
+  readonly groupId: string
+  readonly topics: readonly { readonly topicName: string }[]
+}): string[] {
+  return [`group ${request.groupId}`, ...request.topics.map(({ topicName }) => `topic ${topicName}`)]
+}
+
+/** These requests name their token only by its HMAC, which is a secret. */
+function tokenExpiry({ expiryTimestampMs }: { readonly expiryTimestampMs: bigint }): string[] {
+  return [`delegation token (expiry timestamp ${expiryTimestampMs})`]
 }
 
 /** Only the names: a value may be a secret. */
@@ -68,6 +86,8 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
   audited(incrementalAlterConfigs, ({ resources }) => resources.map(configNames)),
   audited(deleteGroups, ({ groupsNames }) => groupsNames.map((name) => `group ${name}`)),
   audited(offsetDelete, (request) => [`group ${request.groupId}`, ...topicNames(request)]),
+  audited(alterShareGroupOffsets, shareGroupTopics),
+  audited(deleteShareGroupOffsets, shareGroupTopics),
   audited(balance, ({ action, topics }) =>
     action === balanceAction.describe
       ? []
@@ -89,6 +109,11 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
     ...upsertions.map(({ name }) => `set user ${name}`),
     ...deletions.map(({ name }) => `delete user ${name}`),
   ]),
+  audited(createDelegationToken, (_, token) => [
+    `delegation token ${token.tokenId} of ${formatPrincipal(token)}`,
+  ]),
+  audited(renewDelegationToken, (_, response) => tokenExpiry(response)),
+  audited(expireDelegationToken, (_, response) => tokenExpiry(response)),
   audited(alterClientQuotas, ({ entries }) =>
     entries.map(({ entity, ops }) => {
       const parts = entity.map((part) => `${part.entityType} ${part.entityName ?? '<default>'}`)

@@ -25,6 +25,7 @@ export type SaslStep =
       readonly principal: string
       /** Milliseconds until the credential expires, or null if it does not. */
       readonly lifetimeMs: number | null
+      readonly usesDelegationToken?: boolean
     }
   | {
       readonly kind: 'failure'

@@ -35,6 +35,7 @@ interface Login {
   readonly mechanism: string
   /** Infinite if the session does not expire. */
   readonly expiresMs: number
+  readonly usesDelegationToken: boolean
 }
 
 /** An exchange of tokens that a handshake has started. */
@@ -84,6 +85,10 @@ export class SaslSession {
   /** Null until the client has authenticated. */
   get principal(): string | null {
     return this.#login?.principal ?? null
+  }
+
+  get usesDelegationToken(): boolean {
+    return this.#login?.usesDelegationToken === true
   }
 
   /** The connection must close after the response that reports the failure. */
@@ -161,7 +166,12 @@ export class SaslSession {
       this.#environment.lifetimeMsMax(this.#listenerName, mechanism) || Number.POSITIVE_INFINITY,
     )
     const expiresMs = this.#environment.clock.monotonicMs() + lifetimeMs
-    this.#login = { principal: step.principal, mechanism, expiresMs }
+    this.#login = {
+      principal: step.principal,
+      mechanism,
+      expiresMs,
+      usesDelegationToken: step.usesDelegationToken === true,
+    }
     this.#attempt = null
     this.#onAuthenticated()
     return { ...response, sessionLifetimeMs: lifetimeMs <= Number.MAX_SAFE_INTEGER ? BigInt(lifetimeMs) : 0n }

@@ -20,6 +20,8 @@ export interface AclFlags extends ClusterFlags {
   readonly topic?: readonly string[]
   readonly group?: readonly string[]
   readonly transactionalId?: readonly string[]
+  readonly delegationToken?: readonly string[]
+  readonly userPrincipal?: readonly string[]
   readonly cluster?: boolean
   readonly operation?: readonly OperationName[]
   readonly producer?: boolean
@@ -58,6 +60,8 @@ const resourceOptions: Readonly<Record<string, string>> = {
   Topic: '--topic',
   Group: '--group',
   TransactionalId: '--transactional-id',
+  DelegationToken: '--delegation-token',
+  User: '--user-principal',
   Cluster: '--cluster',
 }
 
@@ -83,6 +87,8 @@ export function withResourceFlags(command: Command): Command {
     .option('--topic <name>', 'a topic, repeatable', collectText)
     .option('--group <id>', 'a consumer group, repeatable', collectText)
     .option('--transactional-id <id>', 'a transactional id, repeatable', collectText)
+    .option('--delegation-token <id>', 'a delegation token, repeatable', collectText)
+    .option('--user-principal <user>', 'an owner of delegation tokens, repeatable', collectText)
     .option('--cluster', 'the cluster')
 }
 
@@ -105,6 +111,11 @@ export function resourcesOf(flags: AclFlags): Resource[] {
     ...named('Topic', flags.topic),
     ...named('Group', flags.group),
     ...named('TransactionalId', flags.transactionalId),
+    ...named('DelegationToken', flags.delegationToken),
+    ...named(
+      'User',
+      flags.userPrincipal?.map((user) => (user === WILDCARD ? user : principalOf(user))),
+    ),
     ...named('Cluster', flags.cluster ? [CLUSTER_NAME] : []),
   ]
   const unnamed = resources.find(({ name }) => name === '')

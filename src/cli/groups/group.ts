@@ -1,41 +1,99 @@
 /** `sluice group …`: list, describe, reset, delete. */
-import type { Command } from 'commander'
-import { deleteGroup, describeGroup, listAllGroups } from '../../client/admin/groups.ts'
+import { type Command, Option } from 'commander'
+import { GROUP_TYPES, type GroupMember } from '../../client/admin/group-types/group-details.ts'
+import type { StreamsGroupMember, StreamsTask } from '../../client/admin/group-types/streams-groups.ts'
+import {
+  deleteGroup,
+  describeGroup,
+  type GroupDescription,
+  listAllGroups,
+} from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { byTopic, partitionName } from '../../client/group/partitions.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { escapeControls, printEach, printRows } from '../output.ts'
+import { escapeControls, printEach, printRows, type Row } from '../output.ts'
 import { addResetCommand } from './reset.ts'
 
 const OFFSET_COLUMNS = ['topic', 'partition', 'committedOffset', 'logEndOffset', 'lag', 'memberId', 'host']
+const SHARE_OFFSET_COLUMNS = ['topic', 'partition', 'startOffset', 'logEndOffset', 'lag', 'assignedMembers']
+const MEMBER_COLUMNS = ['memberId', 'clientId', 'host', 'partitions']
+const STREAMS_MEMBER_COLUMNS = ['memberId', 'processId', 'host', 'active', 'standby', 'warmup']
+
+interface DescribeFlags extends ClusterFlags {
+  readonly summary?: boolean
+  readonly members?: boolean
+}
+
+/** As Kafka Streams names them. */
+function taskNames(tasks: readonly StreamsTask[]): string {
+  return tasks.map(({ subtopologyId, partition }) => `${subtopologyId}_${partition}`).join(',')
+}
+
+function memberRow(member: GroupMember | StreamsGroupMember): Row {
+  const partitions = byTopic(member.assignment)
+    .map(([topic, ofTopic]) => `${topic}:${ofTopic.map(({ partition }) => partition).join(',')}`)
+    .join(' ')
+  if (!('activeTasks' in member)) return { ...member, partitions }
+  const [active = '', standby = '', warmup = ''] = [
+    member.activeTasks,
+    member.standbyTasks,
+    member.warmupTasks,
+  ].map(taskNames)
+  return { ...member, partitions, active, standby, warmup }
+}
+
+function tableOf({ type, members, offsets }: GroupDescription, flags: DescribeFlags): [Row[], string[]] {
+  if (flags.members)
+    return [members.map(memberRow), type === 'streams' ? STREAMS_MEMBER_COLUMNS : MEMBER_COLUMNS]
+  if (type !== 'share') return [offsets.map((offset) => ({ ...offset })), OFFSET_COLUMNS]
+  const assigned = Map.groupBy(
+    members.flatMap(({ assignment }) => assignment),
+    partitionName,
+  )
+  const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag }) => ({
+    topic,
+    partition,
+    startOffset: committedOffset,
+    logEndOffset,
+    lag,
+    assignedMembers: assigned.get(partitionName({ topic, partition }))?.length ?? 0,
+  }))
+  return [rows, SHARE_OFFSET_COLUMNS]
+}
 
 async function describe(
   { terminal }: CliContext,
   cluster: Cluster,
   group: string,
-  flags: ClusterFlags & { readonly summary?: boolean },
+  flags: DescribeFlags,
 ): Promise<void> {
-  const { state, memberCount: members, protocol, offsets } = await describeGroup(cluster, group)
+  const description = await describeGroup(cluster, group)
+  const { state, type, memberCount: members, protocol, offsets } = description
   const shared = { group, state, members, protocol }
   if (flags.summary) {
     const row = { ...shared, totalLag: offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0) }
-    return printRows(terminal, flags.output, [row], Object.keys(row))
+    return printRows(terminal, flags.output, [{ ...row, type }], Object.keys(row))
   }
-  if (flags.output === 'table')
-    await terminal.write(`${escapeControls(`group ${group}  ${state}  members ${members}  ${protocol}`)}\n\n`)
+  const kind = type === 'share' || type === 'streams' ? `${type} group` : 'group'
+  const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
+  if (flags.output === 'table') await terminal.write(`${escapeControls(heading)}\n\n`)
+  const [rows, columns] = tableOf(description, flags)
   await printRows(
     terminal,
     flags.output,
-    offsets.map((offset) => ({ ...offset, ...shared })),
-    OFFSET_COLUMNS,
+    rows.map((row) => ({ ...row, ...shared, type })),
+    columns,
   )
 }
 
 export function addGroupCommands(program: Command, context: CliContext): void {
-  const group = program.command('group').description('manage consumer groups')
-  withClusterFlags(group.command('list').alias('ls').description('list groups'), context).action(
-    (flags: ClusterFlags) =>
+  const group = program.command('group').description('manage consumer, share and streams groups')
+  withClusterFlags(group.command('list').alias('ls').description('list groups'), context)
+    .addOption(new Option('--type <type>', 'only groups of this type').choices(GROUP_TYPES))
+    .action((flags: ClusterFlags & { readonly type?: string }) =>
       withCluster(context, flags, async (cluster) => {
-        const rows = (await listAllGroups(cluster)).map(({ groupId, state, protocolType, type }) => ({
+        const listed = (await listAllGroups(cluster)).filter(({ type }) => type === (flags.type ?? type))
+        const rows = listed.map(({ groupId, state, protocolType, type }) => ({
           group: groupId,
           state,
           protocolType,
@@ -43,9 +101,10 @@ export function addGroupCommands(program: Command, context: CliContext): void {
         }))
         await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType', 'type'])
       }),
-  )
+    )
   withClusterFlags(group.command('describe <group>').description("show a group's offsets and lag"), context)
     .option('-s, --summary', "show one row with the group's state and total lag")
+    .addOption(new Option('--members', 'show the members and their partitions or tasks').conflicts('summary'))
     .action((groupId: string, flags: ClusterFlags) =>
       withCluster(context, flags, (cluster) => describe(context, cluster, groupId, flags)),
     )

@@ -1,8 +1,7 @@
-/** `sluice group reset`: moves the committed offsets of a group. At a terminal it shows the plan and asks first. */
+/** `sluice group reset`: moves a group's committed offsets or start offsets. At a terminal it shows the plan and asks first. */
 import type { Command } from 'commander'
-import { listGroupOffsets } from '../../client/admin/group-offsets.ts'
-import { describeGroups, resetOffsets } from '../../client/admin/groups.ts'
-import { ClientError } from '../../client/client-error.ts'
+import { alterPositions, listPositions } from '../../client/admin/group-types/positions.ts'
+import { groupTypeOf } from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { partitionName } from '../../client/group/partitions.ts'
 import {
@@ -30,6 +29,7 @@ interface ResetFlags extends ClusterFlags {
   readonly to: string
   readonly value?: string
   readonly partition?: number[]
+  readonly share?: boolean
   readonly dryRun?: boolean
   readonly execute?: boolean
 }
@@ -54,15 +54,6 @@ function targetOf({ to, value }: ResetFlags, nowMs: number): Position {
   return position
 }
 
-async function groupExists(cluster: Cluster, groupId: string): Promise<boolean> {
-  try {
-    return (await describeGroups(cluster, [groupId])).length > 0
-  } catch (error) {
-    if (error instanceof ClientError && error.code === 'GROUP_ID_NOT_FOUND') return false
-    throw error
-  }
-}
-
 async function reset(
   { terminal, world }: CliContext,
   cluster: Cluster,
@@ -70,14 +61,18 @@ async function reset(
   flags: ResetFlags,
 ): Promise<void> {
   const target = targetOf(flags, world.clock.wallMs())
-  const committed = await listGroupOffsets(cluster, groupId)
+  const type = await groupTypeOf(cluster, groupId)
+  if (flags.share && type !== null && type !== 'share')
+    throw new Error(`group ${groupId} is a ${type} group; omit --share`)
+  const group = { groupId, type: type ?? (flags.share ? 'share' : 'classic') }
+  const committed = await listPositions(cluster, group)
   const topics = flags.topic ?? committed.map(({ topic }) => topic)
   if (topics.length === 0)
     throw new Error(`group ${groupId} has no committed offsets; name a topic with --topic`)
   const offsets = await offsetsAt(cluster, await partitionsOf(cluster, topics, flags.partition), target)
   const previous = new Map(committed.map((one) => [partitionName(one), one.offset]))
   const rows = offsets.map((one) => ({ ...one, previousOffset: previous.get(partitionName(one)) ?? null }))
-  if (committed.length === 0 && !(await groupExists(cluster, groupId)))
+  if (committed.length === 0 && type === null)
     warn(terminal, `group ${groupId} does not exist; a reset creates it`)
   const ask = flags.dryRun || flags.execute ? undefined : terminal.readLine
   // With its output captured, the command runs in a script, even if that script has a terminal.
@@ -85,9 +80,9 @@ async function reset(
     await terminal.write(table(rows, COLUMNS))
     if (!/^y(es)?$/i.test((await ask('Commit these offsets? [y/N] ')).trim()))
       throw new Error('nothing was changed')
-    return resetOffsets(cluster, groupId, offsets)
+    return alterPositions(cluster, group, offsets)
   }
-  if (!flags.dryRun) await resetOffsets(cluster, groupId, offsets)
+  if (!flags.dryRun) await alterPositions(cluster, group, offsets)
   await printRows(terminal, flags.output, rows, COLUMNS)
 }
 
@@ -107,6 +102,7 @@ export function addResetCommand(group: Command, context: CliContext): void {
     .requiredOption('--to <position>', `${POSITION_HELP}; or offset or time, with --value`)
     .option('--value <text>', 'the offset for --to offset, or the time for --to time')
     .option('-p, --partition <numbers>', 'reset only these partitions, separated by commas', parseNumberList)
+    .option('--share', 'create a group that does not exist as a share group')
   withPlanFlags(withAliases(command, { '--topics': '--topic' }), 'do not ask at a terminal').action(
     (groupId: string, flags: ResetFlags) =>
       withCluster(context, flags, (cluster) => reset(context, cluster, groupId, flags)),

@@ -25,12 +25,18 @@ const ofType = (type: string): OptionRule => ({
   expected: `a ${type}`,
   accepts: (value) => typeof value === type,
 })
+const matching = (expected: string, pattern: RegExp): OptionRule => ({
+  expected,
+  accepts: (value) => typeof value === 'string' && pattern.test(value),
+})
 
 export const id = rule.integer(0)
 export const wholeNumber = rule.integer(0, Number.MAX_SAFE_INTEGER)
 export const texts = rule.arrayOf(rule.text)
 export const bigint = ofType('bigint')
 export const configType = keyOf(resourceTypes)
+export const principal = matching('a principal such as User:alice', /^[^:]+:./s)
+export const base64 = matching('a string in base64', /^[A-Za-z0-9+/]+={0,2}$/)
 const string = ofType('string')
 const nothing = rule.oneOf(null)
 const configValues = recordOf(rule.anyOf(string, ofType('number'), rule.boolean))
@@ -103,6 +109,14 @@ export const shapes = {
   newCredential: {
     required: { ...credential, password: rule.text },
     optional: { iterations: rule.integer(4_096, 16_384) },
+  },
+  newToken: {
+    required: {},
+    optional: {
+      owner: principal,
+      renewers: rule.arrayOf(principal),
+      maxLifetimeMs: rule.integer(1, Number.MAX_SAFE_INTEGER),
+    },
   },
   quotaEntity: { required: {}, optional: { user: entityName, clientId: entityName, ip: entityName } },
   quotaAlteration: {

@@ -1,4 +1,4 @@
-/** Admin operations on classic groups and on consumer groups with server-side assignment (KIP-848). */
+/** Admin operations on groups of every type. */
 import { compile } from '../../protocol/codec/compile.ts'
 import { consumerProtocolAssignment } from '../../protocol/consumer-protocol.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -13,29 +13,32 @@ import {
 } from '../../protocol/messages/describe-groups.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { listGroups } from '../../protocol/messages/list-groups.ts'
+import { shareGroupDescribe } from '../../protocol/messages/share-group-describe.ts'
+import { streamsGroupDescribe } from '../../protocol/messages/streams-group-describe.ts'
+import type { Api } from '../../protocol/schema/message.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { partitionName } from '../group/partitions.ts'
+import type { BrokerConnection } from '../network/connection.ts'
 import type { PartitionOffset, TopicPartition } from '../types.ts'
 import { type BatchOptions, byTopicAndPartition, checked, resultsByName, runBatch } from './batch.ts'
-import { alterGroupOffsets, endOffsets, listGroupOffsets } from './group-offsets.ts'
+import { alterGroupOffsets, endOffsets } from './group-offsets.ts'
+import type { GroupDetails, GroupListing, GroupMember } from './group-types/group-details.ts'
+import { lagOf, listPositions } from './group-types/positions.ts'
+import { fromShareGroup } from './group-types/share-groups.ts'
+import { fromStreamsGroup } from './group-types/streams-groups.ts'
 import { toCoordinator } from './routes.ts'
 
-export interface GroupListing {
-  readonly groupId: string
-  readonly protocolType: string
-  readonly state: string
-  /** `classic` or `consumer`. Brokers before Kafka 3.8 have only classic groups. */
-  readonly type: string
-}
+export type { GroupDetails, GroupListing, GroupMember } from './group-types/group-details.ts'
 
 export interface GroupOffset {
   readonly topic: string
   readonly partition: number
-  /** Null if the group has no committed offset. */
+  /** The start offset of a share group. Null if the group has no offset. */
   readonly committedOffset: number | null
   readonly logEndOffset: number
   readonly lag: number | null
+  /** Empty in a share group, whose partitions have no single owner. */
   readonly memberId: string
   readonly clientId: string
   readonly host: string
@@ -45,29 +48,10 @@ export interface GroupDescription {
   readonly groupId: string
   readonly state: string
   readonly protocol: string
+  readonly type: string
   readonly memberCount: number
-  readonly offsets: readonly GroupOffset[]
-}
-
-export interface GroupMember {
-  readonly memberId: string
-  /** Null unless the member is static (KIP-345). */
-  readonly instanceId: string | null
-  readonly clientId: string
-  readonly host: string
-  /** Empty if the group's protocol type is not `consumer`. */
-  readonly assignment: readonly TopicPartition[]
-  /** What the member is converging to. Null in a classic group. */
-  readonly targetAssignment: readonly TopicPartition[] | null
-}
-
-export interface GroupDetails extends GroupListing {
-  readonly coordinator: number
-  /** The assignor, or the chosen protocol of another protocol type. */
-  readonly assignor: string
-  /** Null for a classic group. */
-  readonly groupEpoch: number | null
   readonly members: readonly GroupMember[]
+  readonly offsets: readonly GroupOffset[]
 }
 
 /** A static member by its instance id, or any member by its member id. */
@@ -78,6 +62,8 @@ export type MemberIdentity =
 const toGroupCoordinator = toCoordinator('group', (groupId: string) => groupId)
 /** Up to this version, DescribeGroups reports every group that is not classic as Dead. */
 const DESCRIBE_VERSION_CLASSIC = 5
+/** A broker advertises a type's API, but refuses it, while the type's feature is at level 0. */
+const ABSENT: readonly number[] = [errorCode.GROUP_ID_NOT_FOUND, errorCode.UNSUPPORTED_VERSION]
 
 /** Retries, so that a broker that has just died or is loading its groups does not fail the listing. */
 export function listAllGroups(
@@ -160,6 +146,41 @@ function fromConsumerGroup(group: ConsumerGroup, coordinator: number): GroupDeta
   }
 }
 
+/** Each type has its own API, which reports the groups of other types as missing. The functions throw a group's error. */
+async function describeOtherTypes(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+  coordinator: number,
+): Promise<Map<string, () => GroupDetails>> {
+  const found = new Map<string, () => GroupDetails>()
+  const tryType = async <Group extends { groupId: string; errorCode: number }>(
+    api: Api,
+    send: (body: {
+      groupIds: string[]
+      includeAuthorizedOperations: boolean
+    }) => Promise<{ readonly groups: readonly Group[] }>,
+    convert: (group: Group, coordinator: number) => GroupDetails,
+  ): Promise<void> => {
+    const missing = groupIds.filter((groupId) => !found.has(groupId))
+    if (missing.length === 0 || connection.versionOf(api) === null) return
+    for (const group of (await send({ groupIds: missing, includeAuthorizedOperations: false })).groups)
+      if (!ABSENT.includes(group.errorCode))
+        found.set(group.groupId, () => convert(checked(group, `group ${group.groupId}`), coordinator))
+  }
+  await tryType(
+    consumerGroupDescribe,
+    (body) => connection.request(consumerGroupDescribe, body),
+    fromConsumerGroup,
+  )
+  await tryType(shareGroupDescribe, (body) => connection.request(shareGroupDescribe, body), fromShareGroup)
+  await tryType(
+    streamsGroupDescribe,
+    (body) => connection.request(streamsGroupDescribe, body),
+    fromStreamsGroup,
+  )
+  return found
+}
+
 /** An unknown group fails with GROUP_ID_NOT_FOUND. */
 export function describeGroups(
   cluster: Cluster,
@@ -176,21 +197,15 @@ export function describeGroups(
         versionMax: DESCRIBE_VERSION_CLASSIC,
       })
       const others = groups.filter(({ groupState }) => groupState === 'Dead').map(({ groupId }) => groupId)
-      const isServed = others.length > 0 && connection.versionOf(consumerGroupDescribe) !== null
-      const request = { groupIds: others, includeAuthorizedOperations: false }
-      const described = isServed ? (await connection.request(consumerGroupDescribe, request)).groups : []
+      const found = await describeOtherTypes(connection, others, coordinator)
       const classicOf = resultsByName('group', groups, ({ groupId }) => groupId)
-      // A broker serves the API, but refuses it, while the feature `group.version` is 0.
-      const absent: readonly number[] = [errorCode.GROUP_ID_NOT_FOUND, errorCode.UNSUPPORTED_VERSION]
-      const found = new Map(
-        described.filter((one) => !absent.includes(one.errorCode)).map((one) => [one.groupId, one]),
-      )
       return (groupId) => {
         const classic = classicOf(groupId)
         if (classic.groupState !== 'Dead') return fromClassic(classic, coordinator)
-        if (!found.has(groupId))
+        const describe = found.get(groupId)
+        if (describe === undefined)
           throw new ClientError('GROUP_ID_NOT_FOUND', `group ${groupId} does not exist`, false)
-        return fromConsumerGroup(checked(found.get(groupId), `group ${groupId}`), coordinator)
+        return describe()
       }
     },
   })
@@ -198,12 +213,14 @@ export function describeGroups(
 
 /** One group with the owner and the lag of each partition. Throws GROUP_ID_NOT_FOUND for an unknown group. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  const [{ state, assignor, members }] = (await describeGroups(cluster, [groupId])) as [GroupDetails]
+  const [{ state, type, assignor, members }] = (await describeGroups(cluster, [groupId])) as [GroupDetails]
   const owners = new Map(
-    members.flatMap((member) => member.assignment.map((one) => [partitionName(one), member])),
+    (type === 'share' ? [] : members).flatMap((member) =>
+      member.assignment.map((one) => [partitionName(one), member]),
+    ),
   )
   const committed = new Map(
-    (await listGroupOffsets(cluster, groupId)).map((one) => [partitionName(one), one]),
+    (await listPositions(cluster, { groupId, type })).map((one) => [partitionName(one), one]),
   )
   const owned = members.flatMap(({ assignment }) => assignment)
   const partitions = [
@@ -214,12 +231,21 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
     const name = partitionName({ topic, partition })
     const committedOffset = committed.get(name)?.offset ?? null
     const logEndOffset = ends.get(name) ?? -1
-    const lag =
-      committedOffset === null || logEndOffset < 0 ? null : Math.max(0, logEndOffset - committedOffset)
+    const lag = lagOf(committed.get(name), ends.get(name))
     const { memberId = '', clientId = '', host = '' } = owners.get(name) ?? {}
     return { topic, partition, committedOffset, logEndOffset, lag, memberId, clientId, host }
   })
-  return { groupId, state, protocol: assignor, memberCount: members.length, offsets }
+  return { groupId, state, protocol: assignor, type, memberCount: members.length, members, offsets }
+}
+
+/** Null if the group does not exist. */
+export async function groupTypeOf(cluster: Cluster, groupId: string): Promise<string | null> {
+  try {
+    return (await describeGroups(cluster, [groupId]))[0]?.type ?? null
+  } catch (error) {
+    if (error instanceof ClientError && error.code === 'GROUP_ID_NOT_FOUND') return null
+    throw error
+  }
 }
 
 /** Commits offsets for a group without members. */

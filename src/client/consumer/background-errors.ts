@@ -7,16 +7,18 @@ import type { ConsumerConfig } from './consumer-options.ts'
 /** A consumer that has never reached a broker probably has a wrong address. */
 const FIRST_CONTACT_TIMEOUT_MS = 15_000
 
+type RetryConfig = Pick<ConsumerConfig, 'groupId' | 'retryTimeoutMs'>
+
 export class BackgroundErrors {
   readonly #world: ClientWorld
-  readonly #config: ConsumerConfig
+  readonly #config: RetryConfig
   readonly #onError: () => void
   /** The start of each activity's current run of failures. */
   readonly #failingSinceMs = new WeakMap<object, number>()
   #hasConnected = false
   #pending: { readonly error: unknown; readonly isFatal: boolean; readonly activity?: object } | null = null
 
-  constructor(world: ClientWorld, config: ConsumerConfig, onError: () => void) {
+  constructor(world: ClientWorld, config: RetryConfig, onError: () => void) {
     this.#world = world
     this.#config = config
     this.#onError = onError

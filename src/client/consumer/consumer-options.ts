@@ -94,7 +94,7 @@ function listOf(expected: string, accepts: (item: unknown) => boolean): OptionRu
   return { expected, accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(accepts) }
 }
 
-const RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
+export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
   groupId: rule.text,
   topics: rule.anyOf(listOf('a non-empty array of names or topics', isTopic), {
     expected: 'one RegExp',
@@ -215,7 +215,7 @@ function checkCombinations(options: AnyOptions): void {
 }
 
 export function consumerConfig(options: AnyOptions): ConsumerConfig {
-  checkOptions('the consumer', options, RULES, FOREIGN_NAMES)
+  checkOptions('the consumer', options, CONSUMER_RULES, FOREIGN_NAMES)
   checkCombinations(options)
   const sessionTimeoutMs = options.sessionTimeoutMs ?? DEFAULTS.sessionTimeoutMs
   const config: ConsumerConfig = {

@@ -58,8 +58,12 @@ export class DecodeError extends PartitionError {
   /** The undecoded record. Not enumerable, so that logging the error does not log its content. */
   declare readonly record: ConsumerRecord
 
-  constructor(record: ConsumerRecord, field: 'key' | 'value', cause: unknown) {
-    const remedy = 'seek past it, or set onDecodeError'
+  constructor(
+    record: ConsumerRecord,
+    field: 'key' | 'value',
+    cause: unknown,
+    remedy = 'seek past it, or set onDecodeError',
+  ) {
     super('INVALID_RECORD', record, record.offset, `cannot decode the record's ${field}; ${remedy}`)
     this.name = 'DecodeError'
     this.field = field

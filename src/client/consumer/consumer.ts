@@ -41,10 +41,6 @@ interface Abortable {
 
 const INDEX = rule.integer(0)
 const OFFSET = rule.integer(0, Number.MAX_SAFE_INTEGER)
-const TIMEOUT = {
-  expected: 'a number that is not negative',
-  accepts: (ms: unknown) => typeof ms === 'number' && ms >= 0,
-}
 
 function checkSeekTarget(target: unknown): void {
   const timestampMs = (target as { timestampMs?: unknown } | null | undefined)?.timestampMs
@@ -120,7 +116,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
   async poll(
     options: { readonly timeoutMs?: number | undefined } & Abortable = {},
   ): Promise<ConsumerBatch<Key, Value>[]> {
-    checkOptions('poll', options, { timeoutMs: TIMEOUT, signal: rule.object })
+    checkOptions('poll', options, { timeoutMs: rule.duration, signal: rule.object })
     if (this.#closing !== null) throw closedError()
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options
     const { maxPollRecords } = this.#context.config

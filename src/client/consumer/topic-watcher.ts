@@ -6,6 +6,11 @@ import { backoffMs, Condition } from '../group/condition.ts'
 import type { SubscribedTopics } from '../group/membership.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 
+interface WatcherContext extends Pick<ConsumerContext, 'cluster' | 'errors'> {
+  readonly config: Pick<ConsumerContext['config'], 'topics' | 'metadataMaxAgeMs' | 'waitForTopics'>
+  readonly assignment: { readonly states: readonly { readonly topic: string }[] }
+}
+
 /** A new topic takes a moment to reach every broker. */
 const MISSING_GRACE_MS = 1_000
 /** A requested refresh after this much quiet starts the back-off again. */
@@ -18,7 +23,7 @@ function stateless(pattern: RegExp): RegExp {
 
 export class TopicWatcher implements SubscribedTopics {
   readonly pattern: RegExp | null
-  readonly #context: ConsumerContext
+  readonly #context: WatcherContext
   readonly #onRefreshed: () => void
   readonly #changed: Condition
   readonly #topics = new Map<string, TopicMetadata>()
@@ -30,7 +35,7 @@ export class TopicWatcher implements SubscribedTopics {
   #isRequested = true
   #hasLoaded = false
 
-  constructor(context: ConsumerContext, onRefreshed: () => void) {
+  constructor(context: WatcherContext, onRefreshed: () => void) {
     const { topics = [] } = context.config
     const isPattern = 'source' in topics
     this.#context = context

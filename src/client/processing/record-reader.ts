@@ -6,7 +6,10 @@ import type { ProcessingOptions } from './processing-options.ts'
 /** Rejects with a `DecodeError`. */
 export type RecordReader<Key, Value> = (record: ConsumerRecord) => Promise<ConsumerRecord<Key, Value>>
 
-export function recordReader<Key, Value>(options: ProcessingOptions<Key, Value>): RecordReader<Key, Value> {
+export function recordReader<Key, Value>(
+  options: Pick<ProcessingOptions<Key, Value>, 'topics' | 'serializers'>,
+  remedy?: string,
+): RecordReader<Key, Value> {
   const fallback = { key: serializers.bytes, value: serializers.bytes, ...options.serializers } as Omit<
     Topic<Key, Value>,
     'name'
@@ -24,7 +27,7 @@ export function recordReader<Key, Value>(options: ProcessingOptions<Key, Value>)
       const value = record.value && (await using.value.deserialize(record.value, { topic, field }))
       return { ...record, key, value }
     } catch (cause) {
-      throw new DecodeError(record, field, cause)
+      throw new DecodeError(record, field, cause, remedy)
     }
   }
 }

@@ -10,7 +10,13 @@ export function passwordOptions(
   const password = options.get('password')
   if (!username || !password)
     throw new Error(`${origin}: a ${mechanism} login needs the options username and password`)
-  if (options.get('tokenauth')?.toLowerCase() === 'true')
-    throw new Error(`${origin}: delegation tokens (tokenauth) are not supported`)
-  return { mechanism: mechanism.toLowerCase() as PasswordOptions['mechanism'], username, password }
+  const tokenAuth = options.get('tokenauth')?.toLowerCase() === 'true'
+  if (tokenAuth && mechanism === 'PLAIN')
+    throw new Error(`${origin}: a delegation token (tokenauth) needs a SCRAM mechanism`)
+  return {
+    mechanism: mechanism.toLowerCase() as PasswordOptions['mechanism'],
+    username,
+    password,
+    ...(tokenAuth && { tokenAuth }),
+  }
 }

@@ -4,6 +4,8 @@ export interface PasswordOptions {
   readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'
   readonly username: string
   readonly password: string
+  /** Logs in with a delegation token: `username` is its id, and `password` its HMAC in base64. SCRAM only. */
+  readonly tokenAuth?: boolean | undefined
 }
 
 export interface OAuthBearerToken {

@@ -28,7 +28,7 @@ export async function authenticateScram(
   random: Random,
 ): Promise<void> {
   const clientNonce = randomNonce(random)
-  const bare = `n=${escapeSaslName(options.username)},r=${clientNonce}`
+  const bare = `n=${escapeSaslName(options.username)},r=${clientNonce}${options.tokenAuth ? ',tokenauth=true' : ''}`
   const challenge = await exchange(Buffer.from(GS2_HEADER + bare))
   const challengeText = challenge.toString()
   const serverFirst = parseServerFirst(challenge)

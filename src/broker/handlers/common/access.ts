@@ -38,6 +38,8 @@ const denialCodes: Readonly<Record<ServedResourceType, number>> = {
   Group: errorCode.GROUP_AUTHORIZATION_FAILED,
   Cluster: errorCode.CLUSTER_AUTHORIZATION_FAILED,
   TransactionalId: errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  DelegationToken: errorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+  User: errorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
 }
 
 /** Returns 0 if the operation is allowed. A denial is recorded in the audit log. */

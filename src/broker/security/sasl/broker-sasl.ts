@@ -13,6 +13,7 @@ import { usesSasl } from '../../../security/security-protocol.ts'
 import { readSmallFile } from '../../../storage/atomic-file.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ListenerSasl, SaslServer } from '../listener-security.ts'
+import { TokenSigner } from '../token-signer.ts'
 import { initialUserRecords } from './initial-users.ts'
 import { OAuthBearerServer } from './oauthbearer-server.ts'
 import { openTokenValidator } from './oauthbearer-settings.ts'
@@ -20,6 +21,7 @@ import { PlainServer, plainUsers } from './plain-server.ts'
 import { enabledMechanisms, MechanismSettings } from './sasl-settings.ts'
 import { ScramCredentialStore } from './scram-credential-store.ts'
 import { ScramServer } from './scram-server.ts'
+import { TokenCredentialStore } from './token-credential-store.ts'
 
 export interface BrokerSasl extends ListenerSasl {
   /** Null unless the inter-broker listener uses SASL. */
@@ -48,6 +50,7 @@ export async function openBrokerSasl(
   const listeners = listenerSettings(config, world)
   const interBroker = interBrokerOptions(config, listeners, world)
   const initialUsers = await initialUserRecords(config.statics, world.random)
+  const signer = TokenSigner.of(config.statics)
   const mechanisms = new Map<string, Map<string, Mechanism>>()
   const close = (): void => {
     for (const byName of mechanisms.values()) for (const mechanism of byName.values()) mechanism.close?.()
@@ -57,7 +60,7 @@ export async function openBrokerSasl(
       const byName = new Map<string, Mechanism>()
       mechanisms.set(listener, byName)
       for (const settings of enabled)
-        byName.set(settings.mechanism, await openMechanism(settings, world, image))
+        byName.set(settings.mechanism, await openMechanism(settings, world, image, signer))
     }
   } catch (error) {
     close()
@@ -98,6 +101,7 @@ async function openMechanism(
   settings: MechanismSettings,
   world: SaslWorld,
   image: () => MetadataImage,
+  signer: TokenSigner | null,
 ): Promise<Mechanism> {
   refusePluginClasses(settings.get)
   switch (settings.mechanism) {
@@ -111,7 +115,8 @@ async function openMechanism(
       settings.login()
       const scram = settings.mechanism === scramSha256.name ? scramSha256 : scramSha512
       const credentials = new ScramCredentialStore(scram, image, world.random)
-      return { createServer: () => new ScramServer(scram, credentials, world.random) }
+      const tokens = new TokenCredentialStore(scram, signer, image, world)
+      return { createServer: () => new ScramServer(scram, credentials, tokens, world.random) }
     }
     case 'OAUTHBEARER': {
       const validator = await openTokenValidator(settings, world)

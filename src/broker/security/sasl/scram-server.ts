@@ -1,5 +1,5 @@
 /**
- * The server's side of SCRAM (RFC 5802). It computes a few HMACs and never hashes a password.
+ * The server's side of SCRAM (RFC 5802). It computes a few HMACs and never hashes a user's password.
  *
  * An unknown user gets a challenge like any other, and fails at the proof like a wrong password.
  */
@@ -15,20 +15,32 @@ import {
 import type { SaslServer, SaslStep } from '../listener-security.ts'
 import type { ScramCredentialStore } from './scram-credential-store.ts'
 import { foreignAuthorizationId, invalidCredentials, success } from './steps.ts'
+import type { TokenCredentialStore } from './token-credential-store.ts'
 
 interface Challenge {
   readonly clientFirst: ClientFirst
   readonly serverFirst: string
   readonly nonce: string
+  /** The user name is the id of a delegation token. */
+  readonly usesToken: boolean
 }
+
+const TOKEN_ID_LENGTH = 22
 
 export class ScramServer implements SaslServer {
   readonly #mechanism: ScramMechanism
   readonly #credentials: ScramCredentialStore
+  readonly #tokens: TokenCredentialStore
   readonly #random: Random
   #challenge: Challenge | null = null
 
-  constructor(mechanism: ScramMechanism, credentials: ScramCredentialStore, random: Random) {
+  constructor(
+    mechanism: ScramMechanism,
+    credentials: ScramCredentialStore,
+    tokens: TokenCredentialStore,
+    random: Random,
+  ) {
+    this.#tokens = tokens
     this.#mechanism = mechanism
     this.#credentials = credentials
     this.#random = random
@@ -45,17 +57,21 @@ export class ScramServer implements SaslServer {
     const clientFirst = parseClientFirst(token)
     if (clientFirst === null) return this.#fail('malformed SCRAM client-first message', null)
     const { username, authorizationId, extensions } = clientFirst
-    if (extensions.includes('tokenauth=true'))
-      return this.#fail('delegation tokens are not supported', username)
+    const usesToken = extensions.some((extension) => /^tokenauth=true$/i.test(extension))
     if (authorizationId !== null && authorizationId !== username) return foreignAuthorizationId(username)
-    const { salt, iterations } = this.#credentials.get(username)
+    const { salt, iterations } = usesToken
+      ? this.#tokens.challengeOf(username)
+      : this.#credentials.get(username)
     const nonce = clientFirst.nonce + randomNonce(this.#random)
     const serverFirst = `r=${nonce},s=${salt.toString('base64')},i=${iterations}`
-    this.#challenge = { clientFirst, serverFirst, nonce }
+    this.#challenge = { clientFirst, serverFirst, nonce, usesToken }
     return { kind: 'challenge', token: Buffer.from(serverFirst) }
   }
 
-  #onClientFinal(token: Buffer, { clientFirst, serverFirst, nonce }: Challenge): SaslStep {
+  #onClientFinal(
+    token: Buffer,
+    { clientFirst, serverFirst, nonce, usesToken }: Challenge,
+  ): SaslStep | Promise<SaslStep> {
     const { username } = clientFirst
     const clientFinal = parseClientFinal(token)
     if (clientFinal === null) return this.#fail('malformed SCRAM client-final message', username)
@@ -65,16 +81,34 @@ export class ScramServer implements SaslServer {
     // Some clients leave their authorization id out here.
     if (clientFinal.channelBinding !== clientFirst.gs2Header && clientFinal.channelBinding !== GS2_HEADER)
       return this.#fail('wrong SCRAM channel binding', username)
+    const authMessage = `${clientFirst.bare},${serverFirst},${clientFinal.withoutProof}`
+    if (usesToken) return this.#verifyToken(username, authMessage, clientFinal.proof)
     // Looked up again, because the user may have been deleted since the challenge.
     const { storedKey, serverKey, isDecoy } = this.#credentials.get(username)
-    const authMessage = `${clientFirst.bare},${serverFirst},${clientFinal.withoutProof}`
     if (!isValidProof(this.#mechanism, storedKey, authMessage, clientFinal.proof) || isDecoy)
       return this.#fail(
         isDecoy ? `unknown user, or no ${this.#mechanism.name} credential` : 'wrong password',
         username,
       )
-    const signature = hmac(this.#mechanism, serverKey, authMessage)
-    return success(username, Buffer.from(`v=${signature.toString('base64')}`))
+    return success(username, this.#serverFinal(serverKey, authMessage))
+  }
+
+  async #verifyToken(tokenId: string, authMessage: string, proof: Buffer): Promise<SaslStep> {
+    const credential = await this.#tokens.get(tokenId)
+    // A client that swaps the id and the HMAC must not put the HMAC in the audit log.
+    const user = tokenId.slice(0, TOKEN_ID_LENGTH)
+    if (typeof credential === 'string') return this.#fail(credential, user)
+    const { storedKey, serverKey, owner, lifetimeMs } = credential
+    if (!isValidProof(this.#mechanism, storedKey, authMessage, proof))
+      return this.#fail('wrong HMAC of the delegation token', user)
+    return {
+      ...success(owner, this.#serverFinal(serverKey, authMessage), lifetimeMs),
+      usesDelegationToken: true,
+    }
+  }
+
+  #serverFinal(serverKey: Buffer, authMessage: string): Buffer {
+    return Buffer.from(`v=${hmac(this.#mechanism, serverKey, authMessage).toString('base64')}`)
   }
 
   #fail(reason: string, user: string | null): SaslStep {

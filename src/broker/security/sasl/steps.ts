@@ -5,7 +5,7 @@ export function success(
   user: string,
   token: Buffer = Buffer.alloc(0),
   lifetimeMs: number | null = null,
-): SaslStep {
+): SaslStep & { readonly kind: 'success' } {
   return { kind: 'success', token, principal: `User:${user}`, lifetimeMs }
 }
 

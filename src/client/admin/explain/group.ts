@@ -4,6 +4,7 @@ import type { Cluster } from '../../cluster.ts'
 import { partitionName } from '../../group/partitions.ts'
 import { byTopicAndPartition } from '../batch.ts'
 import { listGroupOffsets } from '../group-offsets.ts'
+import { listShareGroupOffsets } from '../group-types/share-groups.ts'
 import { describeGroups, type GroupDetails } from '../groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'
 import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
@@ -49,8 +50,30 @@ function groupFindings(group: GroupDetails, lag: number, recent: readonly Histor
   return findings
 }
 
+/** Brokers keep no history of share groups, which do not rebalance, and commits say nothing about their progress. */
+async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise<GroupExplanation> {
+  const offsets = await listShareGroupOffsets(cluster, group.groupId)
+  const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0)
+  const assigned = new Set(group.members.flatMap(({ assignment }) => assignment.map(partitionName)))
+  const unassigned = offsets
+    .filter((one) => one.lag && assigned.size > 0 && !assigned.has(partitionName(one)))
+    .map((one) =>
+      findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
+    )
+  const findings = [...groupFindings(group, lag, []), ...unassigned]
+  return {
+    state: group.state,
+    memberCount: group.members.length,
+    lag,
+    findings,
+    history: [],
+    missingBrokers: [],
+  }
+}
+
 export async function explainGroup(cluster: Cluster, groupId: string): Promise<GroupExplanation> {
   const group = (await describeGroups(cluster, [groupId]))[0] as GroupDetails
+  if (group.type === 'share') return explainShareGroup(cluster, group)
   const offsets = await listGroupOffsets(cluster, groupId)
   const assigned = group.members.flatMap((member) => member.assignment.map((id) => ({ ...id, member })))
   const named = new Map([...offsets, ...assigned].map((id) => [partitionName(id), id]))

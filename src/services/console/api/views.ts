@@ -158,9 +158,15 @@ export interface GroupSummary {
   readonly groupId: string
   readonly state: string
   readonly protocolType: string
+  readonly type: string
   readonly memberCount: number | null
   readonly topics: readonly string[]
   readonly lag: number | null
+}
+
+export interface StreamsTask {
+  readonly subtopologyId: string
+  readonly partition: number
 }
 
 export interface GroupView {
@@ -175,8 +181,12 @@ export interface GroupView {
     readonly clientId: string
     readonly host: string
     readonly assignment: readonly TopicPartition[]
+    /** Only in a streams group. */
+    readonly activeTasks?: readonly StreamsTask[]
+    readonly standbyTasks?: readonly StreamsTask[]
   }[]
   readonly offsets: readonly (TopicPartition & {
+    /** The committed offset, or the start offset of a share group. */
     readonly offset: number | null
     readonly endOffset: number | null
     readonly lag: number | null

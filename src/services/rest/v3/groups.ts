@@ -1,12 +1,16 @@
 /** v3: consumer groups, their members and their lag. */
 import type { GroupDetails, GroupMember } from '../../../client/admin/groups.ts'
+import { ClientError } from '../../../client/client-error.ts'
 import { partitionName } from '../../../client/group/partitions.ts'
 import { type AddClusterRoute, type ClusterCall, found, succeededOnly } from './resources.ts'
 
 const GROUPS = 'consumer-groups'
 
 async function groupOf({ admin, path }: ClusterCall): Promise<GroupDetails> {
-  return (await admin.describeGroups([path.requiredText('group')]))[0] as GroupDetails
+  const group = (await admin.describeGroups([path.requiredText('group')]))[0] as GroupDetails
+  if (group.type === 'share' || group.type === 'streams')
+    throw new ClientError('GROUP_ID_NOT_FOUND', `group ${group.groupId} is not a consumer group`, false)
+  return group
 }
 
 function groupBody(

@@ -1,6 +1,6 @@
 /** The page of one group. */
 import { RotateCcw, Trash } from 'lucide-react'
-import type { GroupView } from '../../../api/views.ts'
+import type { GroupView, StreamsTask } from '../../../api/views.ts'
 import { command, useApi, useFeature } from '../../lib/api.ts'
 import { count, partitionName, sumOf, UNKNOWN, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
@@ -35,18 +35,37 @@ const MEMBER_COLUMNS: readonly Column<Member>[] = [
   { title: 'Partitions', value: assignmentText },
 ]
 
-function Offsets({ group: { groupId, offsets } }: { readonly group: GroupView }) {
+function tasksText(tasks: readonly StreamsTask[] = []): string {
+  return tasks.map(({ subtopologyId, partition }) => `${subtopologyId}_${partition}`).join(', ')
+}
+
+const TASK_COLUMNS: readonly Column<Member>[] = [
+  { title: 'Active tasks', value: ({ activeTasks }) => tasksText(activeTasks) },
+  { title: 'Standby tasks', isOptional: true, value: ({ standbyTasks }) => tasksText(standbyTasks) },
+]
+
+type Offset = GroupView['offsets'][number]
+
+const COMMIT_COLUMNS: readonly Column<Offset>[] = [
+  { title: 'Client', isOptional: true, value: ({ clientId }) => clientId },
+  { title: 'Committed', kind: 'number', width: 140, isOptional: true, value: ({ offset }) => offset },
+]
+
+const SHARE_COLUMNS: readonly Column<Offset>[] = [
+  { title: 'Start offset', kind: 'number', width: 140, isOptional: true, value: ({ offset }) => offset },
+]
+
+function Offsets({ group: { groupId, type, offsets } }: { readonly group: GroupView }) {
   const chart = useApi('group/chart', { group: groupId }).data
   const highest = offsets.reduce((max, { lag }) => Math.max(max, lag ?? 0), 0)
-  const columns: Column<GroupView['offsets'][number]>[] = [
+  const columns: Column<Offset>[] = [
     {
       title: 'Topic',
       value: ({ topic }) => topic,
       cell: ({ topic }) => <NameLink page="topics" name={topic} />,
     },
     { title: 'Partition', kind: 'number', width: 90, value: ({ partition }) => partition },
-    { title: 'Client', isOptional: true, value: ({ clientId }) => clientId },
-    { title: 'Committed', kind: 'number', width: 140, isOptional: true, value: ({ offset }) => offset },
+    ...(type === 'share' ? SHARE_COLUMNS : COMMIT_COLUMNS),
     {
       title: 'End offset',
       kind: 'number',
@@ -70,7 +89,7 @@ function Offsets({ group: { groupId, offsets } }: { readonly group: GroupView })
           rows={offsets}
           columns={columns}
           keyOf={partitionName}
-          empty={<Empty title="No committed offsets" />}
+          empty={<Empty title={type === 'share' ? 'No start offsets' : 'No committed offsets'} />}
         />
       </Card>
     </>
@@ -92,7 +111,7 @@ function tabsOf(group: GroupView, canExplain: boolean): Tab[] {
       <Table
         label="Members"
         rows={group.members}
-        columns={MEMBER_COLUMNS}
+        columns={group.type === 'streams' ? [...MEMBER_COLUMNS, ...TASK_COLUMNS] : MEMBER_COLUMNS}
         keyOf={({ memberId }) => memberId}
         empty={<Empty title="No members" />}
       />
@@ -101,13 +120,13 @@ function tabsOf(group: GroupView, canExplain: boolean): Tab[] {
   return [
     { id: '', title: 'Lag', content: <Offsets group={group} /> },
     { id: 'members', title: 'Members', content: members },
-    ...(canExplain
+    ...(canExplain && group.type !== 'share'
       ? [{ id: 'rebalances', title: 'Rebalances', content: <Rebalances group={group.groupId} /> }]
       : []),
   ]
 }
 
-function DeleteGroup({ name }: { readonly name: string }) {
+function DeleteGroup({ name, type }: { readonly name: string; readonly type: string }) {
   const remove = async (): Promise<string> => {
     await command('group/delete', { group: name })
     navigate('/groups')
@@ -115,7 +134,9 @@ function DeleteGroup({ name }: { readonly name: string }) {
   }
   return (
     <ConfirmDialog title={`Delete group ${name}?`} submitLabel="Delete" onSubmit={remove}>
-      Its committed offsets are lost, so its next consumer starts as auto.offset.reset says.
+      {type === 'share'
+        ? 'Its start offsets and delivery counts are lost, so its next member starts as share.auto.offset.reset says.'
+        : 'Its committed offsets are lost, so its next consumer starts as auto.offset.reset says.'}
     </ConfirmDialog>
   )
 }
@@ -125,7 +146,7 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
   const canExplain = useFeature('explain')
   const actions = query.data && (
     <>
-      <Action label="Delete group" icon={Trash} dialog={<DeleteGroup name={name} />} />
+      <Action label="Delete group" icon={Trash} dialog={<DeleteGroup name={name} type={query.data.type} />} />
       <Action
         label="Reset offsets"
         icon={RotateCcw}

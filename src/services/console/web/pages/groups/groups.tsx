@@ -30,6 +30,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     value: ({ state }) => state,
     cell: ({ state }) => <GroupState state={state} />,
   },
+  { title: 'Type', width: 110, isOptional: true, value: ({ type }) => type },
   { title: 'Topics', isOptional: true, value: ({ topics }) => topics.join(', ') },
   { title: 'Members', kind: 'number', width: 110, isOptional: true, value: ({ memberCount }) => memberCount },
   { title: 'Total lag', kind: 'number', width: 130, value: ({ lag }) => lag },

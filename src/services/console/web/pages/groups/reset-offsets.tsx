@@ -30,7 +30,7 @@ function effectOf({ offset, currentOffset }: PlannedOffset): string {
 
 const COLUMNS: readonly Column<PlannedOffset>[] = [
   { title: 'Partition', value: partitionName },
-  { title: 'Committed', kind: 'number', isOptional: true, value: ({ currentOffset }) => currentOffset },
+  { title: 'Current offset', kind: 'number', isOptional: true, value: ({ currentOffset }) => currentOffset },
   { title: 'New offset', kind: 'number', value: ({ offset }) => offset },
   {
     title: 'New lag',
@@ -54,7 +54,7 @@ function scopesOf(offsets: readonly { readonly topic: string; readonly partition
 }
 
 export function ResetOffsets({ groupId }: { readonly groupId: string }) {
-  const { members = [], offsets = [] } = useApi('group', { group: groupId }).data ?? {}
+  const { type, members = [], offsets = [] } = useApi('group', { group: groupId }).data ?? {}
   const [scope, setScope] = useState('')
   const [{ to, amount }, setTarget] = useState({ to: 'earliest' as ResetInput['to'], amount: '' })
   const [topic, partition] = scope.split('/')
@@ -88,6 +88,11 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
           The group has {countOf(members.length, 'member')}. Stop its consumers first.
         </Notice>
       )}
+      {type === 'share' && (
+        <Notice tone="warning">
+          Every record from the new start offset on is delivered again, also if it was accepted or rejected.
+        </Notice>
+      )}
       <div className="row">
         <SelectField
           label="Partitions"
@@ -118,7 +123,7 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
                 rows={rows}
                 columns={COLUMNS}
                 keyOf={partitionName}
-                empty={<Empty title="No committed offsets" />}
+                empty={<Empty title="No offsets" />}
                 isPlain
               />
             )}

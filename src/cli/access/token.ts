@@ -1,0 +1,112 @@
+/** `sluice token …`: manages delegation tokens. Commands name a token by its id, so no HMAC shows in a process list. */
+import { type Command, InvalidArgumentError } from 'commander'
+import {
+  createToken,
+  type DelegationToken,
+  describeTokens,
+  expireToken,
+  renewToken,
+} from '../../client/admin/tokens.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  collectText,
+  durationMs,
+  withCluster,
+  withClusterFlags,
+} from '../context.ts'
+import { printResult, printRows } from '../output.ts'
+import { principalOf } from './acl-selection.ts'
+
+interface TokenFlags extends ClusterFlags {
+  readonly owner?: string
+  readonly renewer?: readonly string[]
+  readonly maxLifetime?: number
+  readonly period?: number
+  readonly showHmac?: boolean
+}
+
+/** The latest time that a Date can hold. */
+const DATE_MS_MAX = 8.64e15
+
+function parseDuration(text: string): number {
+  const ms = durationMs(text)
+  if (ms === null || !Number.isSafeInteger(ms) || ms < 1)
+    throw new InvalidArgumentError('expected a duration such as 30m, 12h or 7d.')
+  return ms
+}
+
+function timeText(ms: number): string {
+  return ms > DATE_MS_MAX ? 'never' : new Date(ms).toISOString()
+}
+
+async function create(terminal: Terminal, cluster: Cluster, flags: TokenFlags): Promise<void> {
+  const token = await createToken(cluster, {
+    owner: flags.owner === undefined ? undefined : principalOf(flags.owner),
+    renewers: flags.renewer?.map(principalOf),
+    maxLifetimeMs: flags.maxLifetime,
+  })
+  const login = `username="${token.tokenId}" password="${token.hmac}" tokenauth=true`
+  const lines = [
+    `Created token ${token.tokenId} of ${token.owner}`,
+    `It expires at ${timeText(token.expiresMs)}, and can be renewed until ${timeText(token.maxExpiresMs)}`,
+    'To log in with it, use a SCRAM mechanism and',
+    `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required ${login};`,
+  ]
+  await printResult(terminal, flags.output, lines, { ...token })
+}
+
+async function list(terminal: Terminal, cluster: Cluster, flags: TokenFlags): Promise<void> {
+  const owners = flags.owner === undefined ? undefined : [principalOf(flags.owner)]
+  const rows = (await cluster.retrying(() => describeTokens(cluster, owners))).map(({ hmac, ...token }) => ({
+    ...token,
+    ...(flags.showHmac && { hmac }),
+    expires: timeText(token.expiresMs),
+    maxExpires: timeText(token.maxExpiresMs),
+  }))
+  const columns = ['tokenId', 'owner', 'requester', 'renewers', 'expires', 'maxExpires']
+  await printRows(terminal, flags.output, rows, flags.showHmac ? [...columns, 'hmac'] : columns)
+}
+
+async function find(cluster: Cluster, tokenId: string): Promise<DelegationToken> {
+  const token = (await cluster.retrying(() => describeTokens(cluster))).find((one) => one.tokenId === tokenId)
+  // The argument is not repeated, because it may be an HMAC.
+  if (token === undefined) throw new Error('no token that you may see has this id; see sluice token list')
+  return token
+}
+
+export function addTokenCommands(program: Command, context: CliContext): void {
+  const { terminal } = context
+  const token = program.command('token').description('manage delegation tokens')
+  const command = (usage: string, description: string): Command =>
+    withClusterFlags(token.command(usage).description(description), context)
+  const running = (work: typeof create) => (flags: TokenFlags) =>
+    withCluster(context, flags, (cluster) => work(terminal, cluster, flags))
+  const changing = (change: typeof renewToken) => (tokenId: string, flags: TokenFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const expiresMs = await change(cluster, (await find(cluster, tokenId)).hmac, flags.period)
+      const isRemoved = change === expireToken && flags.period === undefined
+      const text = isRemoved
+        ? `Expired token ${tokenId}`
+        : `Token ${tokenId} expires at ${timeText(expiresMs)}`
+      await printResult(terminal, flags.output, text, { tokenId, expiresMs })
+    })
+  command('create', 'create a token, and print how to log in with it')
+    .option('--owner <user>', 'the user whose rights the token has (default: you)')
+    .option('--renewer <user>', 'another user who may renew and expire it, repeatable', collectText)
+    .option('--max-lifetime <duration>', "for example 12h (default: the broker's maximum)", parseDuration)
+    .action(running(create))
+  command('list', 'list the tokens that you may see')
+    .alias('ls')
+    .option('--owner <user>', 'only those that this user owns, requested or may renew')
+    .option('--show-hmac', 'include the HMACs, which are passwords')
+    .action(running(list))
+  command('renew <id>', "extend a token's expiry time")
+    .option('--period <duration>', "from now (default: the broker's maximum)", parseDuration)
+    .action(changing(renewToken))
+  command('expire <id>', 'revoke a token; its open connections last until they re-authenticate')
+    .option('--period <duration>', 'let it expire after this time, instead of now', parseDuration)
+    .action(changing(expireToken))
+}

@@ -1,0 +1,107 @@
+/** `client.work`: runs a handler on a share group's records, and acknowledges each by the handler's result. */
+import type { Cluster } from '../cluster.ts'
+import { invalidOption, rule } from '../options.ts'
+import type { Lifetime } from '../processing/lifetime.ts'
+import type { RecordLock } from './record-lock.ts'
+import { ShareFetcher } from './share-fetcher.ts'
+import type { WorkHandler, WorkOptions } from './share-options.ts'
+import { ShareRecord } from './share-record.ts'
+
+const CONCURRENCY = 16
+const RETRY_DELAY_MS = 1_000
+
+export class Worker<Key, Value> {
+  readonly #options: WorkOptions<Key, Value>
+  readonly #handler: WorkHandler<Key, Value>
+  readonly #fetcher: ShareFetcher<Key, Value>
+  readonly #concurrency: number
+  /** Failed records that wait for their release. */
+  readonly #delayed = new Set<RecordLock>()
+  #running = 0
+  #isDraining = false
+  #failure: { readonly error: unknown } | null = null
+
+  constructor(cluster: Cluster, options: WorkOptions<Key, Value>, handler: WorkHandler<Key, Value>) {
+    this.#options = options
+    this.#handler = handler
+    this.#concurrency = options.concurrency ?? CONCURRENCY
+    const capacity = this.#concurrency + (options.prefetch ?? 0)
+    this.#fetcher = new ShareFetcher(cluster, options, () =>
+      this.#isDraining ? 0 : capacity - this.#running,
+    )
+  }
+
+  /** A drain also runs the records that are acquired but not started. A release would use up one of their deliveries. */
+  async run({ stop, abandon }: Lifetime): Promise<void> {
+    const fetcher = this.#fetcher
+    const drain = (): void => {
+      this.#isDraining = true
+      fetcher.changed.notify()
+    }
+    stop.addEventListener('abort', drain)
+    abandon.addEventListener('abort', drain)
+    while (!abandon.aborted) {
+      try {
+        fetcher.errors.throwPending()
+      } catch (error) {
+        this.#fail(error)
+      }
+      for (const lock of fetcher.take(this.#concurrency - this.#running)) void this.#runJob(lock)
+      if (!this.#isDraining) fetcher.request()
+      else if (this.#running === 0 && fetcher.isDrained) break
+      await fetcher.changed.wait()
+    }
+    abandon.removeEventListener('abort', drain)
+    for (const lock of this.#delayed) void lock.acknowledge('release')
+    await fetcher.close(abandon)
+    if (this.#failure !== null) throw this.#failure.error
+  }
+
+  async #runJob(lock: RecordLock): Promise<void> {
+    this.#running++
+    try {
+      const job = await this.#fetcher.deserialize(lock)
+      if (job !== null) await this.#handler(job)
+      void lock.acknowledge('accept')
+    } catch (error) {
+      await this.#onJobFailed(lock, error).catch((fatal: unknown) => {
+        void lock.acknowledge('release')
+        this.#fail(fatal)
+      })
+    }
+    this.#running--
+    this.#fetcher.changed.notify()
+  }
+
+  async #onJobFailed(lock: RecordLock, error: unknown): Promise<void> {
+    const { groupId, onError, retryDelayMs = RETRY_DELAY_MS } = this.#options
+    const { deliveryCount, record } = lock
+    const { topic, partition, offset } = record
+    this.#fetcher.cluster.world.publish?.('work:failure', () => ({
+      groupId,
+      topic,
+      partition,
+      offset,
+      deliveryCount,
+      error,
+    }))
+    await onError?.(error, new ShareRecord(lock, record))
+    if (!lock.isHeld) return
+    const delayMs = typeof retryDelayMs === 'number' ? retryDelayMs : retryDelayMs(deliveryCount)
+    if (!rule.duration.accepts(delayMs))
+      throw invalidOption(`retryDelayMs of work must return ${rule.duration.expected}`)
+    void this.#releaseAfter(lock, Math.min(delayMs, this.#fetcher.config.maxProcessingMs))
+  }
+
+  async #releaseAfter(lock: RecordLock, delayMs: number): Promise<void> {
+    this.#delayed.add(lock)
+    if (delayMs > 0) await this.#fetcher.changed.sleep(delayMs)
+    this.#delayed.delete(lock)
+    void lock.acknowledge('release')
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error }
+    this.#isDraining = true
+  }
+}
