@@ -30,6 +30,10 @@ export const coordinationLimits = {
   shareMemberIdLengthMax: 36,
   /** When an unfinished change of share state is sent again. By then the previous attempt has timed out. */
   shareStateRetryMs: 30_000,
+  /** Topic names in the topology of a streams group, counting each use. */
+  topologyTopicsMax: 10_000,
+  /** Active tasks of a streams group. One member's record with all of them still fits in a batch. */
+  streamsTasksMax: 50_000,
   /** Replicas that the balancer copies to one broker at a time. They share its throttle. */
   balancerCopiesPerBrokerMax: 20,
   balancerRecordsPerStepMax: 500,

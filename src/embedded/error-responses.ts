@@ -67,6 +67,8 @@ import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
 import { shareGroupDescribe } from '../protocol/messages/share-group-describe.ts'
 import { shareGroupHeartbeat } from '../protocol/messages/share-group-heartbeat.ts'
+import { streamsGroupDescribe } from '../protocol/messages/streams-group-describe.ts'
+import { streamsGroupHeartbeat } from '../protocol/messages/streams-group-heartbeat.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { unregisterBroker } from '../protocol/messages/unregister-broker.ts'
@@ -100,6 +102,8 @@ export const errorResponders = {
   DescribeShareGroupOffsets: responder(describeShareGroupOffsets, errorResponses.DescribeShareGroupOffsets),
   AlterShareGroupOffsets: responder(alterShareGroupOffsets, errorResponses.AlterShareGroupOffsets),
   DeleteShareGroupOffsets: responder(deleteShareGroupOffsets, errorResponses.DeleteShareGroupOffsets),
+  StreamsGroupHeartbeat: responder(streamsGroupHeartbeat, errorResponses.StreamsGroupHeartbeat),
+  StreamsGroupDescribe: responder(streamsGroupDescribe, errorResponses.StreamsGroupDescribe),
   ApiVersions: responder(apiVersions, errorResponses.ApiVersions),
   CreateTopics: commandResponder(createTopics),
   DeleteTopics: commandResponder(deleteTopics),

@@ -289,6 +289,9 @@ export const limits = {
   auditEventsPerWindowMax: 100,
   auditWindowMs: 10_000,
   auditFieldCharactersMax: 1_000,
+  /** Time between attempts to create an internal topic of a streams group, and for which a failure is reported. */
+  internalTopicRetryMs: 2_000,
+  internalTopicFailureRetentionMs: 60_000,
   /** Size of a consumer group's regex subscription, as text and compiled. */
   topicPatternCharactersMax: 4_096,
   topicPatternInstructionsMax: 10_000,

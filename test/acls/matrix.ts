@@ -17,6 +17,7 @@ import { groupRows } from './rows/groups.ts'
 import { recordRows } from './rows/records.ts'
 import { shareRows } from './rows/share.ts'
 import { shareGroupRows } from './rows/share-groups.ts'
+import { streamsGroupRows } from './rows/streams-groups.ts'
 import { tokenRows } from './rows/tokens.ts'
 import { topicRows } from './rows/topics.ts'
 import { transactionRows } from './rows/transactions.ts'
@@ -29,6 +30,7 @@ export const rows: readonly Row[] = [
   ...transactionRows,
   ...clusterRows,
   ...shareGroupRows,
+  ...streamsGroupRows,
   ...shareRows,
   ...tokenRows,
 ]

@@ -127,7 +127,7 @@ describe("Kafka's __consumer_offsets log", () => {
       const read = decodeGroupRecord(record.key ?? Buffer.alloc(0), record.value)
       if (!read.ok) throw new Error(read.error.message)
       const position = { offset: BigInt(record.offset), producerId: record.producerId }
-      state = applyRecord(state, read.value, position).state
+      state = applyRecord(state, read.value, position)
     }
     expect(state.groups.get('classic')).toMatchObject({
       phase: 'Empty',

@@ -29,7 +29,7 @@ import {
 } from './values.ts'
 
 export interface Profile {
-  /** Relative frequency. Defaults to 1. */
+  /** Relative frequency, in steps of 0.1. Defaults to 1. */
   readonly weight?: number
   /** Relative frequency in the sequences that concentrate on transactions. Defaults to 0. */
   readonly transactionalWeight?: number
@@ -74,6 +74,16 @@ const privateGroup: ValueSource = (context) => ({
 
 /** AlterShareGroupOffsets creates the share group `s`. */
 const shareGroup = groupIds('s')
+
+const streamsHeartbeatFields: FieldTable = {
+  memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]),
+  memberId: oneOf(['member']),
+  instanceId: oneOf([null], ['instance']),
+  topology: oneOf([null], [{ epoch: 0, subtopologies: [] }]),
+  warmupTasks: oneOf([[]], []),
+  taskOffsets: oneOf([null], [[]]),
+  taskEndOffsets: oneOf([null], [[]]),
+}
 
 const offsetCommitFields: FieldTable = {
   groupId: privateGroup,
@@ -263,6 +273,8 @@ export const profiles: Readonly<Record<string, Profile>> = {
     fields: { groupId: shareGroup, startOffset: offset },
   },
   DeleteShareGroupOffsets: { neverRepeat: ['topics'], fields: { groupId: shareGroup } },
+  StreamsGroupDescribe: {},
+  StreamsGroupHeartbeat: { fields: streamsHeartbeatFields },
   ListGroups: {
     fields: {
       'statesFilter[]': keys(['Empty', 'Stable', 'CompletingRebalance'], ['', 'EMPTY', ' stable ', 'other']),

@@ -73,7 +73,7 @@ export async function runSequence(setup: Setup, seed: number): Promise<Step[]> {
   const random = new SeededRandom(seed)
   const weighted = setup.apis.flatMap((shared) => {
     const { weight = 1, transactionalWeight = 0 } = profileOf(shared.api)
-    return Array<SharedApi>(isTransactional ? transactionalWeight : weight).fill(shared)
+    return Array<SharedApi>(Math.round(10 * (isTransactional ? transactionalWeight : weight))).fill(shared)
   })
   // Only the newest versions use the transaction protocol of KIP-890.
   const newestShare = isTransactional ? random.pick([0, 0.5, 0.9]) : 0

@@ -104,7 +104,7 @@ function* addGroups(
   state: GroupsState,
   ends: ByPartition<number>,
 ): Generator<void, void> {
-  for (const groups of [state.groups, state.consumerGroups])
+  for (const groups of [state.groups, state.consumerGroups, state.shareGroups, state.streamsGroups])
     for (const [consumergroup, { members }] of groups) {
       scrape.add(MEMBERS, { consumergroup }, members.size)
       yield

@@ -3,8 +3,7 @@
  *
  * Replaying the records rebuilds the durable state: the members of the last completed rebalance, generations
  * and offsets. Transactional offsets take effect when the transaction commits. Of two commits for one
- * partition, the one at the higher log offset wins. Records of share and Streams groups are reported and otherwise
- * ignored.
+ * partition, the one at the higher log offset wins.
  */
 
 import { OrderedMap } from '../ordered-map.ts'
@@ -18,7 +17,9 @@ import { groupTypeOf } from './group-type.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
 import { applyToShareGroup, isShareGroupRecord, type ShareGroupRecord } from './share/records.ts'
 import { newShareGroup } from './share/share-group.ts'
-import type { CommittedOffset, ForeignGroupKind, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
+import type { CommittedOffset, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
+import { applyToStreamsGroup, isStreamsGroupRecord, type StreamsGroupRecord } from './streams/records.ts'
+import { newStreamsGroup } from './streams/streams-group.ts'
 
 export interface RecordPosition {
   readonly offset: bigint
@@ -26,41 +27,16 @@ export interface RecordPosition {
   readonly producerId: bigint
 }
 
-/** Reports an ignored record, for the host to log. */
-export interface GroupNotice {
-  readonly kind: 'foreign-group'
-  readonly recordType: GroupRecord['type']
-}
-
-export interface AppliedRecord {
-  readonly state: GroupsState
-  readonly notice: GroupNotice | null
-}
-
-export function applyRecord(
-  state: GroupsState,
-  record: GroupRecord,
-  position: RecordPosition,
-): AppliedRecord {
-  if (isConsumerGroupRecord(record)) return { state: withConsumerRecord(state, record), notice: null }
-  if (isShareGroupRecord(record)) return { state: withShareRecord(state, record), notice: null }
-  switch (record.type) {
-    case 'OffsetCommit':
-    case 'LegacyOffsetCommit': {
-      const { group: groupId, topic, partition } = record.key
-      const committed = record.value === null ? null : committedOf(record.value, position.offset)
-      const write: PendingOffset = { groupId, topic, partition, committed }
-      if (position.producerId >= 0n) return { state: withPending(state, write, position), notice: null }
-      return {
-        state: withOffset(committed === null ? withoutPending(state, write) : state, write),
-        notice: null,
-      }
-    }
-    case 'GroupMetadata':
-      return { state: withStoredGroup(state, record.key.group, record.value), notice: null }
-    default:
-      return { state: withForeign(state, record), notice: { kind: 'foreign-group', recordType: record.type } }
-  }
+export function applyRecord(state: GroupsState, record: GroupRecord, position: RecordPosition): GroupsState {
+  if (isConsumerGroupRecord(record)) return withConsumerRecord(state, record)
+  if (isShareGroupRecord(record)) return withShareRecord(state, record)
+  if (isStreamsGroupRecord(record)) return withStreamsRecord(state, record)
+  if (record.type === 'GroupMetadata') return withStoredGroup(state, record.key.group, record.value)
+  const { group: groupId, topic, partition } = record.key
+  const committed = record.value === null ? null : committedOf(record.value, position.offset)
+  const write: PendingOffset = { groupId, topic, partition, committed }
+  if (position.producerId >= 0n) return withPending(state, write, position)
+  return withOffset(committed === null ? withoutPending(state, write) : state, write)
 }
 
 /** Applies the transaction's pending offsets on commit, and discards them on abort. */
@@ -78,13 +54,25 @@ export function applyDecision(state: GroupsState, decision: GroupsDecision, base
   const { producerId = -1n } = decision
   let next = state
   for (const [index, record] of decision.records.entries()) {
-    next = applyRecord(next, record, { offset: baseOffset + BigInt(index), producerId }).state
+    next = applyRecord(next, record, { offset: baseOffset + BigInt(index), producerId })
   }
   for (const { groupId, group } of decision.changes) {
     const groups = group === null ? next.groups.without(groupId) : next.groups.with(groupId, group)
     next = { ...next, groups }
   }
-  return next
+  return decision.shutdownRequest === undefined ? next : withShutdownRequest(next, decision.shutdownRequest)
+}
+
+function withShutdownRequest(
+  state: GroupsState,
+  { groupId, memberId }: NonNullable<GroupsDecision['shutdownRequest']>,
+): GroupsState {
+  const group = state.streamsGroups.get(groupId)
+  if (group === undefined || group.members.size === 0 || group.shutdownRequestedBy !== null) return state
+  return {
+    ...state,
+    streamsGroups: state.streamsGroups.with(groupId, { ...group, shutdownRequestedBy: memberId }),
+  }
 }
 
 /** Joins two decisions. `next` sees the state after `first`, which must not write offsets. If it refuses, both are void. */
@@ -184,7 +172,8 @@ function withStoredGroup(state: GroupsState, groupId: string, value: GroupMetada
     ...state,
     groups: state.groups.with(groupId, storedGroup(groupId, value)),
     consumerGroups: state.consumerGroups.without(groupId),
-    foreign: state.foreign.without(groupId),
+    shareGroups: state.shareGroups.without(groupId),
+    streamsGroups: state.streamsGroups.without(groupId),
   }
 }
 
@@ -224,11 +213,8 @@ function withConsumerRecord(state: GroupsState, record: ConsumerGroupRecord): Gr
   const { groupId } = record.key
   const group = state.consumerGroups.get(groupId)
   if (group === undefined && record.value === null) return state
-  if (record.type === 'ConsumerGroupMetadata' && record.value === null) {
-    const without = { ...state, consumerGroups: state.consumerGroups.without(groupId) }
-    // The group is making way for a classic one, which has no record before its first rebalance.
-    return state.offsets.has(groupId) ? withSimpleGroup(without, groupId) : without
-  }
+  if (record.type === 'ConsumerGroupMetadata' && record.value === null)
+    return keepingOffsets({ ...state, consumerGroups: state.consumerGroups.without(groupId) }, groupId)
   const consumerGroups = state.consumerGroups.with(
     groupId,
     applyToGroup(group ?? newConsumerGroup(groupId), record),
@@ -249,31 +235,20 @@ function withShareRecord(state: GroupsState, record: ShareGroupRecord): GroupsSt
   return { ...state, shareGroups, groups: state.groups.without(groupId) }
 }
 
-type ForeignRecord = Exclude<
-  GroupRecord,
-  | ConsumerGroupRecord
-  | ShareGroupRecord
-  | { readonly type: 'OffsetCommit' | 'LegacyOffsetCommit' | 'GroupMetadata' }
->
-
-/** Tracks which share and Streams groups exist, from their metadata records and tombstones. */
-function withForeign(state: GroupsState, record: ForeignRecord): GroupsState {
-  const kind = foreignKind(record.type)
-  if (kind === null) return state
+function withStreamsRecord(state: GroupsState, record: StreamsGroupRecord): GroupsState {
   const { groupId } = record.key
-  if (record.value === null) return { ...state, foreign: state.foreign.without(groupId) }
-  return {
-    ...state,
-    foreign: state.foreign.with(groupId, kind),
-    groups: state.groups.without(groupId),
-  }
+  const group = state.streamsGroups.get(groupId)
+  if (group === undefined && record.value === null) return state
+  if (record.type === 'StreamsGroupMetadata' && record.value === null)
+    return keepingOffsets({ ...state, streamsGroups: state.streamsGroups.without(groupId) }, groupId)
+  const streamsGroups = state.streamsGroups.with(
+    groupId,
+    applyToStreamsGroup(group ?? newStreamsGroup(groupId), record),
+  )
+  return { ...state, streamsGroups, groups: state.groups.without(groupId) }
 }
 
-function foreignKind(type: ForeignRecord['type']): ForeignGroupKind | null {
-  switch (type) {
-    case 'StreamsGroupMetadata':
-      return 'streams'
-    default:
-      return null
-  }
+/** A deleted group that still has offsets is making way for a classic one, which has no record before its first rebalance. */
+function keepingOffsets(state: GroupsState, groupId: string): GroupsState {
+  return state.offsets.has(groupId) ? withSimpleGroup(state, groupId) : state
 }

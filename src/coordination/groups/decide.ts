@@ -26,6 +26,7 @@ import {
   decideShareStateChanged,
 } from './share/share-state.ts'
 import type { GroupsState } from './state.ts'
+import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 
 export function decide(state: GroupsState, command: GroupCommand, context: GroupsContext): GroupsDecision {
   switch (command.type) {
@@ -41,6 +42,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideConsumerGroupHeartbeat(state, command, context)
     case 'share-group-heartbeat':
       return decideShareGroupHeartbeat(state, command, context)
+    case 'streams-group-heartbeat':
+      return decideStreamsGroupHeartbeat(state, command, context)
     case 'reset-share-state':
       return decideResetShareState(state, command, context)
     case 'delete-share-state':

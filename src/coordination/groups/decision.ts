@@ -20,6 +20,10 @@ import type {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponseInput,
 } from '../../protocol/messages/share-group-heartbeat.ts'
+import type {
+  StreamsGroupHeartbeatRequest,
+  StreamsGroupHeartbeatResponseInput,
+} from '../../protocol/messages/streams-group-heartbeat.ts'
 import type { SyncGroupRequest, SyncGroupResponseInput } from '../../protocol/messages/sync-group.ts'
 import type {
   TxnOffsetCommitRequest,
@@ -29,6 +33,7 @@ import type { Problem } from '../problem.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { TopicIdPartition } from './consumer/partitions.ts'
 import type { GroupRecord } from './record.ts'
+import type { InternalTopic } from './streams/streams-group.ts'
 
 /** A command that a client request waits on. The host assigns the token. */
 interface ClientRequest {
@@ -76,6 +81,13 @@ export interface ConsumerGroupHeartbeatCommand extends ClientRequest {
 export interface ShareGroupHeartbeatCommand extends ClientRequest {
   readonly type: 'share-group-heartbeat'
   readonly request: ShareGroupHeartbeatRequest
+  readonly clientId: string
+  readonly clientHost: string
+}
+
+export interface StreamsGroupHeartbeatCommand extends ClientRequest {
+  readonly type: 'streams-group-heartbeat'
+  readonly request: StreamsGroupHeartbeatRequest
   readonly clientId: string
   readonly clientHost: string
 }
@@ -136,7 +148,7 @@ export type GroupEvent =
       readonly type: 'session-expired'
       readonly groupId: string
       readonly memberId: string
-      /** A member of a consumer group is removed in the same way when it misses a step of a rebalance. */
+      /** A member of a consumer or streams group is removed in the same way when it misses a step of a rebalance. */
       readonly isRebalanceTimeout?: true
     }
   /** No client joined with an assigned member id. */
@@ -166,6 +178,7 @@ export type GroupCommand =
   | LeaveGroupCommand
   | ConsumerGroupHeartbeatCommand
   | ShareGroupHeartbeatCommand
+  | StreamsGroupHeartbeatCommand
   | ResetShareStateCommand
   | DeleteShareStateCommand
   | OffsetCommitCommand
@@ -188,6 +201,14 @@ export type GroupReply =
       readonly token: number
       readonly api: 'share-group-heartbeat'
       readonly body: ShareGroupHeartbeatResponseInput
+    }
+  | {
+      readonly token: number
+      readonly api: 'streams-group-heartbeat'
+      readonly body: {
+        readonly response: StreamsGroupHeartbeatResponseInput
+        readonly topicsToCreate: readonly InternalTopic[]
+      }
     }
   | { readonly token: number; readonly api: 'share-state'; readonly body: ShareStateChange | Problem }
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
@@ -221,6 +242,8 @@ export interface GroupsDecision {
   readonly timers: readonly TimerChange[]
   /** Starts once the decision has committed. */
   readonly shareStateChange?: ShareStateChange | undefined
+  /** A member of a streams group wants the whole application to stop. As in Kafka, no record stores that. */
+  readonly shutdownRequest?: { readonly groupId: string; readonly memberId: string }
 }
 
 export interface GroupsContext {
@@ -228,6 +251,7 @@ export interface GroupsContext {
   readonly config: GroupsConfig
   readonly consumer: ConsumerGroupsConfig
   readonly share: MembershipConfig
+  readonly streams: StreamsGroupsConfig
   readonly topics: TopicLookup
   readonly patterns: PatternLookup
 }
@@ -260,6 +284,11 @@ export interface ConsumerGroupsConfig extends MembershipConfig {
   readonly allowsUpgrade: boolean
   readonly allowsDowngrade: boolean
   readonly regexRefreshMs: number
+}
+
+export interface StreamsGroupsConfig extends MembershipConfig {
+  standbyReplicas(groupId: string): number
+  initialRebalanceDelayMs(groupId: string): number
 }
 
 /** Topic lookups in the metadata image. */

@@ -8,6 +8,7 @@ import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
 import { joinGroupError, syncGroupError } from './responses.ts'
 import { shareHeartbeatError } from './share/heartbeat.ts'
+import { streamsHeartbeatError } from './streams/heartbeat.ts'
 
 type RequestCommand = Extract<GroupCommand, { readonly token: number }>
 
@@ -29,6 +30,12 @@ export function errorReply(command: RequestCommand, code: number): GroupReply {
       return { token, api: command.type, body: consumerHeartbeatError(problem) }
     case 'share-group-heartbeat':
       return { token, api: command.type, body: shareHeartbeatError(problem) }
+    case 'streams-group-heartbeat':
+      return {
+        token,
+        api: command.type,
+        body: { response: streamsHeartbeatError(problem), topicsToCreate: [] },
+      }
     case 'reset-share-state':
     case 'delete-share-state':
       return { token, api: 'share-state', body: problem }

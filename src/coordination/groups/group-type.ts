@@ -9,7 +9,7 @@ export function groupTypeOf(state: GroupsState, groupId: string): GroupType | un
   if (state.groups.has(groupId)) return 'classic'
   if (state.consumerGroups.has(groupId)) return 'consumer'
   if (state.shareGroups.has(groupId)) return 'share'
-  return state.foreign.has(groupId) ? 'streams' : undefined
+  return state.streamsGroups.has(groupId) ? 'streams' : undefined
 }
 
 /** The error for a request that needs a group of `type`, if there is none. `noun` is what Kafka calls an absent group. */

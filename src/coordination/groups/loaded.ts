@@ -31,6 +31,12 @@ export function timersAfterLoad(state: GroupsState, context: GroupsContext): Tim
       timers.push(sessionTimeout(group.id, memberId, context.share.sessionTimeoutMs(group.id)))
     if (hasUnfinishedChange(group)) timers.push(resumeTimer(group.id, 0))
   }
+  for (const group of state.streamsGroups.values()) {
+    for (const member of group.members.values()) {
+      timers.push(sessionTimeout(group.id, member.id, context.streams.sessionTimeoutMs(group.id)))
+      if (member.state === 'unrevoked') timers.push(rebalanceTimer(group.id, member))
+    }
+  }
   return timers
 }
 

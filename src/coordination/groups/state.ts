@@ -11,6 +11,7 @@ import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { ConsumerGroup } from './consumer/consumer-group.ts'
 import type { ShareGroup } from './share/share-group.ts'
+import type { StreamsGroup } from './streams/streams-group.ts'
 
 export interface CommittedOffset {
   readonly offset: bigint
@@ -36,27 +37,24 @@ export interface PendingOffset {
   readonly committed: CommittedOffset | null
 }
 
-export type ForeignGroupKind = 'share' | 'streams'
-
 export interface GroupsState {
   /** A group id is in at most one of the maps of groups. `groups` has the classic ones. */
   readonly groups: OrderedMap<string, ClassicGroup>
   readonly consumerGroups: OrderedMap<string, ConsumerGroup>
   readonly shareGroups: OrderedMap<string, ShareGroup>
+  readonly streamsGroups: OrderedMap<string, StreamsGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
   /** The pending offsets of open transactions, by producer id. */
   readonly transactions: OrderedMap<string, readonly PendingOffset[]>
-  /** Share and Streams groups found in the log. No command changes them. */
-  readonly foreign: OrderedMap<string, ForeignGroupKind>
 }
 
 export const emptyGroups: GroupsState = {
   groups: OrderedMap.empty(),
   consumerGroups: OrderedMap.empty(),
   shareGroups: OrderedMap.empty(),
+  streamsGroups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
   transactions: OrderedMap.empty(),
-  foreign: OrderedMap.empty(),
 }
 
 export function committedOffset(

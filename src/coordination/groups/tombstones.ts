@@ -4,6 +4,7 @@ import { consumerGroupTombstones } from './consumer/records.ts'
 import type { GroupRecord } from './record.ts'
 import { shareGroupTombstones } from './share/records.ts'
 import type { GroupsState } from './state.ts'
+import { streamsGroupTombstones } from './streams/records.ts'
 
 export function offsetTombstone(group: string, topic: string, partition: number): GroupRecord {
   return { type: 'OffsetCommit', key: { group, topic, partition }, value: null }
@@ -24,5 +25,6 @@ export function* tombstonesOf(state: GroupsState, groupId: string): Generator<Gr
   const consumerGroup = state.consumerGroups.get(groupId)
   if (consumerGroup !== undefined) yield* consumerGroupTombstones(consumerGroup)
   else if (state.shareGroups.has(groupId)) yield* shareGroupTombstones(groupId)
+  else if (state.streamsGroups.has(groupId)) yield* streamsGroupTombstones(groupId)
   else yield groupTombstone(groupId)
 }

@@ -71,6 +71,7 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
 import { shareRequests } from './typical/share.ts'
 import { shareGroupRequests } from './typical/share-groups.ts'
+import { streamsGroupRequests } from './typical/streams-groups.ts'
 import { tokenRequests } from './typical/tokens.ts'
 import { type TypicalRequest, typical } from './typical/typical.ts'
 
@@ -347,6 +348,7 @@ export const typicalRequests: readonly TypicalRequest[] = [
   ...adminRequests,
   ...securityRequests,
   ...shareGroupRequests,
+  ...streamsGroupRequests,
   ...shareRequests,
   ...tokenRequests,
 ]

@@ -126,16 +126,20 @@ export class Conversation {
     this.say(`a consumer sends epoch ${memberEpoch}`, errorCode, errorMessage)
   }
 
+  /** Returns a function that leaves again. */
   async joinAsClassic() {
     const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
     const join = {
       groupId: this.name,
       memberId: '',
       sessionTimeoutMs: 30_000,
+      rebalanceTimeoutMs: 30_000,
       protocolType: 'other',
       protocols,
     }
-    this.say('a classic member joins', (await this.raw.request(joinGroup, 3, join)).errorCode)
+    const { errorCode, memberId } = await this.raw.request(joinGroup, 3, join)
+    this.say('a classic member joins', errorCode)
+    return () => this.raw.request(leaveGroup, 2, { groupId: this.name, memberId })
   }
 
   /** The requests of classic and consumer groups. */

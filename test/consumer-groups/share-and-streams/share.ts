@@ -127,6 +127,7 @@ export const shareScenarios: Record<string, (group: ShareConversation) => Promis
     await group.delete()
     await group.list()
     await group.offsets()
+    await group.join('a', { subscribedTopicNames: ['absent'] })
   },
 
   async 'share-offsets'(group) {

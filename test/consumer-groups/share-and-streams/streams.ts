@@ -1,30 +1,11 @@
 /** Conversations about streams groups (KIP-1071). */
+
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { streamsGroupDescribe } from '../../../src/protocol/messages/streams-group-describe.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
+import { internal, noTasks, streamsJoin, subtopology } from '../../cluster/support/typical/streams-groups.ts'
 import { Conversation, text } from './conversation.ts'
-
-const noTasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] }
-
-export const internal = (name, fields = {}) => ({
-  name,
-  partitions: 0,
-  replicationFactor: 0,
-  topicConfigs: [],
-  ...fields,
-})
-
-export const subtopology = (subtopologyId, fields) => ({
-  subtopologyId,
-  sourceTopics: [],
-  sourceTopicRegex: [],
-  stateChangelogTopics: [],
-  repartitionSinkTopics: [],
-  repartitionSourceTopics: [],
-  copartitionGroups: [],
-  ...fields,
-})
 
 const copartitioned = (sourceTopics, repartitionSourceTopics = []) => ({
   copartitionGroups: [{ sourceTopics, sourceTopicRegex: [], repartitionSourceTopics }],
@@ -60,12 +41,7 @@ export class StreamsConversation extends Conversation {
 
   join = (memberId, fields = {}) =>
     this.#heartbeat(`joins ${fields.topology ? 'with another topology' : text(fields)}`, memberId, {
-      memberEpoch: 0,
-      rebalanceTimeoutMs: 60_000,
-      processId: `process-${memberId}`,
-      clientTags: [],
-      topology: { epoch: 0, subtopologies: this.subtopologies },
-      ...noTasks,
+      ...streamsJoin(this.name, this.subtopologies, memberId),
       ...fields,
     })
 
@@ -276,10 +252,12 @@ export const streamsScenarios: Record<string, (group: StreamsConversation) => Pr
     await group.joinAsClassic()
     await group.leave('a')
     await group.joinAsConsumer()
-    await group.joinAsClassic()
+    const leave = await group.joinAsClassic()
     await group.list()
     await group.fetch(null, -1)
     await group.join('a')
-    await group.join('a', { groupId: 'share-and-others' })
+    await leave()
+    await group.join('a')
+    await group.join('a', { groupId: 'share-members' })
   },
 }

@@ -33,7 +33,7 @@ function offset(value: bigint | null, group = 'g', partition = 0): GroupRecord {
 function replay(writes: readonly (readonly [GroupRecord, bigint])[], from: GroupsState = emptyGroups) {
   let state = from
   for (const [index, [record, producerId]] of writes.entries()) {
-    state = applyRecord(state, record, { offset: BigInt(index), producerId }).state
+    state = applyRecord(state, record, { offset: BigInt(index), producerId })
   }
   return state
 }
@@ -212,7 +212,7 @@ describe('record versions', () => {
 })
 
 describe('every record type that Kafka stores', () => {
-  it('is applied or reported, and never fails the load', () => {
+  it('is applied, and never fails the load', () => {
     const file = join(import.meta.dirname, '../../golden/stored.jsonl.gz')
     const vectors = gunzipSync(readFileSync(file))
       .toString()
@@ -228,13 +228,13 @@ describe('every record type that Kafka stores', () => {
       for (const value of [...own.map(({ hex }) => Buffer.from(hex, 'hex')), null]) {
         const read = decodeGroupRecord(Buffer.from(key.hex, 'hex'), value)
         if (!read.ok) throw new Error(`${key.api}: ${JSON.stringify(read.error)}`)
-        state = applyRecord(state, read.value, { offset: BigInt(records), producerId: -1n }).state
+        state = applyRecord(state, read.value, { offset: BigInt(records), producerId: -1n })
         records++
       }
     }
     expect(records).toBeGreaterThan(500)
     // Every key ended with a tombstone, so only groups created by offsets remain.
-    expect([state.offsets.size, state.foreign.size]).toEqual([0, 0])
+    expect(state.offsets.size).toBe(0)
     expect([...state.groups.values()].every(({ members }) => members.size === 0)).toBe(true)
   })
 })

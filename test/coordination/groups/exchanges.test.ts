@@ -77,7 +77,7 @@ function recordedGroups(): GroupsState {
   ]
   let state = emptyGroups
   for (const [index, record] of records.entries()) {
-    state = applyRecord(state, record, { offset: BigInt(index), producerId: -1n }).state
+    state = applyRecord(state, record, { offset: BigInt(index), producerId: -1n })
   }
   return state
 }

@@ -115,7 +115,7 @@ export class HistoryHost {
     const decoded = decodeGroupRecord(record.key, record.value)
     if (!decoded.ok) throw new Error(JSON.stringify(decoded.error))
     const position = { offset: BigInt(this.#log.length - 1), producerId: -1n }
-    this.#fromLog = applyRecord(this.#fromLog, decoded.value, position).state
+    this.#fromLog = applyRecord(this.#fromLog, decoded.value, position)
   }
 
   /** Commits up to `endOffset` and sends the replies. */

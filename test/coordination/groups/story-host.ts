@@ -131,7 +131,7 @@ export class StoryHost {
     for (const [offset, { key, value }] of this.#log.entries()) {
       const decoded = decodeGroupRecord(key, value)
       if (!decoded.ok) throw new Error(JSON.stringify(decoded.error))
-      state = applyRecord(state, decoded.value, { offset: BigInt(offset), producerId: -1n }).state
+      state = applyRecord(state, decoded.value, { offset: BigInt(offset), producerId: -1n })
     }
     return state
   }

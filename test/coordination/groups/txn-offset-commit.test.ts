@@ -65,7 +65,7 @@ beforeEach(() => {
     emptyGroups,
     { type: 'GroupMetadata', key: { group: 'g' }, value },
     { offset: 0n, producerId: -1n },
-  ).state
+  )
 })
 
 it.each([

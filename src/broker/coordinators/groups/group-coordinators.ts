@@ -18,6 +18,7 @@ import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
 import type { PartitionResult, SharePersister } from '../share/persister.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { type GroupServices, groupsContext, type ServerSideType } from './groups-context.ts'
+import { InternalTopicCreations } from './internal-topic-creations.ts'
 import { sendShareStateChange } from './share-state-changes.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
@@ -31,6 +32,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly context: () => GroupsContext
   /** Why groups rebalanced. It outlives this broker's coordinators, but not the process. */
   readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
+  readonly internalTopics = new InternalTopicCreations(() => this.#services().world.clock)
   readonly #services: () => Services
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 

@@ -37,8 +37,7 @@ function replay(
     const { reason, message } = record.error
     return reason === 'unknown-type' ? { ok: true, state, skipped: message } : { ok: false, reason: message }
   }
-  const applied = applyRecord(state, record.value, { offset, producerId })
-  return { ok: true, state: applied.state, skipped: applied.notice?.recordType ?? null }
+  return { ok: true, state: applyRecord(state, record.value, { offset, producerId }), skipped: null }
 }
 
 /**

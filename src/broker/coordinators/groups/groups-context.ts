@@ -42,6 +42,11 @@ export function groupsContext(
     },
     consumer: consumerGroupsConfig(settings, image),
     share: membershipConfig('share', settings, image),
+    streams: {
+      ...membershipConfig('streams', settings, image),
+      standbyReplicas: groupConfig('streams.num.standby.replicas', settings, image),
+      initialRebalanceDelayMs: groupConfig('streams.initial.rebalance.delay.ms', settings, image),
+    },
     topics: topicLookup(image),
     patterns: {
       problemOf: (regex) => patterns.problemOf(regex),

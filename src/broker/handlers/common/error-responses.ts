@@ -16,6 +16,7 @@ import {
 } from '../../../coordination/groups/describe/offset-fetch.ts'
 import { joinGroupError, syncGroupError } from '../../../coordination/groups/responses.ts'
 import { shareHeartbeatError } from '../../../coordination/groups/share/heartbeat.ts'
+import { streamsHeartbeatError } from '../../../coordination/groups/streams/heartbeat.ts'
 import {
   describeTransactionError,
   listTransactionsError,
@@ -60,6 +61,8 @@ import { offsetForLeaderEpoch } from '../../../protocol/messages/offset-for-lead
 import { produce } from '../../../protocol/messages/produce.ts'
 import { shareGroupDescribe } from '../../../protocol/messages/share-group-describe.ts'
 import { shareGroupHeartbeat } from '../../../protocol/messages/share-group-heartbeat.ts'
+import { streamsGroupDescribe } from '../../../protocol/messages/streams-group-describe.ts'
+import { streamsGroupHeartbeat } from '../../../protocol/messages/streams-group-heartbeat.ts'
 import { syncGroup } from '../../../protocol/messages/sync-group.ts'
 import { txnOffsetCommit } from '../../../protocol/messages/txn-offset-commit.ts'
 import { writeTxnMarkers } from '../../../protocol/messages/write-txn-markers.ts'
@@ -156,6 +159,10 @@ export const errorResponses = {
   })),
   AlterShareGroupOffsets: forApi(alterShareGroupOffsets, shareOffsetsError),
   DeleteShareGroupOffsets: forApi(deleteShareGroupOffsets, shareOffsetsError),
+  StreamsGroupHeartbeat: forApi(streamsGroupHeartbeat, (_request, errorCode) =>
+    streamsHeartbeatError({ errorCode, errorMessage: null }),
+  ),
+  StreamsGroupDescribe: forApi(streamsGroupDescribe, describeErrors),
   FindCoordinator: forApi(findCoordinator, (request, code, message, apiVersion) =>
     findCoordinatorError(request, apiVersion, code, message),
   ),

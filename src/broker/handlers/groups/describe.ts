@@ -1,24 +1,29 @@
-/** ConsumerGroupDescribe (69) and ShareGroupDescribe (77): groups with server-side assignment, each from its own coordinator. */
+/** ConsumerGroupDescribe (69), ShareGroupDescribe (77) and StreamsGroupDescribe (89): each group from its own coordinator. */
+
 import { authorizedOperations } from '../../../coordination/authorized-operations.ts'
 import type { GroupsContext } from '../../../coordination/groups/decision.ts'
 import { describeConsumerGroup } from '../../../coordination/groups/describe/describe-consumer-group.ts'
 import { describeShareGroup } from '../../../coordination/groups/describe/describe-share-group.ts'
+import { describeStreamsGroup } from '../../../coordination/groups/describe/describe-streams-group.ts'
 import { describeError } from '../../../coordination/groups/describe/described-group.ts'
 import type { GroupsState } from '../../../coordination/groups/state.ts'
+import { topicsOf } from '../../../coordination/groups/streams/streams-group.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { consumerGroupDescribe } from '../../../protocol/messages/consumer-group-describe.ts'
 import { shareGroupDescribe } from '../../../protocol/messages/share-group-describe.ts'
+import { streamsGroupDescribe } from '../../../protocol/messages/streams-group-describe.ts'
+import type { ServerSideType } from '../../coordinators/groups/groups-context.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { checkedByHandler, denialCode } from '../common/access.ts'
 import { type Call, type Handler, serve } from '../common/handler.ts'
 
 type Described<Group> = Group | ReturnType<typeof describeError>
 
-/** `topicsOf` lists the topics that a description reveals. */
+/** `revealedTopics` lists the topics that a description names. */
 function describeEach<Group extends { readonly errorCode: number }>(
-  type: 'consumer' | 'share',
+  type: ServerSideType,
   describe: (state: GroupsState, groupId: string, context: GroupsContext) => Group,
-  topicsOf: (group: Group) => readonly string[],
+  revealedTopics: (group: Group) => readonly string[],
 ) {
   return (
     request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },
@@ -35,7 +40,7 @@ function describeEach<Group extends { readonly errorCode: number }>(
       const state = groups.stateOf(groupId)
       if (typeof state === 'number') return describeError(groupId, state)
       const group = describe(state, groupId, groups.context())
-      if (!topicsOf(group).every((topic) => permissions.authorize('DESCRIBE', 'Topic', topic))) {
+      if (!revealedTopics(group).every((topic) => permissions.authorize('DESCRIBE', 'Topic', topic))) {
         const message = 'The group has described topic(s) that the client is not authorized to describe.'
         return describeError(groupId, errorCode.TOPIC_AUTHORIZATION_FAILED, message)
       }
@@ -70,5 +75,12 @@ export const groupDescribeHandlers: readonly Handler[] = [
     describeEach('share', describeShareGroup, ({ members }) =>
       members.flatMap(({ assignment }) => topicsIn(assignment)),
     ),
+  ),
+  serve(
+    streamsGroupDescribe,
+    checkedByHandler(),
+    describeEach('streams', describeStreamsGroup, ({ topology }) => topicsOf(topology?.subtopologies ?? [])),
+    // Version 1 is newer than Kafka 4.3.
+    { versions: { min: 0, max: 0 } },
   ),
 ]

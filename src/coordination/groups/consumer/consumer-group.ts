@@ -127,11 +127,18 @@ export function staticMember(group: ConsumerGroup, instanceId: string): Consumer
   return memberId === undefined ? undefined : group.members.get(memberId)
 }
 
-export function isReconciled(group: ConsumerGroup, member: ConsumerMember): boolean {
+type Progress = Pick<CurrentAssignment, 'epoch' | 'state'>
+
+/** Streams groups reconcile in the same way. */
+type ReconcilingGroup = Pick<ConsumerGroup, 'epoch' | 'assignmentEpoch'> & {
+  readonly members: { readonly size: number; values(): Iterable<Progress> }
+}
+
+export function isReconciled(group: ReconcilingGroup, member: Progress): boolean {
   return member.state === 'stable' && member.epoch === group.assignmentEpoch
 }
 
-export function groupState(group: ConsumerGroup): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
+export function groupState(group: ReconcilingGroup): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
   if (group.members.size === 0) return 'Empty'
   if (group.epoch > group.assignmentEpoch) return 'Assigning'
   return [...group.members.values()].every((member) => isReconciled(group, member)) ? 'Stable' : 'Reconciling'

@@ -1,6 +1,6 @@
 /** Fences the offset commits and fetches of a member whose epoch is out of date. */
 import { errorCode } from '../../../protocol/errors.ts'
-import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts'
+import type { CurrentAssignment } from './consumer-group.ts'
 import { partitionKey, type TopicIdPartition } from './partitions.ts'
 
 /** The first version of OffsetCommit that can carry a member epoch. */
@@ -12,13 +12,23 @@ export interface Committer {
   readonly generationIdOrMemberEpoch: number
 }
 
-function staleCode(member: ConsumerMember): number {
-  return member.classic === null ? errorCode.STALE_MEMBER_EPOCH : errorCode.ILLEGAL_GENERATION
+type Member = Pick<CurrentAssignment, 'epoch' | 'assignmentEpochs'> & { readonly classic?: object | null }
+
+/** A consumer group or a streams group. */
+interface Group {
+  readonly members: { readonly size: number; get(memberId: string): Member | undefined }
 }
 
-/** `apiVersion` is null for a transactional commit. Returns 0 if the client may commit. */
+function staleCode(member: Member): number {
+  return member.classic ? errorCode.ILLEGAL_GENERATION : errorCode.STALE_MEMBER_EPOCH
+}
+
+/**
+ * Returns 0 if the client may commit. For a streams group, `partitions` are the tasks that read them. `apiVersion` is
+ * null for a transactional commit.
+ */
 export function consumerCommitCode(
-  group: ConsumerGroup,
+  group: Group,
   { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch }: Committer,
   partitions: readonly TopicIdPartition[],
   apiVersion: number | null,
@@ -27,7 +37,7 @@ export function consumerCommitCode(
   if (epoch < 0 && (group.members.size === 0 || (apiVersion === null && isAnonymous))) return 0
   const member = group.members.get(memberId)
   if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID
-  if (member.classic === null && apiVersion !== null && apiVersion < FIRST_VERSION_WITH_MEMBER_EPOCH)
+  if (!member.classic && apiVersion !== null && apiVersion < FIRST_VERSION_WITH_MEMBER_EPOCH)
     return errorCode.UNSUPPORTED_VERSION
   if (epoch === member.epoch) return 0
   // A commit may cross a heartbeat that raises the epoch. It is safe if the member has owned the partitions since (KIP-1251).
@@ -38,11 +48,7 @@ export function consumerCommitCode(
 }
 
 /** A client that names no epoch may always fetch. The classic members of @platformatic/kafka send an id without one. */
-export function consumerFetchCode(
-  group: ConsumerGroup,
-  memberId: string | null,
-  memberEpoch: number,
-): number {
+export function consumerFetchCode(group: Group, memberId: string | null, memberEpoch: number): number {
   if (memberEpoch < 0) return 0
   const member = group.members.get(memberId ?? '')
   if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID

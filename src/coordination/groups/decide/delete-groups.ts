@@ -36,9 +36,9 @@ function validateDelete(state: GroupsState, groupId: string): number {
       ? errorCode.NON_EMPTY_GROUP
       : 0
   const group = state.groups.get(groupId)
-  const consumerGroup = state.consumerGroups.get(groupId)
-  if (group === undefined && consumerGroup === undefined) return errorCode.GROUP_ID_NOT_FOUND
-  const isEmpty = group?.phase === 'Empty' || consumerGroup?.members.size === 0
+  const other = state.consumerGroups.get(groupId) ?? state.streamsGroups.get(groupId)
+  if (group === undefined && other === undefined) return errorCode.GROUP_ID_NOT_FOUND
+  const isEmpty = group?.phase === 'Empty' || other?.members.size === 0
   // An open transaction could still commit offsets, which would recreate the group.
   if (!isEmpty || hasPendingOffsets(state, groupId)) return errorCode.NON_EMPTY_GROUP
   return 0

@@ -13,6 +13,8 @@ import { consumerGroupTombstones } from '../consumer/records.ts'
 import type { GroupChange, GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { type CommittedOffset, type GroupsState, hasPendingOffset, hasPendingOffsets } from '../state.ts'
+import { streamsGroupTombstones } from '../streams/records.ts'
+import { consumedTopicsOf, type StreamsGroup } from '../streams/streams-group.ts'
 import { groupTombstone, offsetTombstone } from '../tombstones.ts'
 
 /** When the retention time of an offset started, or null while the group still uses it. */
@@ -45,8 +47,14 @@ export function decideExpireOffsets(state: GroupsState, context: GroupsContext):
     }
   }
   for (const group of state.consumerGroups.values())
-    if (expire(group.id, consumerRetentionStart(group)) && group.members.size === 0)
+    if (
+      expire(group.id, consumerRetentionStart(group, subscribedTopicsOf(group))) &&
+      group.members.size === 0
+    )
       records.push(...consumerGroupTombstones(group))
+  for (const group of state.streamsGroups.values())
+    if (expire(group.id, consumerRetentionStart(group, consumedTopicsOf(group))) && group.members.size === 0)
+      records.push(...streamsGroupTombstones(group.id))
   return { records, changes, replies: [], timers: [] }
 }
 
@@ -70,8 +78,10 @@ function classicRetentionStart(group: ClassicGroup): RetentionStart {
 }
 
 /** Kafka counts from the commit even in an empty group, which can expire the offsets of a quiet topic during a restart. */
-function consumerRetentionStart(group: ConsumerGroup): RetentionStart {
-  const subscribed = subscribedTopicsOf(group)
+function consumerRetentionStart(
+  group: ConsumerGroup | StreamsGroup,
+  subscribed: ReadonlySet<string>,
+): RetentionStart {
   return (topic, { commitTimestampMs }) => {
     if (group.members.size === 0) return Math.max(group.assignedMs, commitTimestampMs)
     return subscribed.has(topic) ? null : commitTimestampMs

@@ -29,6 +29,7 @@ import { type GroupsContext, type GroupsDecision, type JoinGroupCommand, timerKe
 import {
   draftOf,
   type GroupDraft,
+  noChange,
   persistGroup,
   persistStaticMemberId,
   removePendingMember,
@@ -43,6 +44,7 @@ import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
 import { joinGroupError, joinGroupResponse, memberList } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
+import { streamsGroupTombstones } from '../streams/records.ts'
 
 /** First version in which a dynamic member needs an id to join. */
 const FIRST_VERSION_REQUIRING_MEMBER_ID = 4
@@ -65,7 +67,12 @@ export function decideJoinGroup(
   }
   const consumerGroup = state.consumerGroups.get(request.groupId)
   if (consumerGroup !== undefined) return joinConsumerGroup(state, consumerGroup, command, context)
-  if (state.shareGroups.has(request.groupId) || state.foreign.has(request.groupId))
+  const streamsGroup = state.streamsGroups.get(request.groupId)
+  if (streamsGroup?.members.size === 0 && request.memberId === '') {
+    const dissolved = { ...noChange, records: streamsGroupTombstones(request.groupId) }
+    return andThen(state, dissolved, (next) => decideJoinGroup(next, command, context))
+  }
+  if (streamsGroup?.members.size || state.shareGroups.has(request.groupId))
     return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return reject(command, errorCode.UNKNOWN_MEMBER_ID)

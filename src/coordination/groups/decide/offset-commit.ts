@@ -24,6 +24,7 @@ import { draftOf, renewSession } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import type { GroupRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
+import { inputTopicsOf } from '../streams/streams-group.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
@@ -41,8 +42,7 @@ export function decideOffsetCommit(
   const { request, token } = command
   const group = state.groups.get(request.groupId)
   const groupError =
-    validateConsumerCommit(state, request, command.apiVersion, context) ??
-    validateCommit(state, group, command)
+    validateConsumerCommit(state, request, command.apiVersion, context) ?? validateCommit(group, command)
   const records: GroupRecord[] = []
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   const draft = group === undefined || groupError !== 0 ? undefined : draftOf(group, context)
@@ -87,14 +87,20 @@ function validateConsumerCommit(
   { topics }: GroupsContext,
 ): number | null {
   if (state.shareGroups.has(request.groupId)) return errorCode.GROUP_ID_NOT_FOUND
-  const group = state.consumerGroups.get(request.groupId)
+  const streamsGroup = state.streamsGroups.get(request.groupId)
+  const group = streamsGroup ?? state.consumerGroups.get(request.groupId)
   if (group === undefined) return null
-  const partitions = request.topics.flatMap(({ name, topicId, partitions }) =>
-    partitions.map(({ partitionIndex }) => ({
-      topicId: topics.idOf(name) ?? topicId,
-      partition: partitionIndex,
-    })),
-  )
+  const subtopologyIds =
+    streamsGroup &&
+    new Map(
+      streamsGroup.topology.subtopologies.flatMap((one) =>
+        inputTopicsOf(one).map((topic) => [topic, one.subtopologyId]),
+      ),
+    )
+  const partitions = request.topics.flatMap(({ name, topicId, partitions }) => {
+    const id = subtopologyIds ? subtopologyIds.get(topics.nameOf(topicId) ?? name) : topics.idOf(name)
+    return partitions.map(({ partitionIndex }) => ({ topicId: id ?? topicId, partition: partitionIndex }))
+  })
   return consumerCommitCode(group, request, partitions, apiVersion)
 }
 
@@ -102,7 +108,6 @@ function validateConsumerCommit(
 function validateTxnCommit(state: GroupsState, request: TxnOffsetCommitCommand['request']): number {
   const { groupId, generationIdOrMemberEpoch: generation, memberId, groupInstanceId } = request
   if (groupId === '') return errorCode.INVALID_GROUP_ID
-  if (state.foreign.has(groupId)) return errorCode.UNKNOWN_MEMBER_ID
   const group = state.groups.get(groupId)
   if (group === undefined) return generation < 0 ? 0 : errorCode.ILLEGAL_GENERATION
   const isAnonymous = memberId === '' && groupInstanceId === null
@@ -127,13 +132,11 @@ export function offsetCommitError(
 
 /** Returns the error code for the whole request, or 0 if the client may commit. */
 function validateCommit(
-  state: GroupsState,
   group: ClassicGroup | undefined,
   { request, apiVersion }: OffsetCommitCommand,
 ): number {
   const { generationIdOrMemberEpoch: generation, memberId, groupInstanceId } = request
   if (group === undefined) {
-    if (state.foreign.has(request.groupId)) return errorCode.UNKNOWN_MEMBER_ID
     if (generation < 0) return 0
     return apiVersion >= FIRST_VERSION_WITH_GROUP_NOT_FOUND
       ? errorCode.GROUP_ID_NOT_FOUND

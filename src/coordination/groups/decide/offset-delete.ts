@@ -12,6 +12,7 @@ import type { GroupsContext, GroupsDecision, OffsetDeleteCommand } from '../deci
 import { replyOnly } from '../draft.ts'
 import type { GroupRecord } from '../record.ts'
 import { committedOffset, type GroupsState, hasPendingOffset } from '../state.ts'
+import { consumedTopicsOf } from '../streams/streams-group.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
 export function decideOffsetDelete(
@@ -49,10 +50,11 @@ export function decideOffsetDelete(
 /** Returns an error code if the group's offsets cannot be deleted at all. */
 function subscriptionOf(state: GroupsState, groupId: string): ((topic: string) => boolean) | number {
   const consumerGroup = state.consumerGroups.get(groupId)
-  if (consumerGroup !== undefined) {
-    const topics = subscribedTopicsOf(consumerGroup)
-    return (topic) => topics.has(topic)
-  }
+  const streamsGroup = state.streamsGroups.get(groupId)
+  const topics = consumerGroup
+    ? subscribedTopicsOf(consumerGroup)
+    : streamsGroup && consumedTopicsOf(streamsGroup)
+  if (topics !== undefined) return (topic) => topics.has(topic)
   const group = state.groups.get(groupId)
   if (group === undefined) return errorCode.GROUP_ID_NOT_FOUND
   if (group.phase === 'Empty') return () => false

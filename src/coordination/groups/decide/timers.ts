@@ -19,6 +19,7 @@ import {
 } from '../rebalance.ts'
 import { removeShareMember } from '../share/heartbeat.ts'
 import type { GroupsState } from '../state.ts'
+import { removeStreamsMember } from '../streams/heartbeat.ts'
 
 type Timed<T extends GroupEvent['type']> = Extract<GroupEvent, { readonly type: T }>
 
@@ -33,6 +34,9 @@ export function decideSessionExpired(
   const shareGroup = state.shareGroups.get(command.groupId)
   if (shareGroup?.members.has(command.memberId))
     return removeShareMember(shareGroup, command.memberId, context)
+  const streamsGroup = state.streamsGroups.get(command.groupId)
+  if (streamsGroup?.members.has(command.memberId))
+    return removeStreamsMember(streamsGroup, command.memberId, context)
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
   if (group === undefined || member === undefined) return noChange

@@ -9,6 +9,7 @@ import type { ListGroupsRequest, ListGroupsResponseInput } from '../../../protoc
 import { groupState } from '../consumer/consumer-group.ts'
 import { shareGroupState } from '../share/share-group.ts'
 import type { GroupsState } from '../state.ts'
+import { streamsGroupState } from '../streams/streams-group.ts'
 
 export type ListedGroup = ListGroupsResponseInput['groups'][number]
 
@@ -31,6 +32,7 @@ export function listGroups(state: GroupsState, request: ListGroupsRequest): List
     ...classic,
     ...[...state.consumerGroups].map(([id, group]) => listed('consumer', id, groupState(group))),
     ...[...state.shareGroups].map(([id, group]) => listed('share', id, shareGroupState(group))),
+    ...[...state.streamsGroups].map(([id, group]) => listed('streams', id, streamsGroupState(group))),
   ].filter(
     (group) => (types?.has(group.groupType) ?? true) && (states?.has(group.groupState.toLowerCase()) ?? true),
   )

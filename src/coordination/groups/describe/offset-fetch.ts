@@ -73,7 +73,7 @@ export function fetchOffsets(
   apiVersion: number,
   lookup: TopicLookup,
 ): GroupBody {
-  const group = state.consumerGroups.get(requested.groupId)
+  const group = state.consumerGroups.get(requested.groupId) ?? state.streamsGroups.get(requested.groupId)
   const code =
     group === undefined
       ? 0

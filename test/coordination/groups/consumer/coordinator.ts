@@ -108,8 +108,7 @@ export class TestCoordinator {
     ]
     this.state = this.#log.reduce(
       (state, { key, value }, offset) =>
-        applyRecord(state, decodeGroupRecord(key, value).value, { offset: BigInt(offset), producerId: -1n })
-          .state,
+        applyRecord(state, decodeGroupRecord(key, value).value, { offset: BigInt(offset), producerId: -1n }),
       emptyGroups,
     )
     this.#timers.clear()

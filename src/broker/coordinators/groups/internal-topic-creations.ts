@@ -1,0 +1,46 @@
+/** Creates the internal topics of streams groups in the background, once for all members that report them missing. */
+import type { InternalTopic } from '../../../coordination/groups/streams/streams-group.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { limits } from '../../../runtime/limits.ts'
+
+/** Resolves with the reason for each topic that could not be created. */
+export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<ReadonlyMap<string, string>>
+
+export class InternalTopicCreations {
+  readonly #clock: () => Pick<Clock, 'schedule'>
+  /** The topics that are not requested again for now, with the reason of their latest failure. */
+  readonly #recent = new Map<string, { isRetryDue: boolean; failure: string | null }>()
+
+  constructor(clock: () => Pick<Clock, 'schedule'>) {
+    this.#clock = clock
+  }
+
+  /** Starts the creations that are due. Returns the earlier failures among `topics`, as `name (reason)`. */
+  request(topics: readonly InternalTopic[], create: CreateTopics): string[] {
+    const due = topics.filter(({ name }) => this.#recent.get(name)?.isRetryDue ?? true)
+    if (due.length > 0) void this.#attempt(due, create)
+    return topics.flatMap(({ name }) => {
+      const failure = this.#recent.get(name)?.failure
+      return failure ? `${name} (${failure})` : []
+    })
+  }
+
+  async #attempt(topics: readonly InternalTopic[], create: CreateTopics): Promise<void> {
+    const attempts = topics.map(({ name }) => {
+      const attempt = { isRetryDue: false, failure: this.#recent.get(name)?.failure ?? null }
+      this.#recent.set(name, attempt)
+      return { name, attempt }
+    })
+    const failures = await create(topics).catch(
+      (error: unknown) => new Map(topics.map(({ name }) => [name, String(error)])),
+    )
+    for (const { name, attempt } of attempts) attempt.failure = failures.get(name) ?? null
+    this.#clock().schedule(limits.internalTopicRetryMs, () => {
+      for (const { attempt } of attempts) attempt.isRetryDue = true
+    })
+    this.#clock().schedule(limits.internalTopicFailureRetentionMs, () => {
+      for (const { name, attempt } of attempts)
+        if (this.#recent.get(name) === attempt) this.#recent.delete(name)
+    })
+  }
+}
