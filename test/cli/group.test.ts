@@ -1,6 +1,9 @@
 /** `sluice group reset` and `sluice group list`. */
 import { expect, it } from 'vitest'
+import { Client } from '../../src/client/index.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { streamsGroupHeartbeat } from '../../src/protocol/messages/streams-group-heartbeat.ts'
+import { streamsJoin, subtopology } from '../cluster/support/typical/streams-groups.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 it('rejects an unknown partition', async () => {
@@ -35,4 +38,39 @@ it('rejects a date without a year', async () => {
     output: '',
     exitCode: 1,
   })
+})
+
+it('lists, describes, explains, resets and deletes a share group', async () => {
+  await using world = await startSimulation({ topics: ['jobs'], records: { jobs: ['a', 'b', 'c', 'd'] } })
+  const jsonOf = async (words: string) => JSON.parse((await sluiceIn(world, `${words} -o json`)).output)
+  await sluiceIn(world, 'group reset team -t jobs --to 0')
+  expect((await sluiceIn(world, 'group reset team --to 0 --share')).errors).toContain('is a classic group')
+  await sluiceIn(world, 'group reset workers -t jobs --to 1 --share')
+  const consumer = new Client(world.client()).shareConsumer({ groupId: 'workers', topics: ['jobs'] })
+  await world.settled((await world.settled(consumer.poll()))[1].accept())
+  expect(await jsonOf('group list --type share')).toMatchObject([{ group: 'workers', state: 'Stable' }])
+  expect((await sluiceIn(world, 'group describe workers')).output.split(/\s+/).join(' ')).toBe(
+    'share group workers Stable members 1 simple TOPIC PARTITION START-OFFSET LOG-END-OFFSET LAG ASSIGNED-MEMBERS jobs 0 1 4 2 1 ',
+  )
+  expect(await jsonOf('group describe workers --members')).toMatchObject([{ partitions: 'jobs:0' }])
+  expect((await sluiceIn(world, 'group reset workers --to earliest')).exitCode).toBe(1)
+  await world.settled(consumer.close())
+  expect(await jsonOf('group reset workers --to earliest')).toMatchObject([{ offset: 0, previousOffset: 1 }])
+  expect(await jsonOf('group describe workers --summary')).toMatchObject([{ type: 'share', totalLag: 4 }])
+  expect((await sluiceIn(world, 'explain group workers')).output).toContain('Lag 4: the group has no members')
+  await sluiceIn(world, 'group delete workers')
+  expect(await jsonOf('group list')).toMatchObject([{ group: 'team' }])
+})
+
+it('shows the tasks and the lag of a streams group', async () => {
+  const configs = { 'group.streams.initial.rebalance.delay.ms': 0 }
+  await using world = await startSimulation({ topics: ['words'], records: { words: ['a', 'b'] }, configs })
+  await sluiceIn(world, 'group reset counter -t words --to 1')
+  const join = streamsJoin('counter', [subtopology('0', { sourceTopics: ['words'] })])
+  await world.settled(world.client().request(null, streamsGroupHeartbeat, join))
+  const { output } = await sluiceIn(world, 'group describe counter --members')
+  expect(output).toMatch(/^streams group counter .*ACTIVE +STANDBY +WARMUP\na +process-a .* 0_0\n$/s)
+  const offsets = JSON.parse((await sluiceIn(world, 'group describe counter -o json')).output)
+  expect(offsets).toMatchObject([{ type: 'streams', committedOffset: 1, lag: 1, memberId: 'a' }])
+  expect(await sluiceIn(world, 'explain group counter')).toMatchObject({ errors: '' })
 })

@@ -25,6 +25,7 @@ it.each([
   ['client.md', ['ada: hello', '', 'visible', '', '', '']],
   ['client/admin.md', ['lag', 'missing UNKNOWN_TOPIC_OR_PARTITION\npayments deleted']],
   ['client/processing.md', ['eve', 'eve', 'eve']],
+  ['client/queues.md', ['eve', 'eve']],
 ])('the samples of docs/%s run', async (page, outputs) => {
   await using plain = await startCluster({ topics: ['signups'], records: { signups: ['eve'] } })
   await using secure = await startCluster({ tls: true, users: { alice: 'secret' }, topics: ['visible'] })

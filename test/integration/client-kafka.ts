@@ -44,6 +44,9 @@ export async function startKafka(configs: Record<string, string | number>) {
     'transaction.state.log.replication.factor': 1,
     'transaction.state.log.min.isr': 1,
     'transaction.state.log.num.partitions': 2,
+    'share.coordinator.state.topic.replication.factor': 1,
+    'share.coordinator.state.topic.min.isr': 1,
+    'share.coordinator.state.topic.num.partitions': 2,
     ...configs,
   }
   const file = join(directory.path, 'server.properties')

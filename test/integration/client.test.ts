@@ -7,6 +7,7 @@
 import { createRequire } from 'node:module'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { joinStreamsGroup } from '../client/share/streams-member.ts'
 import { hasMaven, startKafka } from './client-kafka.ts'
 
 const require = createRequire(import.meta.url)
@@ -17,6 +18,8 @@ const CONFIGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
   'group.initial.rebalance.delay.ms': 0,
+  'group.streams.initial.rebalance.delay.ms': 0,
+  'group.share.min.record.lock.duration.ms': 1_000,
 }
 const { KAFKA_BOOTSTRAP } = process.env
 
@@ -90,9 +93,65 @@ describe.for([
     describe('records', recordTests)
     describe.each(['classic', 'consumer'])('a %s group', groupTests)
     describe('admin', adminTests)
+    it('works on a queue, and manages its share group', workOnQueue)
+    it('describes a streams group', () => describeStreamsGroup(cluster.bootstrap[0]))
     it('shares partitions and a group with kafkajs', () => migrateFromKafkajs(cluster.bootstrap))
   })
 })
+
+async function workOnQueue(): Promise<void> {
+  const [topic, groupId] = [await numbers(50), unique()]
+  const partition = { topic: topic.name, partition: 0 }
+  await admin.alterConfigs([
+    { type: 'group', name: groupId, set: { 'share.record.lock.duration.ms': 2_000 } },
+  ])
+  const stop = new AbortController()
+  const seen = []
+  const options = { groupId, topics: [topic], offsetReset: 'earliest', retryDelayMs: 0, signal: stop.signal }
+  const working = client.work(options, async (job) => {
+    seen.push(job)
+    // Outlasts its lock.
+    if (job.value === 0) await new Promise((resolve) => setTimeout(resolve, 2_500))
+    if (job.value === 1) await job.reject()
+    if (job.value === 2) throw new Error('always')
+  })
+  await eventually(() => seen.length).toBe(54)
+  expect(await admin.describeShareGroups([groupId])).toMatchObject([
+    { members: [{ assignment: [partition] }] },
+  ])
+  await expect(admin.deleteGroups([groupId])).rejects.toMatchObject({ code: 'NON_EMPTY_GROUP' })
+  stop.abort()
+  await working
+  expect(seen.filter(({ deliveryCount }) => deliveryCount > 1).map(({ value }) => value)).toEqual([
+    2, 2, 2, 2,
+  ])
+  expect(await admin.listShareGroupOffsets(groupId)).toMatchObject([{ ...partition, lag: 0 }])
+  expect(await admin.describeGroups([groupId])).toMatchObject([{ type: 'share', state: 'Empty' }])
+
+  await admin.alterShareGroupOffsets(groupId, [{ ...partition, offset: 40 }])
+  expect(await admin.listShareGroupOffsets(groupId)).toEqual([{ ...partition, startOffset: 40, lag: 10 }])
+  await admin.deleteShareGroupOffsets(groupId, [topic.name])
+  expect(await admin.listShareGroupOffsets(groupId)).toEqual([])
+  await admin.deleteGroups([groupId])
+  await expect(admin.describeShareGroups([groupId])).rejects.toMatchObject({ code: 'GROUP_ID_NOT_FOUND' })
+}
+
+async function describeStreamsGroup(address: string): Promise<void> {
+  const [{ name: topic }, groupId] = [await numbers(0), unique()]
+  await admin.listGroupOffsets(groupId)
+  await joinStreamsGroup(address, groupId, topic)
+  const described = await admin.describeStreamsGroups([groupId])
+  expect(described).toMatchObject([
+    {
+      subtopologies: [{ subtopologyId: '0', sourceTopics: [topic] }],
+      members: [
+        { activeTasks: [{ subtopologyId: '0', partition: 0 }], assignment: [{ topic, partition: 0 }] },
+      ],
+    },
+  ])
+  expect(await admin.describeGroups([groupId])).toEqual(described)
+  expect(await admin.listGroups({ type: 'streams' })).toContainEqual(expect.objectContaining({ groupId }))
+}
 
 function recordTests(): void {
   it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(

@@ -70,7 +70,7 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
       while (this.#closing === null && !signal?.aborted) {
         const record = rest.pop()
         if (record === undefined) rest = (await this.poll({ signal })).reverse()
-        else yield record
+        else if (record.isLocked) yield record
       }
     } catch (error) {
       if (!signal?.aborted) throw error

@@ -34,6 +34,11 @@ export class ShareRecord<Key = Buffer, Value = Buffer> implements ConsumerRecord
     this.#lock = lock
   }
 
+  /** False once the record is acknowledged, or the client knows that its lock is lost. */
+  get isLocked(): boolean {
+    return this.#lock.isHeld
+  }
+
   /** Aborts when the client learns that the lock is lost. Another member may then have the record. */
   get signal(): AbortSignal {
     return this.#lock.signal

@@ -4,7 +4,7 @@
  * Session epochs allow one request in flight. The broker releases a session's records when its connection closes, so
  * the session has its own connection, and any failure of it loses every lock.
  */
-import { errorCode, isRetriable } from '../../protocol/errors.ts'
+import { errorCode } from '../../protocol/errors.ts'
 import { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
 import { type ShareFetchResponse, shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { brokerError, ClientError } from '../client-error.ts'
@@ -294,7 +294,7 @@ export class ShareSession {
     const { code: name, message: text } = brokerError(code, partitionName(state), message)
     if (LEADER_ERRORS.includes(code)) state.loseAll(text)
     // The leader reports a failure of the share coordinator with codes that are not retriable elsewhere.
-    const isTransient = isRetriable(code) || !name.endsWith('AUTHORIZATION_FAILED')
+    const isTransient = !name.endsWith('AUTHORIZATION_FAILED')
     this.#backOff(state, new ClientError(name, text, isTransient))
   }
 

@@ -1,0 +1,23 @@
+/** A simulated cluster with a share group on the numbered records of the topic `input`. */
+import { input, startWith } from '../processing/support.ts'
+
+export const QUEUE = { groupId: 'g', topics: [input], offsetReset: 'earliest' }
+
+export async function startQueue(options: Parameters<typeof startWith>[0]) {
+  const test = await startWith(options)
+  const { cluster, client } = test
+  return {
+    ...test,
+    settled: (work) => cluster.settled(work),
+    configure: (set) => cluster.settled(client.admin.alterConfigs([{ type: 'group', name: 'g', set }])),
+    async lag(): Promise<number> {
+      const offsets = await cluster.settled(client.admin.listShareGroupOffsets('g'))
+      return offsets.reduce((sum, { lag }) => sum + lag, 0)
+    },
+  }
+}
+
+/** As `value#deliveryCount`. */
+export function deliveries(records): string[] {
+  return records.map(({ value, deliveryCount }) => `${value}#${deliveryCount}`)
+}
