@@ -66,6 +66,8 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'IncrementalAlterConfigs',
       'AddPartitionsToTxn',
       'WriteTxnMarkers',
+      'DescribeShareGroupOffsets',
+      'AlterShareGroupOffsets',
     ],
     matches: ({ api, edge, responses: { peer } }) =>
       edge !== null &&
@@ -82,6 +84,9 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'OffsetFetch',
       'DescribeGroups',
       'ConsumerGroupDescribe',
+      'ShareGroupDescribe',
+      'StreamsGroupDescribe',
+      'DescribeShareGroupOffsets',
       'DescribeConfigs',
       'AddPartitionsToTxn',
       'DescribeProducers',

@@ -73,7 +73,7 @@ const privateGroup: ValueSource = (context) => ({
 })
 
 /** AlterShareGroupOffsets creates the share group `s`. */
-const shareGroup = groupIds('s')
+const shareGroup: ValueSource = (context) => ({ ...groupIds('s')(context), edge: [''] })
 
 const streamsHeartbeatFields: FieldTable = {
   memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]),
@@ -257,23 +257,27 @@ export const profiles: Readonly<Record<string, Profile>> = {
     fields: { groupId: groupIds('g', 'h') },
   },
   DescribeGroups: {},
-  ConsumerGroupDescribe: {},
+  ConsumerGroupDescribe: { fields: { 'groupIds[]': groupIds('g', 's') } },
   // Kafka assigns in the background, so no member joins here. `test/consumer-groups` compares whole conversations.
   ConsumerGroupHeartbeat: { fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]) } },
-  ShareGroupDescribe: {},
+  ShareGroupDescribe: {
+    fields: { 'groupIds[]': groupIds('g', 's') },
+    // AlterShareGroupOffsets raises it.
+    ignore: ['groupEpoch'],
+  },
   ShareGroupHeartbeat: {
     fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]), memberId: oneOf(['member']) },
   },
   DescribeShareGroupOffsets: {
-    neverRepeat: ['groups', 'topics', 'partitions'],
+    singleElement: ['groups'],
     fields: { 'groups.groupId': shareGroup },
   },
   AlterShareGroupOffsets: {
     neverRepeat: ['topics', 'partitions'],
-    fields: { groupId: shareGroup, startOffset: offset },
+    fields: { groupId: shareGroup, startOffset: oneOf([0n, 1n, 2n], [-1n, 1_000_000n]) },
   },
   DeleteShareGroupOffsets: { neverRepeat: ['topics'], fields: { groupId: shareGroup } },
-  StreamsGroupDescribe: {},
+  StreamsGroupDescribe: { fields: { 'groupIds[]': groupIds('g', 's') } },
   StreamsGroupHeartbeat: { fields: streamsHeartbeatFields },
   ListGroups: {
     fields: {

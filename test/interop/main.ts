@@ -8,7 +8,9 @@
  * Four clients move a live group to KIP-848 and back (`--only migration`).
  * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
  * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
+ * A Streams application on the streams protocol loses an instance and its coordinator (`--only streams-protocol`).
  */
+
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
 import { Producer } from '../../src/client/producer/producer.ts'
@@ -21,6 +23,7 @@ import { runMigration } from './migration.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 import { runSaslClients } from './sasl.ts'
 import { runSharedGroups } from './shared-group.ts'
+import { runStreamsProtocol } from './streams-protocol.ts'
 
 const TIMEOUT_MS = 180_000
 const CLIENTS = {
@@ -32,7 +35,8 @@ const FRAMEWORKS = ['StreamsApp', 'SpringApp', 'FlinkApp']
 
 const only = textArgument('only')
 const peer = textArgument('peer')
-const cluster = peer === null && only !== 'sasl' ? await BrokerCluster.start() : null
+const cluster =
+  peer === null && only !== 'sasl' && only !== 'streams-protocol' ? await BrokerCluster.start() : null
 const bootstrap = cluster?.bootstrap ?? peer ?? ''
 const kafka = kafkaOf({ bootstrap })
 const violations: string[] = []
@@ -110,4 +114,6 @@ try {
   await cluster?.close()
 }
 if (peer === null && (only ?? 'sasl') === 'sasl') violations.push(...(await runSaslClients()))
+if (peer === null && (only ?? 'streams-protocol') === 'streams-protocol')
+  violations.push(...(await runStreamsProtocol()))
 conclude(violations, 'every program behaved as on Kafka')

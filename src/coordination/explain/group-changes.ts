@@ -1,14 +1,17 @@
 /**
- * Explains a rebalance by comparing a group before and after a command. It covers both group protocols.
+ * Explains a rebalance by comparing a group before and after a command. It covers all types of groups.
  *
  * Messages name no topics, because a client that may describe the group need not be allowed to know them.
  */
+
 import { durationText } from '../../protocol/durations.ts'
 import type { GroupCause } from '../../protocol/extensions/explain.ts'
 import { type Member, subscribedTopicsOfMember } from '../groups/classic-group.ts'
 import type { ConsumerMember } from '../groups/consumer/consumer-group.ts'
 import type { GroupCommand } from '../groups/decision.ts'
+import type { ShareMember } from '../groups/share/share-group.ts'
 import type { GroupsState } from '../groups/state.ts'
+import type { StreamsMember } from '../groups/streams/streams-group.ts'
 import { OrderedMap } from '../ordered-map.ts'
 
 export interface GroupChangeEvent {
@@ -19,7 +22,7 @@ export interface GroupChangeEvent {
   readonly message: string
 }
 
-type AnyMember = Member | ConsumerMember
+type AnyMember = Member | ConsumerMember | ShareMember | StreamsMember
 type Members = Pick<OrderedMap<string, AnyMember>, 'get' | 'has' | 'values' | 'size'>
 type Explanation = readonly [cause: GroupCause, message: string]
 
@@ -27,6 +30,8 @@ type Explanation = readonly [cause: GroupCause, message: string]
 const CLIENT_TEXT_LENGTH_MAX = 200
 /** The Java consumer's reason for leaving when the application exceeds `max.poll.interval.ms`. */
 const POLL_TIMEOUT_REASON = 'poll timeout'
+
+const GROUP_MAPS = ['groups', 'consumerGroups', 'shareGroups', 'streamsGroups'] as const
 
 function shortened(text: string): string {
   return text.length > CLIENT_TEXT_LENGTH_MAX ? `${text.slice(0, CLIENT_TEXT_LENGTH_MAX)}…` : text
@@ -40,13 +45,23 @@ function nameOf({ id, clientId, clientHost }: AnyMember): string {
   return `Member ${quoted(id)} (client ${quoted(clientId)} at ${clientHost.replace(/^\//, '')})`
 }
 
+function instanceIdOf(member: AnyMember): string | null {
+  return 'instanceId' in member ? member.instanceId : null
+}
+
+/** Undefined if the coordinator chooses it. */
+function sessionTimeoutOf(member: AnyMember): number | undefined {
+  if ('classic' in member) return member.classic?.sessionTimeoutMs
+  return 'sessionTimeoutMs' in member ? member.sessionTimeoutMs : undefined
+}
+
 /** The reason that the client sent (KIP-800). */
 function reasonOf(command: GroupCommand, member: AnyMember): string {
   if (command.type === 'join-group') return command.request.reason ?? ''
   if (command.type !== 'leave-group') return ''
   const entry = command.request.members.find(
     ({ memberId, groupInstanceId }) =>
-      memberId === member.id || (groupInstanceId !== null && groupInstanceId === member.instanceId),
+      memberId === member.id || (groupInstanceId !== null && groupInstanceId === instanceIdOf(member)),
   )
   return entry?.reason ?? ''
 }
@@ -56,14 +71,17 @@ function withReason(text: string, reason: string): string {
 }
 
 function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
+  // A member of a share group has nothing to give up, and is never late.
+  const rebalanceTimeoutMs = 'rebalanceTimeoutMs' in member ? member.rebalanceTimeoutMs : 0
   const late = (step: string): Explanation => [
     'rebalance-timeout',
-    `was removed: it did not ${step} within its rebalance timeout of ${durationText(member.rebalanceTimeoutMs)}`,
+    `was removed: it did not ${step} within its rebalance timeout of ${durationText(rebalanceTimeoutMs)}`,
   ]
   switch (command.type) {
     case 'session-expired': {
-      if (command.isRebalanceTimeout) return late('give up its partitions')
-      const timeoutMs = 'classic' in member ? member.classic?.sessionTimeoutMs : member.sessionTimeoutMs
+      if (command.isRebalanceTimeout)
+        return late(`give up its ${'processId' in member ? 'tasks' : 'partitions'}`)
+      const timeoutMs = sessionTimeoutOf(member)
       const timeout = timeoutMs === undefined ? '' : ` of ${durationText(timeoutMs)}`
       return ['session-timeout', `was removed: it sent no heartbeat within its session timeout${timeout}`]
     }
@@ -72,6 +90,8 @@ function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
     case 'join-group':
       return ['group-full', 'was removed: the group is larger than group.max.size']
     case 'leave-group':
+    case 'share-group-heartbeat':
+    case 'streams-group-heartbeat':
     case 'consumer-group-heartbeat': {
       const reason = reasonOf(command, member)
       return [
@@ -84,19 +104,25 @@ function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
   }
 }
 
-function subscriptionOf(member: AnyMember): string {
-  return 'regex' in member
-    ? JSON.stringify([member.topicNames, member.regex])
+function subscriptionOf(member: Exclude<AnyMember, StreamsMember>): string {
+  return 'topicNames' in member
+    ? JSON.stringify([member.topicNames, 'regex' in member ? member.regex : ''])
     : JSON.stringify([[...subscribedTopicsOfMember(member)].sort(), ''])
 }
 
+function serverSideGroup(state: GroupsState, groupId: string) {
+  return (
+    state.consumerGroups.get(groupId) ?? state.shareGroups.get(groupId) ?? state.streamsGroups.get(groupId)
+  )
+}
+
 function membersOf(state: GroupsState, groupId: string): Members {
-  return (state.groups.get(groupId) ?? state.consumerGroups.get(groupId))?.members ?? OrderedMap.empty()
+  return (state.groups.get(groupId) ?? serverSideGroup(state, groupId))?.members ?? OrderedMap.empty()
 }
 
 function startsRebalance(before: GroupsState, after: GroupsState, groupId: string): boolean {
-  const epoch = after.consumerGroups.get(groupId)?.epoch
-  if (epoch !== undefined) return epoch !== before.consumerGroups.get(groupId)?.epoch
+  const epoch = serverSideGroup(after, groupId)?.epoch
+  if (epoch !== undefined) return epoch !== serverSideGroup(before, groupId)?.epoch
   const [from, to] = [before.groups.get(groupId), after.groups.get(groupId)]
   if (to === undefined || from?.phase === 'PreparingRebalance') return false
   return to.phase === 'PreparingRebalance' || to.generation !== from?.generation
@@ -109,8 +135,8 @@ function membershipChanges(
 ): (readonly [AnyMember, Explanation])[] {
   const added = [...after.values()].filter(({ id }) => !before.has(id))
   const removed = [...before.values()].filter(({ id }) => !after.has(id))
-  const hasInstanceIn = (others: readonly AnyMember[], { instanceId }: AnyMember): boolean =>
-    instanceId !== null && others.some((other) => other.instanceId === instanceId)
+  const hasInstanceIn = (others: readonly AnyMember[], member: AnyMember): boolean =>
+    instanceIdOf(member) !== null && others.some((other) => instanceIdOf(other) === instanceIdOf(member))
   const explainJoin = (member: AnyMember): Explanation =>
     hasInstanceIn(removed, member)
       ? [
@@ -128,12 +154,19 @@ function membershipChanges(
 
 /** A request of a member started a rebalance, although the members stayed the same. */
 function explainUpdate(before: AnyMember, after: AnyMember, command: GroupCommand): Explanation {
+  if ('processId' in before || 'processId' in after)
+    return [
+      'topics-changed',
+      "found a change in the topology's topics, in the number of standby replicas, or in its own settings",
+    ]
   if (subscriptionOf(before) !== subscriptionOf(after))
     return ['subscription-changed', 'changed its subscription']
+  if ('regex' in before && 'regex' in after && before.serverAssignor !== after.serverAssignor)
+    return ['subscription-changed', 'changed its assignor']
+  if (command.type === 'share-group-heartbeat')
+    return ['topics-changed', 'found that partitions were added, deleted or initialized for the group']
   if ('regex' in before && 'regex' in after)
-    return before.serverAssignor === after.serverAssignor
-      ? ['topics-changed', 'subscribes to topics that were created, deleted or given more partitions']
-      : ['subscription-changed', 'changed its assignor']
+    return ['topics-changed', 'subscribes to topics that were created, deleted or given more partitions']
   return ['member-rejoined', withReason('requested a new assignment', reasonOf(command, after))]
 }
 
@@ -149,7 +182,7 @@ export function groupChanges(
   after: GroupsState,
   command: GroupCommand,
 ): GroupChangeEvent[] {
-  if (before.groups === after.groups && before.consumerGroups === after.consumerGroups) return []
+  if (GROUP_MAPS.every((map) => before[map] === after[map])) return []
   const groupId =
     'request' in command ? command.request.groupId : 'groupId' in command ? command.groupId : null
   if (groupId === null) return []

@@ -91,7 +91,7 @@ async function positions(broker: BrokerServices, groupId: string, partitions: re
         return [partitionKey(summary), { ...noPosition, errorCode, errorMessage }]
       const end = ends.get(partitionKey(summary))
       const backlog = (end ?? 0n) - startOffset - BigInt(deliveryCompleteCount)
-      const lag = end === undefined || deliveryCompleteCount < 0 ? -1n : backlog > 0n ? backlog : 0n
+      const lag = end === undefined || deliveryCompleteCount < 0 || backlog < 0n ? -1n : backlog
       return [
         partitionKey(summary),
         { startOffset, leaderEpoch: Math.max(0, leaderEpoch), lag, errorCode, errorMessage },

@@ -9,6 +9,7 @@ type TransactionCause =
 
 type LagCause =
   | 'no-members'
+  | 'topology-not-ready'
   | 'rebalancing'
   | 'frequent-rebalances'
   | 'partition-offline'
@@ -99,6 +100,8 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'transaction-unknown': 'Bring the transaction coordinators back: check `sluice cluster health`.',
 
   'no-members': 'Start a consumer. If the group is no longer used, `sluice group delete` removes it.',
+  'topology-not-ready':
+    "Create the source topics, and give co-partitioned topics equal partition counts. The application's log names the topic.",
   rebalancing: 'Members that are slow to rejoin delay the rebalance by up to their rebalance timeout.',
   'frequent-rebalances': 'The history names the members that cause them.',
   'partition-offline': 'Start a broker that has a replica: `sluice cluster health` names them.',

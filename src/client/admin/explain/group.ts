@@ -25,20 +25,30 @@ export interface GroupExplanation extends Explanation {
   readonly lag: number
 }
 
-function historyOf({ responses }: BrokerFacts): HistoryEvent[] {
+function historyOf({ responses }: BrokerFacts, { type }: GroupDetails): HistoryEvent[] {
+  const hasStaticMembers = type !== 'share' && type !== 'streams'
   return responses
     .flatMap(({ groupEvents }) => groupEvents)
     .map(({ timeMs, cause, message, memberId }) => ({
       timeMs: Number(timeMs),
       memberId: memberId || null,
       ...findingOf(null, cause, message),
+      ...(cause === 'member-left' && !hasStaticMembers ? { remedy: null } : {}),
     }))
     .sort((a, b) => a.timeMs - b.timeMs)
 }
 
 function groupFindings(group: GroupDetails, lag: number, recent: readonly HistoryEvent[]): Finding[] {
   const findings: Finding[] = []
-  if (group.members.length > 0 && group.state !== 'Stable')
+  if (group.state === 'NotReady')
+    findings.push(
+      findingOf(
+        null,
+        'topology-not-ready',
+        'The group has no tasks: a topic is missing or has the wrong partition count',
+      ),
+    )
+  else if (group.members.length > 0 && group.state !== 'Stable')
     findings.push(findingOf(null, 'rebalancing', `The group is in state ${group.state}`))
   if (group.members.length === 0 && lag > 0)
     findings.push(findingOf(null, 'no-members', `Lag ${lag}: the group has no members`))
@@ -50,7 +60,7 @@ function groupFindings(group: GroupDetails, lag: number, recent: readonly Histor
   return findings
 }
 
-/** Brokers keep no history of share groups, which do not rebalance, and commits say nothing about their progress. */
+/** Commits say nothing about the progress of a share group, and its lag comes from its share state. */
 async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise<GroupExplanation> {
   const offsets = await listShareGroupOffsets(cluster, group.groupId)
   const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0)
@@ -60,14 +70,15 @@ async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise
     .map((one) =>
       findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
     )
+  const brokers = await confirmedFacts(cluster, group.groupId, [])
   const findings = [...groupFindings(group, lag, []), ...unassigned]
   return {
     state: group.state,
     memberCount: group.members.length,
     lag,
     findings,
-    history: [],
-    missingBrokers: [],
+    history: historyOf(brokers, group),
+    missingBrokers: brokers.missingBrokers,
   }
 }
 
@@ -82,7 +93,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
   const visible = new Set(topics.map(({ name }) => name))
   const partitions = [...named.values()].filter(({ topic }) => visible.has(topic)).sort(byTopicAndPartition)
   const brokers = await confirmedFacts(cluster, groupId, partitions)
-  const history = historyOf(brokers)
+  const history = historyOf(brokers, group)
   const nowMs = Number(brokers.responses[0]?.nowMs ?? 0n)
   const isSettled = history.every(({ timeMs }) => nowMs - timeMs >= SETTLING_MS)
   const commits = isSettled ? brokers.responses.flatMap(({ commits }) => commits) : []

@@ -16,6 +16,7 @@ export const idOf = (topic: string): string => Buffer.from(topic.padEnd(16, '_')
 export class TestCoordinator {
   nowMs = 1_000_000
   state = emptyGroups
+  lastDecision = null
   readonly replies = new Map()
   #image = emptyImage
   #log = []
@@ -53,6 +54,7 @@ export class TestCoordinator {
 
   execute(command) {
     const decision = decide(this.state, command, this.#context)
+    this.lastDecision = decision
     this.state = applyDecision(this.state, decision, BigInt(this.#log.length))
     this.#log.push(...decision.records.map((record) => encodeGroupRecord(record, storedValueVersion(record))))
     this.#changeTimers(decision.timers)
