@@ -6,6 +6,7 @@
  * milliseconds on one clock.
  */
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
+import { ShareHistory } from './share-history.ts'
 import { TransactionHistory } from './transaction-history.ts'
 
 export interface SentRecords {
@@ -432,6 +433,7 @@ export class History {
   readonly ownerships: Ownership[] = []
   readonly handoverFaults: string[] = []
   readonly transactional = new TransactionHistory()
+  readonly share = new ShareHistory()
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []
   readonly stoppedSegments: StoppedSegment[] = []

@@ -87,6 +87,11 @@ const CONFIGS = {
   'group.consumer.session.timeout.ms': String(SESSION_TIMEOUT_MS),
   'group.consumer.min.heartbeat.interval.ms': '100',
   'group.consumer.heartbeat.interval.ms': '400',
+  'group.share.min.record.lock.duration.ms': '1000',
+  'share.coordinator.state.topic.num.partitions': '2',
+  'share.coordinator.snapshot.update.records.per.snapshot': '5',
+  'share.coordinator.state.topic.prune.interval.ms': '1500',
+  'share.coordinator.cold.partition.snapshot.interval.ms': '1000',
   'balancer.interval.ms': '1000',
   'usage.flush.interval.ms': '3000',
   'log.retention.check.interval.ms': '500',
@@ -126,6 +131,8 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),
     'transaction.state.log.min.isr': String(insyncMin),
+    'share.coordinator.state.topic.replication.factor': String(replicationFactor),
+    'share.coordinator.state.topic.min.isr': String(insyncMin),
     'min.insync.replicas': String(insyncMin),
   }
 }

@@ -29,6 +29,7 @@ const WORKLOADS = [
   'read_committed consumer',
   'reassignments',
   'record deletions',
+  'share group',
   'topic admin',
   'transactional producer',
 ]

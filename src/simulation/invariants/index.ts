@@ -39,6 +39,7 @@ import { noCommittedTruncation } from './replication/no-committed-truncation.ts'
 import { noStaleLeaderAcks } from './replication/no-stale-leader-acks.ts'
 import { proposedIsrCompleteness } from './replication/proposed-isr-completeness.ts'
 import { replicasEqual } from './replication/replicas-equal.ts'
+import { shareInvariants } from './share/index.ts'
 import { checkpointsMatchLog } from './storage/checkpoints-match-log.ts'
 import { cleanupBelowHighWatermark } from './storage/cleanup-below-high-watermark.ts'
 import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
@@ -93,5 +94,6 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'groups resume at their committed offsets': noGroupRewind,
   'group consumers survive faults': consumersSurvive,
   ...transactionInvariants,
+  ...shareInvariants,
   liveness: liveness,
 }

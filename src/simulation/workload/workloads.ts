@@ -18,6 +18,7 @@ import { OffsetPoller } from './offset-poller.ts'
 import { PipelinedProducer } from './pipelined-producer.ts'
 import { Reassigner } from './reassigner.ts'
 import { RecordDeleter } from './record-deleter.ts'
+import { shareWorkload } from './share/job-queue.ts'
 import { SharedTopics } from './shared-topics.ts'
 import { TailConsumer } from './tail-consumer.ts'
 import { TopicAdmin } from './topic-admin.ts'
@@ -33,6 +34,7 @@ const CHANGED_SHARE = 0.25
 const CHANGED_NODES_MIN = 3
 const REASSIGNMENT_NODES = 3
 const SHARED_SHARE = 0.3
+const JOB_QUEUE_SHARE = 0.25
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
@@ -206,6 +208,7 @@ export function workloadsOf(
     simulation.nodes.length >= CHANGED_NODES_MIN &&
     simulation.random.stream('node changes').chance(CHANGED_SHARE)
   const sharesTopics = simulation.random.stream('groups that read').chance(SHARED_SHARE)
+  const hasJobQueue = simulation.random.stream('job queue').chance(JOB_QUEUE_SHARE)
   return [
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
@@ -214,6 +217,7 @@ export function workloadsOf(
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
+    ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
   ]
 }
 
