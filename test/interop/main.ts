@@ -7,6 +7,7 @@
  * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
  * Four clients move a live group to KIP-848 and back (`--only migration`).
  * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
+ * Java's and librdkafka's share consumers and Kafka's share tools must do the same on Sluice and on Kafka (`--only share`).
  * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
  * A Streams application on the streams protocol loses an instance and its coordinator (`--only streams-protocol`).
  */
@@ -22,6 +23,7 @@ import { connectTo } from '../faults/support/test-client.ts'
 import { runMigration } from './migration.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 import { runSaslClients } from './sasl.ts'
+import { runShareConsumers } from './share-consumers.ts'
 import { runSharedGroups } from './shared-group.ts'
 import { runStreamsProtocol } from './streams-protocol.ts'
 
@@ -35,8 +37,8 @@ const FRAMEWORKS = ['StreamsApp', 'SpringApp', 'FlinkApp']
 
 const only = textArgument('only')
 const peer = textArgument('peer')
-const cluster =
-  peer === null && only !== 'sasl' && only !== 'streams-protocol' ? await BrokerCluster.start() : null
+const needsCluster = peer === null && !['sasl', 'share', 'streams-protocol'].includes(only ?? '')
+const cluster = needsCluster ? await BrokerCluster.start() : null
 const bootstrap = cluster?.bootstrap ?? peer ?? ''
 const kafka = kafkaOf({ bootstrap })
 const violations: string[] = []
@@ -113,6 +115,7 @@ try {
 } finally {
   await cluster?.close()
 }
+if (peer === null && (only ?? 'share') === 'share') violations.push(...(await runShareConsumers()))
 if (peer === null && (only ?? 'sasl') === 'sasl') violations.push(...(await runSaslClients()))
 if (peer === null && (only ?? 'streams-protocol') === 'streams-protocol')
   violations.push(...(await runStreamsProtocol()))

@@ -68,8 +68,8 @@ export class RawQueue {
   }
 
   /** Does what the group coordinator does before it assigns a partition, or to reset one. */
-  initialize(startOffset: number, partition = 0): Promise<void> {
-    const { admin, name: groupId, topicId } = this
+  initialize(startOffset: number, partition = 0, groupId = this.name): Promise<void> {
+    const { admin, topicId } = this
     const partitions = [{ partition, stateEpoch: ++this.#stateEpoch, startOffset: BigInt(startOffset) }]
     return untilNoError('InitializeShareGroupState', async () => {
       const coordinatorKeys = [`${groupId}:${topicId}:${partition}`]
@@ -107,6 +107,12 @@ export class RawQueue {
     return member
   }
 
+  /** The same queue on a restarted broker. */
+  async reconnect(port: number): Promise<RawQueue> {
+    const { name, topicId } = this
+    return Object.assign(new RawQueue(port, await RawConnection.open(port)), { name, topicId })
+  }
+
   close(): void {
     this.admin.close()
     for (const { connection } of this.members) connection.close()
@@ -120,6 +126,8 @@ export class RawMember {
   readonly #queue: RawQueue
   readonly #version: number
   epoch = 0
+  /** Of the latest fetch. */
+  throttleTimeMs = 0
 
   constructor(queue: RawQueue, connection: RawConnection, version: number) {
     this.#queue = queue
@@ -154,6 +162,7 @@ export class RawMember {
       ...overrides,
     })
     if (response.errorCode !== 0) return errorName(response.errorCode)
+    this.throttleTimeMs = response.throttleTimeMs
     this.epoch = (overrides.shareSessionEpoch ?? this.epoch) + 1
     const lines = response.responses.flatMap(({ partitions }) =>
       partitions.map((part) => {

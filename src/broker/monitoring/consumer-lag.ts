@@ -32,10 +32,22 @@ export interface LagSources {
   readonly requestToBroker: RequestToBroker
 }
 
-type ByPartition<Value> = Map<string, Map<number, Value>>
+export type ByPartition<Value> = Map<string, Map<number, Value>>
 
 function put<Value>(map: ByPartition<Value>, topic: string, partition: number, value: Value): void {
   map.set(topic, (map.get(topic) ?? new Map<number, Value>()).set(partition, value))
+}
+
+export function want(
+  byLeader: Map<number, ByPartition<true>>,
+  leader: number,
+  topic: string,
+  index: number,
+): void {
+  if (leader < 0) return
+  const led = byLeader.get(leader) ?? new Map()
+  byLeader.set(leader, led)
+  put(led, topic, index, true)
 }
 
 /** Sorts the partitions that have a committed offset by their leader. */
@@ -48,13 +60,7 @@ function* partitionsByLeader(
     for (const topics of state.offsets.values())
       for (const [topic, offsets] of topics) {
         const partitions = topicByName(image, topic)?.partitions
-        for (const index of offsets.keys()) {
-          const leader = partitions?.get(index)?.leader ?? -1
-          if (leader < 0) continue
-          const led = byLeader.get(leader) ?? new Map()
-          byLeader.set(leader, led)
-          put(led, topic, index, true)
-        }
+        for (const index of offsets.keys()) want(byLeader, partitions?.get(index)?.leader ?? -1, topic, index)
         yield
       }
   return byLeader
@@ -98,6 +104,22 @@ async function requestEnds(
       if (errorCode === 0) put(ends, name, partitionIndex, Number(offset))
 }
 
+/** The log end offsets of the partitions whose leader responds. */
+export async function readEnds(
+  sources: LagSources,
+  byLeader: ReadonlyMap<number, ByPartition<true>>,
+): Promise<ByPartition<number>> {
+  const ends: ByPartition<number> = new Map()
+  await Promise.all(
+    Array.from(byLeader, ([leader, wanted]) =>
+      leader === sources.nodeId
+        ? runInSlices(sources.clock, readLocalEnds(sources, wanted, ends))
+        : requestEnds(sources, leader, wanted, ends),
+    ),
+  )
+  return ends
+}
+
 function* addGroups(
   scrape: Scrape,
   image: MetadataImage,
@@ -138,16 +160,8 @@ export async function collectLag(
   states: readonly GroupsState[],
   sources: LagSources,
 ): Promise<void> {
-  const { clock, nodeId } = sources
-  const ends: ByPartition<number> = new Map()
-  const byLeader = await runInSlices(clock, partitionsByLeader(image, states))
-  await Promise.all(
-    Array.from(byLeader, ([leader, wanted]) =>
-      leader === nodeId
-        ? runInSlices(clock, readLocalEnds(sources, wanted, ends))
-        : requestEnds(sources, leader, wanted, ends),
-    ),
-  )
+  const { clock } = sources
+  const ends = await readEnds(sources, await runInSlices(clock, partitionsByLeader(image, states)))
   function* addAll(): Generator<void, void> {
     for (const state of states) yield* addGroups(scrape, image, state, ends)
   }

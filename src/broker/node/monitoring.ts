@@ -13,10 +13,11 @@ import {
   collectReplicas,
   collectTopics,
 } from '../monitoring/partition-metrics.ts'
+import { collectShareLag } from '../monitoring/share-lag.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 async function collect(scrape: Scrape, services: BrokerServices, quorum: ClusterQuorum): Promise<void> {
-  const { world, config, settings, partitions, groups, traffic } = services
+  const { world, config, settings, partitions, groups, shares, traffic } = services
   const { clock } = world
   const { nodeId } = config
   const { image, isActive } = quorum
@@ -29,7 +30,12 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   await runInSlices(clock, collectReplicas(scrape, nodeId, partitions.all()))
   const states = groups.running.filter((one) => one.unavailableCode === 0).map(({ state }) => state)
   const requestToBroker = brokerRequests(() => services, 'lag')
-  await collectLag(scrape, image, states, { nodeId, clock, partitions, requestToBroker })
+  const shareStates = shares.running.map(({ state }) => state)
+  const sources = { nodeId, clock, partitions, requestToBroker }
+  await Promise.all([
+    collectLag(scrape, image, states, sources),
+    collectShareLag(scrape, image, shareStates, sources),
+  ])
 }
 
 function logChanges(quorum: ClusterQuorum, { clock, log }: World): void {

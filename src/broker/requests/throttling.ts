@@ -8,9 +8,11 @@ import { type FetchRequest, type FetchResponseInput, fetch } from '../../protoco
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../../protocol/messages/produce.ts'
+import { readShareGroupState } from '../../protocol/messages/read-share-group-state.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import { shareFetch } from '../../protocol/messages/share-fetch.ts'
+import { writeShareGroupState } from '../../protocol/messages/write-share-group-state.ts'
 import { writeTxnMarkers } from '../../protocol/messages/write-txn-markers.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
@@ -24,6 +26,8 @@ const CONNECTION_SETUP: ReadonlySet<number> = new Set([
 ])
 /** Their requests have the same limits, and their responses hold records in the same place. */
 const FETCHES: ReadonlySet<number> = new Set([fetch.key, shareFetch.key])
+/** Those that a partition's leader calls for each acknowledgement, and to load its state. */
+const SHARE_STATE_APIS: ReadonlySet<number> = new Set([readShareGroupState.key, writeShareGroupState.key])
 /** From this version only brokers send AddPartitionsToTxn (KIP-890). */
 const FIRST_BROKER_VERSION = 4
 
@@ -37,7 +41,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case addPartitionsToTxn.key:
       return apiVersion >= FIRST_BROKER_VERSION
     default:
-      return api.key === writeTxnMarkers.key
+      return api.key === writeTxnMarkers.key || SHARE_STATE_APIS.has(api.key)
   }
 }
 

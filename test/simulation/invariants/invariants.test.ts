@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { History } from '../../../src/simulation/history.ts'
 import { invariants } from '../../../src/simulation/invariants/index.ts'
+import { shareInvariants } from '../../../src/simulation/invariants/share/index.ts'
 import { transactionInvariants } from '../../../src/simulation/invariants/transactions/index.ts'
 import {
   batch,
@@ -280,10 +281,13 @@ describe('invariants', () => {
   })
 
   it('are all shown to fail', () => {
-    // `transactions.test.ts` covers the transaction invariants.
-    expect([...breaks.map(([name]) => name), ...Object.keys(transactionInvariants)].sort()).toEqual(
-      Object.keys(invariants).sort(),
-    )
+    // `transactions.test.ts` and `share.test.ts` cover the others.
+    expect(
+      [
+        ...breaks.map(([name]) => name),
+        ...Object.keys({ ...transactionInvariants, ...shareInvariants }),
+      ].sort(),
+    ).toEqual(Object.keys(invariants).sort())
   })
 
   it('report a fetched offset that was never committed', () => {

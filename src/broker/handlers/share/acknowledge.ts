@@ -1,5 +1,4 @@
 /** What ShareFetch and ShareAcknowledge have in common: the checks of a request, and its acknowledgements. */
-import { SHARE_FEATURE } from '../../../coordination/metadata/features.ts'
 import type { SharePartitionId } from '../../../coordination/share/coordinator/state.ts'
 import { shareLimits } from '../../../coordination/share/limits.ts'
 import {
@@ -58,14 +57,11 @@ export function groupDenialCode(groupId: string | null, permissions: Permissions
 }
 
 export function identify(
-  { quorum }: BrokerServices,
+  { groups }: BrokerServices,
   { groupId, memberId }: ShareRequest,
 ): { readonly groupId: string; readonly memberId: string } | ShareError {
-  if (!quorum.image.features.has(SHARE_FEATURE))
-    return {
-      errorCode: errorCode.UNSUPPORTED_VERSION,
-      errorMessage: `${SHARE_FEATURE} is 0. Once all nodes run this version, enable it with \`sluice cluster upgrade\`.`,
-    }
+  const whyDisabled = groups.whyDisabled('share')
+  if (whyDisabled !== null) return { errorCode: errorCode.UNSUPPORTED_VERSION, errorMessage: whyDisabled }
   if (!groupId) return invalidRequest('The group id is missing.')
   if (!memberId || memberId.length > shareLimits.memberIdLengthMax)
     return invalidRequest(`The member id must have 1 to ${shareLimits.memberIdLengthMax} characters.`)

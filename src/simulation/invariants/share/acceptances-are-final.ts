@@ -9,6 +9,8 @@ export function acceptancesAreFinal({ share }: History): string[] {
     )
     return deliveries
       .filter(({ requestedMs }) => requestedMs > acceptedMs)
-      .map(({ session }) => `${job} was accepted at ${acceptedMs} ms, and then delivered to ${session.memberId}`)
+      .map(
+        ({ session }) => `${job} was accepted at ${acceptedMs} ms, and then delivered to ${session.memberId}`,
+      )
   })
 }

@@ -14,7 +14,12 @@ function heldUntilMs(delivery: JobDelivery, epochChanges: readonly EpochChange[]
     (change) => change.node === session.node && change.partition === partition && change.atMs >= requestedMs,
   )
   const never = Number.POSITIVE_INFINITY
-  return Math.min(lockedMs + CERTAIN_LOCK_MS, session.openUntilMs, outcome?.sentMs ?? never, epochEnd?.atMs ?? never)
+  return Math.min(
+    lockedMs + CERTAIN_LOCK_MS,
+    session.openUntilMs,
+    outcome?.sentMs ?? never,
+    epochEnd?.atMs ?? never,
+  )
 }
 
 export function oneHolderAtATime({ share }: History): string[] {

@@ -54,7 +54,10 @@ export class ErraticWorker {
         const { topicId } = await this.#cluster.topic(JOBS)
         const node = await this.#cluster.leader(JOBS, partition)
         const memberId = `${this.#name}-${count}`
-        await this.#work({ memberId, node, openUntilMs: 0, lane, topicId, partition, epoch: 0, held: [] }, isOver)
+        await this.#work(
+          { memberId, node, openUntilMs: 0, lane, topicId, partition, epoch: 0, held: [] },
+          isOver,
+        )
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         this.#cluster.forget(JOBS)
@@ -148,7 +151,10 @@ export class ErraticWorker {
   }
 
   #partitionOf<Part>(
-    response: { readonly errorCode: number; readonly responses: readonly { readonly partitions: readonly Part[] }[] },
+    response: {
+      readonly errorCode: number
+      readonly responses: readonly { readonly partitions: readonly Part[] }[]
+    },
     session: Session,
     sentMs: number,
   ): Part | undefined {
@@ -164,7 +170,11 @@ export class ErraticWorker {
 }
 
 /** Renews the deliveries that have no outcome. */
-function requestOf({ memberId, topicId, partition }: Session, epoch: number, deliveries: readonly JobDelivery[]) {
+function requestOf(
+  { memberId, topicId, partition }: Session,
+  epoch: number,
+  deliveries: readonly JobDelivery[],
+) {
   const acknowledgementBatches = deliveries.map(({ offset, outcome }) => ({
     firstOffset: BigInt(offset),
     lastOffset: BigInt(offset),

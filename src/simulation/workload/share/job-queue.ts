@@ -56,7 +56,10 @@ class JobQueue {
 
   async run(isOver: () => boolean, workers: readonly ErraticWorker[]): Promise<void> {
     await this.#setUp()
-    const working = Promise.all([this.#joinAndLeave(), ...workers.map((one) => one.run(() => this.#isDrained))])
+    const working = Promise.all([
+      this.#joinAndLeave(),
+      ...workers.map((one) => one.run(() => this.#isDrained)),
+    ])
     await this.#produce(isOver)
     await this.#drain()
     await working
@@ -115,7 +118,8 @@ class JobQueue {
     const { jobs, finalStartOffsets } = this.#history
     const { clock } = this.#cluster.world
     const deadlineMs = clock.monotonicMs() + DRAIN_MS_MAX
-    const isLeft = (): boolean => jobs.some(({ partition, offset }) => offset >= (finalStartOffsets.get(partition) ?? 0))
+    const isLeft = (): boolean =>
+      jobs.some(({ partition, offset }) => offset >= (finalStartOffsets.get(partition) ?? 0))
     while (isLeft() && clock.monotonicMs() < deadlineMs) {
       await this.#cluster.pause(POLL_MS)
       await ignoringClientErrors(this.#cluster.refresh([JOBS]))
