@@ -18,9 +18,9 @@ process.stdout.write('held')
 process.stdin.resume().on('end', () => process.exit(0))
 `
 
-/** Touches a quarter of the free memory, at most 4 GiB. Resolves with a function that releases it. */
-export async function holdMemory(): Promise<() => Promise<void>> {
-  const bytes = Math.min(HELD_BYTES_MAX, Math.floor(freemem() / 4))
+/** Touches a quarter of the free memory, at most `bytesMax`. Resolves with a function that releases it. */
+export async function holdMemory(bytesMax = HELD_BYTES_MAX): Promise<() => Promise<void>> {
+  const bytes = Math.min(bytesMax, Math.floor(freemem() / 4))
   const child = spawn(process.execPath, ['-e', HOLD, String(bytes)], { stdio: ['pipe', 'pipe', 'inherit'] })
   const gone = once(child, 'exit')
   await once(child.stdout, 'data')

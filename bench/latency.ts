@@ -33,8 +33,8 @@ export function latencyFigures({ p50Ms, p99Ms, p999Ms }: Latencies): string {
   return `p50 ${p50Ms.toFixed(2)}, p99 ${p99Ms.toFixed(2)}, p99.9 ${p999Ms.toFixed(2)} ms`
 }
 
-async function endToEnd(
-  { port }: Measurable,
+export async function endToEnd(
+  { port }: Pick<Measurable, 'port'>,
   topic: string,
   rate: {
     readonly recordsPerSecond: number

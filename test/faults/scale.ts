@@ -13,6 +13,7 @@ import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
+import { type Costs, costLine } from './support/costs.ts'
 import { GapWriter } from './support/gap-writer.ts'
 import { isProgram, numberArgument, pause, until } from './support/script.ts'
 
@@ -24,9 +25,6 @@ const SETTLE_MS = 4_000
 const IDLE_MS = 15_000
 const WAIT_MS_MAX = 180_000
 const CLOCK_TICKS_PER_SECOND = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
-
-/** The measurements for one partition count. Each name ends in its unit. */
-export type Costs = Readonly<Record<string, number>>
 
 const average = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length
@@ -177,12 +175,7 @@ export async function measureScale(
     const cluster = await BrokerCluster.start({ nodes })
     try {
       const costs = await new Scene(cluster, nodes, count).measure()
-      const half = results.at(-1)
-      const cells = Object.entries(costs).map(([name, value]) => {
-        const ratio = half === undefined ? '' : ` (${(value / (half[name] ?? Number.NaN)).toFixed(2)} ×)`
-        return `${name} ${value.toFixed(value < 10 ? 2 : 0)}${ratio}`
-      })
-      log(`${count} partitions × ${nodes} replicas: ${cells.join(', ')}`)
+      log(`${count} partitions × ${nodes} replicas: ${costLine(costs, results.at(-1))}`)
       results.push(costs)
     } finally {
       await cluster.close()

@@ -11,12 +11,11 @@ import { freePort } from '../cluster/support/free-port.ts'
 const run = promisify(execFile)
 const POM = resolve(import.meta.dirname, '../interop/java/pom.xml')
 const LIBS = join(tmpdir(), 'sluice-interop/kafka')
-const JVM = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', `${LIBS}/*`]
 
 export const hasMaven = spawnSync('mvn', ['--version']).status === 0
 
-/** Returns before the node accepts connections. */
-export async function startKafka(configs: Record<string, string | number>) {
+/** Downloads Kafka on first use. */
+export async function kafkaClassPath(): Promise<string> {
   if (!existsSync(join(LIBS, 'complete'))) {
     await run('mvn', [
       '-q',
@@ -30,6 +29,12 @@ export async function startKafka(configs: Record<string, string | number>) {
     ])
     writeFileSync(join(LIBS, 'complete'), '')
   }
+  return `${LIBS}/*`
+}
+
+/** Returns before the node accepts connections. */
+export async function startKafka(configs: Record<string, string | number>) {
+  const jvm = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', await kafkaClassPath()]
   const directory = temporaryDirectory('sluice-kafka-')
   const [broker, controller] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
   const properties = {
@@ -56,8 +61,8 @@ export async function startKafka(configs: Record<string, string | number>) {
       .map(([name, value]) => `${name}=${value}\n`)
       .join(''),
   )
-  await run('java', [...JVM, 'kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAQACAAAAAAAAAAQ', '-c', file])
-  const child = spawn('java', [...JVM, 'kafka.Kafka', file], { stdio: 'inherit' })
+  await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAQACAAAAAAAAAAQ', '-c', file])
+  const child = spawn('java', [...jvm, 'kafka.Kafka', file], { stdio: 'inherit' })
   const exited = once(child, 'exit')
   return {
     bootstrap: [broker],
