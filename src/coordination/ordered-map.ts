@@ -120,6 +120,11 @@ function* walk<K extends OrderedKey, V>(node: Node<K, V>, from: K | undefined): 
   }
 }
 
+function visitAll<K extends OrderedKey, V>(node: Node<K, V>, visit: (value: V, key: K) => void): void {
+  if (!node.leaf) for (const child of node.children) visitAll(child, visit)
+  else for (let at = 0; at < node.keys.length; at++) visit(node.values[at] as V, node.keys[at] as K)
+}
+
 /** `with` and `without` return a new map, or the same map if nothing changed. */
 export class OrderedMap<K extends OrderedKey, V> {
   readonly size: number
@@ -181,6 +186,11 @@ export class OrderedMap<K extends OrderedKey, V> {
   /** Iterates in key order, starting at the first key that is at least `from`. */
   *entries(from?: K): Generator<[K, V]> {
     if (this.#root !== undefined) yield* walk(this.#root, from)
+  }
+
+  /** Visits the entries in key order. Unlike the iterators, it allocates nothing per entry. */
+  forEach(visit: (value: V, key: K) => void): void {
+    if (this.#root !== undefined) visitAll(this.#root, visit)
   }
 
   *keys(from?: K): Generator<K> {

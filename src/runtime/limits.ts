@@ -82,8 +82,14 @@ export const limits = {
   fetchSessionsMax: 1_000,
   /** Size of one Fetch response (`fetch.max.bytes`). */
   fetchResponseBytesMax: 55 * MiB,
-  /** Log writes up to this size run on the event loop. */
+  /** Log writes up to this size run on the event loop, unless the disk is slow. */
   syncWriteBytesMax: 64 * KiB,
+  /** A write that takes this long marks its disk as slow. An asynchronous one also waits for the event loop. */
+  slowSyncWriteMs: 10,
+  slowAsyncWriteMs: 100,
+  /** The mark lasts this many times as long as the write, so stalls take at most that share of the time. */
+  slowDiskHoldFactor: 200,
+  slowDiskHoldMsMax: 600_000,
   /** Largest single read from a log. */
   readChunkBytes: 1024 * KiB,
   /** Free read buffers kept for reuse. */

@@ -1,5 +1,6 @@
 /** Finds the error codes in a response of any API. The schema says where they can be, so nothing else is visited. */
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
+import { type MetadataResponseInput, metadata } from '../../protocol/messages/metadata.ts'
 import { type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
@@ -42,8 +43,22 @@ const findInFetch: ErrorFinder = (response, found) => {
     for (const { errorCode } of partitions) if (errorCode !== 0) found(errorCode)
 }
 
-/** The two hot APIs have finders of their own, because reading properties by variable names is slow. */
+const findInMetadata: ErrorFinder = (response, found) => {
+  const { errorCode: code, topics } = response as MetadataResponseInput
+  if (code) found(code)
+  for (const topic of topics) {
+    if (topic.errorCode !== 0) found(topic.errorCode)
+    for (const { errorCode } of topic.partitions) if (errorCode !== 0) found(errorCode)
+  }
+}
+
+/** The hot APIs have finders of their own, because reading properties by variable names is slow. */
+const HOT_FINDERS: ReadonlyMap<number, ErrorFinder> = new Map([
+  [produce.key, findInProduce],
+  [fetch.key, findInFetch],
+  [metadata.key, findInMetadata],
+])
+
 export function errorFinder(api: Api): ErrorFinder | null {
-  if (api.key === produce.key) return findInProduce
-  return api.key === fetch.key ? findInFetch : finderOfStruct(api.response.fields)
+  return HOT_FINDERS.get(api.key) ?? finderOfStruct(api.response.fields)
 }

@@ -132,7 +132,11 @@ class EncoderWriter {
       { name: entry.name, field: element, nullable: false, compact: entry.compact },
       'value[i]',
     )
-    return `${count}\n  for (let i = 0; i < value.length; i++) ${write}`
+    const all = `${count}\n  for (let i = 0; i < value.length; i++) ${write}`
+    if (element.kind !== 'struct') return all
+    const name = `elements${this.#functions.length}`
+    this.#functions.push(`function ${name}(w, value) {\n  ${all}\n}`)
+    return `if (value.encodings === undefined) ${name}(w, value); else w.reusable(value, ${name})`
   }
 
   #tags(shape: StructShape): string[] {

@@ -11,6 +11,7 @@ import type { UnknownTaggedField } from '../schema/field.ts'
 import { isUuid, ZERO_UUID } from '../uuid.ts'
 import { EncodeError } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
+import type { Encodings } from './reusable-array.ts'
 
 interface Slab {
   readonly buffer: Buffer
@@ -195,6 +196,21 @@ export class Writer {
   raw(value: Uint8Array): void {
     const at = this.#reserve(value.length)
     this.#buffer.set(value, at)
+  }
+
+  /** Writes a `reusableArray`. Only the first call with this `write` runs it. */
+  reusable<Value extends { readonly encodings: Encodings }>(
+    value: Value,
+    write: (writer: Writer, value: Value) => void,
+  ): void {
+    const known = value.encodings.get(write)
+    if (known !== undefined) {
+      this.raw(known)
+      return
+    }
+    const offset = this.#position - this.#start
+    write(this, value)
+    value.encodings.set(write, Buffer.from(this.#buffer.subarray(this.#start + offset, this.#position)))
   }
 
   /** Bytes with an int32 length. */

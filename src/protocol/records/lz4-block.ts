@@ -1,8 +1,8 @@
 /**
  * Measures and decodes one LZ4 block.
  *
- * The native package is not used for this, because it cannot limit its output and is slower. The decoder
- * never reads past the block or writes past the target. It returns -1 for a block that would require that.
+ * This decoder is for linked blocks, which the native package cannot read, and for small ones, where it is
+ * faster. It never reads past the block or writes past the target. It returns -1 for a block that would require that.
  */
 
 /** Matches and literals of at least this length use a native copy. Shorter ones are copied byte by byte. */
@@ -68,8 +68,11 @@ export function decodeLz4Block(
   return -1
 }
 
-/** The decompressed size of `source[start, end)`, or -1 if the block is malformed. */
-export function lz4BlockSizeBytes(source: Buffer, start: number, end: number): number {
+/**
+ * The decompressed size of `source[start, end)`, or -1 if the block is malformed. Matches may reach
+ * `historyBytes` before the block's content.
+ */
+export function lz4BlockSizeBytes(source: Buffer, start: number, end: number, historyBytes: number): number {
   let from = start
   let sizeBytes = 0
   while (from < end) {
@@ -86,8 +89,10 @@ export function lz4BlockSizeBytes(source: Buffer, start: number, end: number): n
     sizeBytes += literals
     from += literals
     if (from === end) return sizeBytes
+    if (end - from < 2) return -1
+    const distance = (source[from] as number) | ((source[from + 1] as number) << 8)
+    if (distance === 0 || distance > historyBytes + sizeBytes) return -1
     from += 2
-    if (from > end) return -1
     let length = (token & 15) + 4
     if (length === 19) {
       let more = 255

@@ -4,7 +4,7 @@
  * A block is measured before memory is allocated for it. Message sets of magic 0 include the frame's magic in the
  * header checksum (KIP-57); that is accepted on request. Content and block checksums are verified when present.
  */
-import { compressSync } from 'lz4-napi'
+import { compressSync, uncompressSync } from 'lz4-napi'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeLz4Block, lz4BlockSizeBytes } from './lz4-block.ts'
 import { Xxhash32, xxhash32 } from './xxhash32.ts'
@@ -17,6 +17,8 @@ const CONTENT_SIZE = 0x08
 const CONTENT_CHECKSUM = 0x04
 const HISTORY_BYTES = 64 * 1024
 const WRITTEN_BLOCK_BYTES = 64 * 1024
+/** From this size on, the native decoder makes up for the cost of its call. */
+const NATIVE_CONTENT_BYTES_MIN = 2_048
 const EMPTY: Buffer = Buffer.alloc(0)
 
 /** Declares independent blocks of 64 KiB, like Kafka's client. Consumers size their buffers by it. */
@@ -77,7 +79,7 @@ export function* decodeLz4Blocks(
     ensure(end <= bytes.length && end - start <= blockBytesMax)
     if (flags & BLOCK_CHECKSUMS) ensure(readWord(bytes, end) === xxhash32(bytes, start, end))
     at = flags & BLOCK_CHECKSUMS ? end + 4 : end
-    const contentBytes = isPlain ? end - start : lz4BlockSizeBytes(bytes, start, end)
+    const contentBytes = isPlain ? end - start : lz4BlockSizeBytes(bytes, start, end, history.length)
     ensure(contentBytes >= 0 && contentBytes <= blockBytesMax)
     sizeBytes += contentBytes
     if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
@@ -92,11 +94,23 @@ export function* decodeLz4Blocks(
 }
 
 function decodeBlock(block: Buffer, contentBytes: number, history: Buffer): Buffer {
+  if (history.length === 0 && contentBytes >= NATIVE_CONTENT_BYTES_MIN)
+    return decodeNatively(block, contentBytes)
   const target = Buffer.allocUnsafe(history.length + contentBytes)
   history.copy(target)
   ensure(decodeLz4Block(block, 0, block.length, target, history.length, 0) === target.length)
   // Copied, so that a small block does not keep its history in memory.
   return history.length === 0 ? target : Buffer.from(target.subarray(history.length))
+}
+
+/** The package allocates as many bytes as the size prefix says, so the measured size is its output limit. */
+function decodeNatively(block: Buffer, contentBytes: number): Buffer {
+  const prefixed = Buffer.allocUnsafe(4 + block.length)
+  prefixed.writeUInt32LE(contentBytes)
+  block.copy(prefixed, 4)
+  const content = catchCodecFailure(() => uncompressSync(prefixed))
+  if (typeof content === 'string' || content.length !== contentBytes) throw new CodecError('corrupt')
+  return content
 }
 
 function readHeader(

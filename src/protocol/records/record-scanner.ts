@@ -5,6 +5,7 @@
  * skips the bytes, so a chunk may end anywhere and no record is ever buffered. It allocates nothing per record.
  */
 import { baseOffset, baseTimestamp, hasLogAppendTime, maxTimestamp, recordCount } from './batch.ts'
+import { ShortVarints } from './short-varints.ts'
 
 /** The scanner reuses this object: it is valid only during the visitor's call. */
 export interface ScannedRecord {
@@ -61,6 +62,7 @@ export class RecordScanner {
     tailStart: 0,
     end: 0,
   }
+  readonly #cursor = new ShortVarints()
   #scannedBytes = 0
   /** The next field, which starts after `#skipBytes`. */
   #field = LENGTH
@@ -92,7 +94,9 @@ export class RecordScanner {
     const { length } = chunk
     let at = 0
     while (at < length && !this.#isStopped) {
-      if (this.#skipBytes > 0) {
+      const wholeEnd = this.#field === LENGTH && this.#weight === 0 ? this.#scanWholeRecord(chunk, at) : -1
+      if (wholeEnd >= 0) at = wholeEnd
+      else if (this.#skipBytes > 0) {
         const skipped = Math.min(this.#skipBytes, length - at)
         if (this.#field === VALUE_LENGTH) this.#visitor.onKeyBytes?.(chunk.subarray(at, at + skipped))
         this.#skipBytes -= skipped
@@ -112,6 +116,45 @@ export class RecordScanner {
     if (this.#field !== LENGTH || this.#weight !== 0) return `Record ${this.#record.index} is truncated.`
     if (this.#record.index === this.#count) return null
     return `The batch declares ${this.#count} records but contains ${this.#record.index}.`
+  }
+
+  /**
+   * The fast path, for a valid record that lies within the chunk and has only short varints. Returns its end. For
+   * any other record it reports nothing and returns -1, which leaves the verdict to the byte-wise path.
+   */
+  #scanWholeRecord(chunk: Buffer, start: number): number {
+    const record = this.#record
+    const cursor = this.#cursor.moveTo(chunk, start)
+    const length = cursor.next()
+    const end = cursor.position + length
+    if (length < 0 || end > chunk.length || record.index >= this.#count) return -1
+    cursor.position += ATTRIBUTES_BYTES
+    const timestampDelta = cursor.next()
+    const tailStart = cursor.position
+    const offsetDelta = cursor.next()
+    const keyBytes = cursor.skipField()
+    const keyEnd = cursor.position
+    const valueBytes = cursor.skipField()
+    let headersLeft = cursor.next()
+    for (; headersLeft > 0 && cursor.position < end; headersLeft--)
+      if (cursor.skipField() < 0 || cursor.skipField() < -1) return -1
+    if (headersLeft !== 0 || keyBytes < -1 || valueBytes < -1 || cursor.position !== end) return -1
+    record.end = this.#scannedBytes + end
+    record.offset = this.#baseOffset + offsetDelta
+    record.hasKey = keyBytes >= 0
+    record.hasValue = valueBytes >= 0
+    this.#startRecord(timestampDelta, this.#scannedBytes + tailStart)
+    if (keyBytes > 0) this.#visitor.onKeyBytes?.(chunk.subarray(keyEnd - keyBytes, keyEnd))
+    this.#endRecord(record.end)
+    return end
+  }
+
+  #startRecord(timestampDelta: number, tailStart: number): void {
+    const record = this.#record
+    record.timestampDelta = timestampDelta
+    record.timestampMs = this.#logAppendTimeMs ?? this.#baseTimestampMs + timestampDelta
+    record.tailStart = tailStart
+    this.#visitor.onRecordStart?.(record)
   }
 
   /** Returns true if the byte completes the varint. */
@@ -143,10 +186,7 @@ export class RecordScanner {
         this.#skipBytes = ATTRIBUTES_BYTES
         break
       case TIMESTAMP_DELTA:
-        record.timestampDelta = value
-        record.timestampMs = this.#logAppendTimeMs ?? this.#baseTimestampMs + value
-        record.tailStart = position
-        this.#visitor.onRecordStart?.(record)
+        this.#startRecord(value, position)
         break
       case OFFSET_DELTA:
         if (Math.abs(value) > INT32_MAX) this.#fail(`has the offset delta ${value}`)

@@ -9,6 +9,9 @@ const DEFAULT_LEVEL = 3
 const USUAL_WINDOW_BYTES = 8 * 1024 * 1024
 /** Block headers overestimate the content, because encoders do not fill every block. */
 const FALLBACK_SLACK_BYTES = 64 * 1024 * 1024
+/** The output keeps its whole chunk in memory, so a chunk is at most this many times the frame. */
+const CHUNK_RATIO_MAX = 8
+const CHUNK_BYTES_MAX = 256 * 1024
 
 function hasBuiltInZstd(): boolean {
   return typeof zlib.zstdCompressSync === 'function'
@@ -40,8 +43,11 @@ export function decompressZstd(bytes: Buffer, sizeBytesMax: number): Buffer | Co
 function decodeBuiltIn(frame: ZstdFrame, sizeBytesMax: number): Buffer | CompressionFailure {
   // The decoder fills its window as well as the output, so a large window shares the limit.
   const outputBytesMax = frame.windowBytes > USUAL_WINDOW_BYTES ? Math.ceil(sizeBytesMax / 2) : sizeBytesMax
+  // Output that fits into one chunk needs one call of the decoder and no concatenation.
+  const expectedBytes = Math.min(frame.contentBytesMax, frame.bytes.length * CHUNK_RATIO_MAX, CHUNK_BYTES_MAX)
+  const chunkSize = Math.max(zlib.constants.Z_MIN_CHUNK, expectedBytes + 1)
   return catchCodecFailure(() =>
-    zlib.zstdDecompressSync(frame.bytes, { maxOutputLength: Math.max(1, outputBytesMax) }),
+    zlib.zstdDecompressSync(frame.bytes, { chunkSize, maxOutputLength: Math.max(1, outputBytesMax) }),
   )
 }
 

@@ -14,6 +14,7 @@ import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { Log } from '../log/log.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
+import { WriteLatency } from '../log/write-latency.ts'
 import { CLEAN_SHUTDOWN_FILE, decodeCleanShutdown, encodeCleanShutdown } from '../recovery/clean-shutdown.ts'
 import type { LogCheckpoints } from '../recovery/log-open.ts'
 import { SYNC_FAILED_FILE } from '../recovery/tail-rewrite.ts'
@@ -80,6 +81,7 @@ export class LogDirectory {
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      writeLatency: new WriteLatency(world.clock),
       directorySyncer: new DirectorySyncer(world.disk, path),
       directoryPath: path,
       directoryFailed: (error) => this.fail(error),

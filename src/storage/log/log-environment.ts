@@ -9,6 +9,7 @@ import type { OpenFiles } from '../segment/open-files.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { RecentAppends } from './recent-appends.ts'
+import type { WriteLatency } from './write-latency.ts'
 
 export interface LogEnvironment {
   readonly clock: Clock
@@ -19,6 +20,7 @@ export interface LogEnvironment {
   readonly recentAppends: RecentAppends
   readonly payloads: PayloadStreams
   readonly syncs: Semaphore
+  readonly writeLatency: WriteLatency
   /** Rate-limited, because a full disk rolls back every append. */
   readonly rollbackWarnings: RateLimitedWarning
   /** Syncs the log directory, which makes new partition directories durable. */

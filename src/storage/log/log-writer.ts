@@ -1,9 +1,9 @@
 /**
  * Writes queued appends to the segment files in order, with one write per turn of the event loop.
  *
- * Small writes are synchronous. Large ones are asynchronous, one at a time. On a full disk, the writer
- * removes the partial write and rolls back every queued append, and the next append tries again. Any other
- * error fails the log directory.
+ * Small writes are synchronous while the disk is fast. Other writes are asynchronous, one at a time. On a full
+ * disk, the writer removes the partial write and rolls back every queued append, and the next append tries
+ * again. Any other error fails the log directory.
  */
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -113,17 +113,21 @@ export class LogWriter {
     const { segment, position } = first
     const sizeBytes = last.position + last.bytes.length - position
     const buffers = run.map((append) => append.bytes)
+    const { clock, writeLatency } = this.#environment
+    const startedMs = clock.monotonicMs()
     try {
       if (!segment.hasLog) segment.createFile()
       const file = segment.log.use()
-      if (sizeBytes <= limits.syncWriteBytesMax) {
+      if (sizeBytes <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs)) {
         file.writeSync(buffers, position)
+        writeLatency.onSyncWrite(startedMs)
         this.#succeed(run, sizeBytes)
         return
       }
       this.#isWriting = true
       segment.log.pin().write(buffers, position, (error) => {
         segment.log.unpin()
+        writeLatency.onAsyncWrite(startedMs)
         this.#isWriting = false
         if (error === null) this.#succeed(run, sizeBytes)
         else this.#fail(run, error)

@@ -9,7 +9,9 @@ import { keyedVisitor } from '../../../src/storage/cleanup/offset-map.ts'
 
 const bytes = fc.option(fc.uint8Array({ maxLength: 90 }).map((array) => Buffer.from(array)))
 const headers = fc.array(fc.record({ key: fc.string(), value: bytes }), { maxLength: 3 })
-const record = fc.record({ key: bytes, value: bytes, timestampMs: fc.nat(2 ** 42), headers })
+// Short timestamp deltas take the scanner's fast path.
+const timestampMs = fc.oneof(fc.nat(2 ** 42), { arbitrary: fc.nat(2 ** 28), weight: 3 })
+const record = fc.record({ key: bytes, value: bytes, timestampMs, headers })
 
 function scan(batch: Buffer, chunkBytes: number): unknown[] | null {
   const seen: unknown[] = []
@@ -38,7 +40,8 @@ test.each(['intact', 'changed', 'truncated'])('%s payloads', (kind) => {
           one.value !== null,
         ])
       : null
-    expect(scan(batch, chunk + 1)).toEqual(expected)
+    for (const chunkBytes of [chunk + 1, 5 * chunk + 1, batch.length])
+      expect(scan(batch, chunkBytes)).toEqual(expected)
   })
   fc.assert(property, { numRuns: 2_000, seed: 1 })
 })

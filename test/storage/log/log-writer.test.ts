@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { limits } from '../../../src/runtime/limits.ts'
 import { firstSteps } from '../../../src/runtime/memory/crash-survival.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { markerBatch, sizedBatch, testBatch } from '../support/batches.ts'
@@ -18,6 +19,31 @@ function listen(log: Log): string[] {
 }
 
 describe('writing to a log', () => {
+  it('keeps writes off the event loop after one blocked it, until the disk is fast again', () => {
+    const world = new TestWorld()
+    const log = world.create()
+    world.append(log, testBatch())
+    world.settle()
+    const file = log.state.segments.active.log.use()
+    const writeSync = file.writeSync.bind(file)
+    const isWrittenInTurn = (): boolean => {
+      world.append(log, testBatch())
+      world.clock.turn()
+      const isWritten = log.writtenOffset === log.logEndOffset
+      world.settle()
+      expect(log.writtenOffset).toBe(log.logEndOffset)
+      return isWritten
+    }
+    expect(isWrittenInTurn()).toBe(true)
+    vi.spyOn(file, 'writeSync').mockImplementationOnce((buffers, position) => {
+      world.clock.nowMs += 50
+      writeSync(buffers, position)
+    })
+    expect([isWrittenInTurn(), isWrittenInTurn()]).toEqual([true, false])
+    world.clock.nowMs += 50 * limits.slowDiskHoldFactor
+    expect(isWrittenInTurn()).toBe(true)
+  })
+
   it('rolls back an append on a full disk, and recovers by itself', () => {
     const world = new TestWorld()
     const log = world.create()

@@ -12,6 +12,7 @@ import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-c
 import type { LogEnvironment } from '../../../src/storage/log/log-environment.ts'
 import type { LogSlice, ReadOptions, ReadOutcome } from '../../../src/storage/log/read-outcome.ts'
 import { RecentAppends } from '../../../src/storage/log/recent-appends.ts'
+import { WriteLatency } from '../../../src/storage/log/write-latency.ts'
 import { createLog, type LogCheckpoints, openLog } from '../../../src/storage/recovery/log-open.ts'
 import { BufferPool } from '../../../src/storage/segment/buffer-pool.ts'
 import { OpenFiles } from '../../../src/storage/segment/open-files.ts'
@@ -116,6 +117,7 @@ export class TestWorld {
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      writeLatency: new WriteLatency(this.clock),
       directorySyncer: new DirectorySyncer(this.disk, DIRECTORY),
       directoryPath: DIRECTORY,
       directoryFailed: (error) => {

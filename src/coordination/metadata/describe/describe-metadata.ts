@@ -9,11 +9,12 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../image/image.ts'
+import type { MetadataImage, TopicImage } from '../image/image.ts'
 import { topicByName } from '../image/image.ts'
 import { isActive } from '../partitions/new-partition.ts'
 import { isInternalTopic, topicNameProblem } from '../topic-name.ts'
-import { clientEndpoint, type EndpointView, isReachable } from './endpoint.ts'
+import { clientEndpoint, type EndpointView } from './endpoint.ts'
+import { PartitionDescriber } from './partition-describer.ts'
 
 export interface MetadataView extends EndpointView {
   readonly clusterId: string
@@ -86,7 +87,8 @@ function topicBodies(
   apiVersion: number,
   view: MetadataView,
 ): TopicBody[] {
-  if (requestsAllTopics(request, apiVersion)) return allTopics(image, view)
+  const describer = new PartitionDescriber(image, view)
+  if (requestsAllTopics(request, apiVersion)) return allTopics(image, view, describer)
   const topics = request.topics ?? []
   if (usesUnsupportedTopicId(request, apiVersion))
     return topics.map(({ name }) => absentTopic(name ?? '', ZERO_UUID, errorCode.INVALID_REQUEST))
@@ -97,33 +99,43 @@ function topicBodies(
     else byName.add(name ?? '')
   }
   return [
-    ...[...byId].map((id) => topicById(image, id, view)),
-    ...[...byName].map((name) => topicOfName(image, name, view)),
+    ...[...byId].map((id) => topicById(image, id, view, describer)),
+    ...[...byName].map((name) => topicOfName(image, name, view, describer)),
   ]
 }
 
-function allTopics(image: MetadataImage, view: MetadataView): TopicBody[] {
+function allTopics(image: MetadataImage, view: MetadataView, describer: PartitionDescriber): TopicBody[] {
   const bodies: TopicBody[] = []
   for (const [name, id] of image.topicIds) {
     const topic = image.topics.get(id)
-    if (topic !== undefined && view.mayDescribe(name)) bodies.push(topicBody(image, topic, view))
+    if (topic !== undefined && view.mayDescribe(name)) bodies.push(topicBody(topic, describer))
   }
   return bodies
 }
 
-function topicById(image: MetadataImage, id: string, view: MetadataView): TopicBody {
+function topicById(
+  image: MetadataImage,
+  id: string,
+  view: MetadataView,
+  describer: PartitionDescriber,
+): TopicBody {
   const topic = image.topics.get(id)
   if (topic === undefined) return absentTopic(null, id, errorCode.UNKNOWN_TOPIC_ID)
   // As in Kafka, only the name is secret: an id cannot be guessed.
   if (!view.mayDescribe(topic.name)) return absentTopic(null, id, errorCode.TOPIC_AUTHORIZATION_FAILED)
-  return topicBody(image, topic, view)
+  return topicBody(topic, describer)
 }
 
-function topicOfName(image: MetadataImage, name: string, view: MetadataView): TopicBody {
+function topicOfName(
+  image: MetadataImage,
+  name: string,
+  view: MetadataView,
+  describer: PartitionDescriber,
+): TopicBody {
   if (!view.mayDescribe(name))
     return { ...absentTopic(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false }
   const topic = topicByName(image, name)
-  if (topic !== undefined) return topicBody(image, topic, view)
+  if (topic !== undefined) return topicBody(topic, describer)
   const code =
     topicNameProblem(name) === undefined
       ? errorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -141,38 +153,12 @@ function absentTopic(name: string | null, topicId: string, code: number): TopicB
   }
 }
 
-function topicBody(image: MetadataImage, topic: TopicImage, view: MetadataView): TopicBody {
-  const partitions: NonNullable<TopicBody['partitions']>[number][] = []
-  for (const [partitionIndex, partition] of topic.partitions) {
-    partitions.push({ partitionIndex, ...partitionBody(image, partition, view) })
-  }
+function topicBody(topic: TopicImage, describer: PartitionDescriber): TopicBody {
   return {
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
-    partitions,
+    partitions: describer.describeAll(topic),
   }
-}
-
-/**
- * Describes a partition for the clients of one listener. If they cannot reach the leader, returns an error
- * and leader -1.
- */
-export function partitionBody(image: MetadataImage, partition: PartitionImage, view: EndpointView) {
-  const hasLeader = isReachable(image, partition.leader, view)
-  return {
-    errorCode: hasLeader ? 0 : leaderProblem(image, partition),
-    leaderId: hasLeader ? partition.leader : -1,
-    leaderEpoch: partition.leaderEpoch,
-    replicaNodes: partition.replicas,
-    isrNodes: partition.isr,
-    offlineReplicas: partition.replicas.filter((id) => !isActive(image.brokers.get(id))),
-  }
-}
-
-function leaderProblem(image: MetadataImage, partition: PartitionImage): number {
-  return isActive(image.brokers.get(partition.leader))
-    ? errorCode.LISTENER_NOT_FOUND
-    : errorCode.LEADER_NOT_AVAILABLE
 }

@@ -13,7 +13,8 @@ import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { type MetadataImage, topicByName } from '../image/image.ts'
 import { isInternalTopic, topicNameProblem } from '../topic-name.ts'
-import { type MetadataView, partitionBody } from './describe-metadata.ts'
+import type { MetadataView } from './describe-metadata.ts'
+import { PartitionDescriber } from './partition-describer.ts'
 
 type TopicBody = DescribeTopicPartitionsResponseInput['topics'][number]
 type Cursor = NonNullable<DescribeTopicPartitionsRequest['cursor']>
@@ -59,6 +60,7 @@ function pageOf(
   limit: number,
   view: MetadataView,
 ): DescribeTopicPartitionsResponseInput {
+  const describer = new PartitionDescriber(image, view)
   const topics: TopicBody[] = []
   let remaining = limit
   for (const name of names) {
@@ -83,8 +85,7 @@ function pageOf(
         break
       }
       partitions.push({
-        partitionIndex,
-        ...partitionBody(image, partition, view),
+        ...describer.describe(partitionIndex, partition),
         eligibleLeaderReplicas: partition.eligibleLeaderReplicas,
         lastKnownElr: partition.lastKnownEligibleLeaderReplicas,
       })

@@ -12,6 +12,8 @@ import { describeTopicPartitions } from '../../../../src/coordination/metadata/d
 import { listConfigResources } from '../../../../src/coordination/metadata/describe/list-config-resources.ts'
 import type { MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { topicByName } from '../../../../src/coordination/metadata/image/image.ts'
+import { encodeToBuffer } from '../../../../src/protocol/codec/compile.ts'
+import { metadata as metadataApi } from '../../../../src/protocol/messages/metadata.ts'
 import { applied, CLUSTER_ID, cluster, node, uuid, withTopic } from '../support.ts'
 
 const view: MetadataView = {
@@ -44,6 +46,25 @@ function named(...names: (string | null)[]) {
 }
 
 describe('Metadata', () => {
+  it('encodes a remembered topic like a new one, in every version, until a broker changes', () => {
+    const before = withTopic(cluster(null, null), 't', { assignments: Array(20).fill([1, 2]) })
+    const fenced = { ...before, brokers: before.brokers.without(2) }
+    const otherListener = { ...view, listenerName: 'SSL' }
+    for (const [image, on, errorCode, offlineReplicas] of [
+      [before, view, 0, []],
+      [before, view, 0, []],
+      [before, otherListener, 72, []],
+      [fenced, view, 0, [2]],
+    ] as const) {
+      const response = metadata(image, null, on)
+      expect(response.topics[0].partitions[19]).toMatchObject({ errorCode, offlineReplicas })
+      for (const version of [7, 13, 7, 13])
+        expect(encodeToBuffer(metadataApi.response, version, response)).toEqual(
+          encodeToBuffer(metadataApi.response, version, structuredClone(response)),
+        )
+    }
+  })
+
   it('returns LEADER_NOT_AVAILABLE for a leaderless partition, and lists offline replicas', () => {
     const image = withTopic(cluster(null, null), 't', {
       assignments: [

@@ -1,0 +1,10 @@
+/** Lets an array of structs that many messages share be encoded only once for each message version. */
+
+/** The bytes of an array, by the generated function that wrote them. */
+export type Encodings = Map<unknown, Buffer>
+
+/** Neither the array nor its elements may change afterwards, and they must not contain records. */
+export function reusableArray<Element>(elements: Element[]): readonly Element[] {
+  const encodings: Encodings = new Map()
+  return Object.defineProperty(elements, 'encodings', { value: encodings })
+}
