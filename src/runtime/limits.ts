@@ -107,8 +107,9 @@ export const limits = {
   pendingAppendBytesPerLogMax: 128 * MiB,
   /** Size of the cleaner's reads and writes. */
   compactionChunkBytes: 256 * KiB,
-  /** Memory for the cleaner's offset map. Keys that do not fit wait for the next pass. */
-  compactionMapBytesMax: 64 * MiB,
+  /** Memory for the cleaner's offset map: the default, and the most that a config can give it. */
+  compactionMapBytes: 128 * MiB,
+  compactionMapBytesMax: 2048 * MiB,
   /** Compaction and retention yield to the event loop after this time. */
   maintenanceSliceMs: 5,
   /** Records and bytes per batch of a metadata snapshot. */

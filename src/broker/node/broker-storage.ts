@@ -158,6 +158,7 @@ function createMaintenance(manager: LogManager, settings: Settings, world: World
   return new CleanupScheduler(manager, world.calendar, world.log, {
     retentionCheckIntervalMs: settings.number('log.retention.check.interval.ms'),
     cleanerBackoffMs: () => settings.number('log.cleaner.backoff.ms'),
+    dedupeBufferBytes: () => settings.number('log.cleaner.dedupe.buffer.size'),
     cleans: settings.boolean('log.cleaner.enable'),
     producerCheckIntervalMs: settings.number('producer.id.expiration.check.interval.ms'),
   })

@@ -17,6 +17,8 @@ export interface CleanupOptions {
   readonly retentionCheckIntervalMs: number
   /** The current `log.cleaner.backoff.ms`: the pause when no log needs compaction. */
   readonly cleanerBackoffMs: () => number
+  /** The current `log.cleaner.dedupe.buffer.size`. */
+  readonly dedupeBufferBytes?: () => number
   /** `log.cleaner.enable` */
   readonly cleans: boolean
   /** `producer.id.expiration.check.interval.ms` */
@@ -117,28 +119,33 @@ export class CleanupScheduler {
   async clean(): Promise<number> {
     if (this.#isCleaning) return 0
     this.#isCleaning = true
-    const tried = new Set<Log>()
     let cleaned = 0
     try {
-      for (;;) {
-        const due = await this.#dirtiest(tried)
-        if (due === null) return cleaned
-        tried.add(due.log)
-        if (await this.#cleanLog(due)) cleaned++
+      for (const log of await this.#dueLogs()) {
+        // The log may have changed or been deleted while it waited for its turn.
+        const plan = this.#duePlan(log)
+        if (plan !== null && (await this.#cleanLog({ log, plan }))) cleaned++
       }
+      return cleaned
     } finally {
       this.#isCleaning = false
     }
   }
 
-  async #dirtiest(tried: ReadonlySet<Log>): Promise<DueLog | null> {
-    let best: DueLog | null = null
+  /** Dirtiest first. */
+  async #dueLogs(): Promise<Log[]> {
+    const due: DueLog[] = []
     await this.#forEachLog((log) => {
-      if (tried.has(log)) return
-      const plan = log.cleanup.planCleaning(this.#cleanedOffset(log))
-      if (plan?.isDue === true && plan.dirtyRatio > (best?.plan.dirtyRatio ?? -1)) best = { log, plan }
+      const plan = this.#duePlan(log)
+      if (plan !== null) due.push({ log, plan })
     })
-    return best
+    return due.sort((a, b) => b.plan.dirtyRatio - a.plan.dirtyRatio).map(({ log }) => log)
+  }
+
+  #duePlan(log: Log): CleaningPlan | null {
+    if (log.isOffline || log.isClosing) return null
+    const plan = log.cleanup.planCleaning(this.#cleanedOffset(log))
+    return plan?.isDue === true ? plan : null
   }
 
   #cleanedOffset(log: Log): number | null {
@@ -148,7 +155,7 @@ export class CleanupScheduler {
   }
 
   async #cleanLog({ log, plan }: DueLog): Promise<boolean> {
-    const result = await log.cleanup.clean(plan)
+    const result = await log.cleanup.clean(plan, this.#options.dedupeBufferBytes?.())
     if (result === null || result.cleanedOffset === null) return false
     this.#manager
       .directoryOf(log)

@@ -89,9 +89,9 @@ export class Compaction {
   }
 
   /** Rejects with `DiskError`, `BadBatchError` or `UnreadableBatchError`. */
-  async run(plan: CleaningPlan): Promise<CompactionResult> {
+  async run(plan: CleaningPlan, mapBytes: number): Promise<CompactionResult> {
     finishSwaps(this.#state)
-    const dirtyKeys = await this.#buildOffsetMap(plan)
+    const dirtyKeys = await this.#buildOffsetMap(plan, mapBytes)
     if (dirtyKeys === null) return this.#result(null)
     const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, this.#state.config)
     // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
@@ -118,9 +118,9 @@ export class Compaction {
   }
 
   /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
-  async #buildOffsetMap(plan: CleaningPlan): Promise<DirtyKeys | null> {
+  async #buildOffsetMap(plan: CleaningPlan, mapBytes: number): Promise<DirtyKeys | null> {
     const { segments } = this.#state
-    const keys = new OffsetMap(plan.endOffset - plan.firstDirtyOffset)
+    const keys = new OffsetMap(plan.endOffset - plan.firstDirtyOffset, mapBytes)
     const transactions = new CompactionTransactions(
       this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
     )

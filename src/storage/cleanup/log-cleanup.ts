@@ -1,5 +1,7 @@
 /** Runs retention and compaction on one log, and reports disk errors and corruption to that log. */
+
 import type { DiskError } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
@@ -82,7 +84,10 @@ export class LogCleanup {
   }
 
   /** Returns null if the compaction was aborted. A corrupt batch marks the log as corrupt. */
-  async clean(plan: CleaningPlan): Promise<CompactionResult | null> {
+  async clean(
+    plan: CleaningPlan,
+    mapBytes: number = limits.compactionMapBytes,
+  ): Promise<CompactionResult | null> {
     const { state, syncer } = this.#log
     const { truncationCount } = state
     // Abort on truncation, or the cleaned segment would restore the truncated records.
@@ -92,7 +97,7 @@ export class LogCleanup {
     }
     try {
       if (!syncEpochs(state)) return null
-      return await new Compaction(state, syncer, mayContinue).run(plan)
+      return await new Compaction(state, syncer, mayContinue).run(plan, mapBytes)
     } catch (error) {
       if (error instanceof CorruptBatchError) this.#owner.onCorruption(error.offset, error.message)
       else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)

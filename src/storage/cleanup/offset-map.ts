@@ -1,15 +1,18 @@
 /**
  * The cleaner's offset map: the latest offset of each key in the dirty range, in bounded memory.
  *
- * Keys are stored as 128-bit MurmurHash3 hashes in flat arrays, at 24 bytes per slot. A cryptographic hash is
+ * Keys are stored as 128-bit MurmurHash3 hashes in one array, at 20 bytes per slot. A cryptographic hash is
  * not needed: a client that can forge a collision could also write a tombstone for the other key. When the
  * map is full, compaction stops at that offset.
  */
 import type { RecordVisitor, ScannedRecord } from '../../protocol/records/record-scanner.ts'
 import { limits } from '../../runtime/limits.ts'
 
-const BYTES_PER_SLOT = 24
-const LOAD_MAX = 0.75
+/** A slot is the four words of the hash, then the offset. */
+const SLOT_WORDS = 5
+const OFFSET_WORD = 4
+const DISTANCE_MAX = 2 ** 32 - 1
+const LOAD_MAX = 0.8
 
 const hash = new Uint32Array(4)
 
@@ -104,20 +107,17 @@ export function keyedVisitor(
 }
 
 export class OffsetMap {
-  readonly #hashes: Uint32Array
-  readonly #offsets: Float64Array
-  readonly #mask: number
+  readonly #words: Uint32Array
   readonly #keysMax: number
+  /** One less than the first offset. Slots store the distance from it, so 0 marks a free slot. */
+  #origin = 0
   #count = 0
 
-  /** Sizes the map for `keysExpected` keys, up to `bytesMax`. */
-  constructor(keysExpected: number, bytesMax: number = limits.compactionMapBytesMax) {
-    const slotsMax = 2 ** Math.floor(Math.log2(Math.max(16, bytesMax / BYTES_PER_SLOT)))
-    const slotsWanted = 2 ** Math.ceil(Math.log2(Math.max(16, keysExpected / LOAD_MAX)))
-    const slots = Math.min(slotsMax, slotsWanted)
-    this.#hashes = new Uint32Array(slots * 4)
-    this.#offsets = new Float64Array(slots).fill(-1)
-    this.#mask = slots - 1
+  /** Sizes the map for `keysExpected` keys, up to `bytesMax`. Memory that no key touches is not resident. */
+  constructor(keysExpected: number, bytesMax: number = limits.compactionMapBytes) {
+    const slotsMax = Math.floor(Math.min(bytesMax, limits.compactionMapBytesMax) / (4 * SLOT_WORDS))
+    const slots = Math.max(16, Math.min(slotsMax, 2 * keysExpected))
+    this.#words = new Uint32Array(slots * SLOT_WORDS)
     this.#keysMax = Math.floor(slots * LOAD_MAX)
   }
 
@@ -125,39 +125,43 @@ export class OffsetMap {
     return this.#count
   }
 
-  /** The slot of the key in `hash`, or the free slot where it belongs. */
-  #slot(): number {
-    const [h0 = 0, h1 = 0, h2 = 0, h3 = 0] = hash
-    let slot = h0 & this.#mask
-    while ((this.#offsets[slot] ?? -1) >= 0) {
-      const at = slot * 4
+  /** The position of the slot that has the key in `hash`, or of the free slot where it belongs. */
+  #find(): number {
+    const words = this.#words
+    const first = hash[0] as number
+    let at = Math.floor((first / 2 ** 32) * (words.length / SLOT_WORDS)) * SLOT_WORDS
+    while (words[at + OFFSET_WORD] !== 0) {
       const isSame =
-        this.#hashes[at] === h0 &&
-        this.#hashes[at + 1] === h1 &&
-        this.#hashes[at + 2] === h2 &&
-        this.#hashes[at + 3] === h3
-      if (isSame) return slot
-      slot = (slot + 1) & this.#mask
+        words[at] === first &&
+        words[at + 1] === hash[1] &&
+        words[at + 2] === hash[2] &&
+        words[at + 3] === hash[3]
+      if (isSame) break
+      at += SLOT_WORDS
+      if (at === words.length) at = 0
     }
-    return slot
+    return at
   }
 
-  /** Offsets must increase. Returns false if the key is new and the map is full. */
+  /** Offsets must increase. Returns false if the map has no space for a new key, or for so distant an offset. */
   put(key: Buffer, offset: number): boolean {
+    if (this.#count === 0) this.#origin = offset - 1
+    if (offset - this.#origin > DISTANCE_MAX) return false
     hashKey(key)
-    const slot = this.#slot()
-    if ((this.#offsets[slot] ?? -1) < 0) {
+    const at = this.#find()
+    if (this.#words[at + OFFSET_WORD] === 0) {
       if (this.#count >= this.#keysMax) return false
       this.#count++
-      this.#hashes.set(hash, slot * 4)
+      this.#words.set(hash, at)
     }
-    this.#offsets[slot] = offset
+    this.#words[at + OFFSET_WORD] = offset - this.#origin
     return true
   }
 
   /** Returns -1 for an unknown key. */
   get(key: Buffer): number {
     hashKey(key)
-    return this.#offsets[this.#slot()] ?? -1
+    const distance = this.#words[this.#find() + OFFSET_WORD] as number
+    return distance === 0 ? -1 : this.#origin + distance
   }
 }

@@ -18,12 +18,20 @@ describe('the offset map', () => {
   })
 
   it('reports when it is full, and still updates existing keys', () => {
-    const keys = new OffsetMap(1_000_000, 24 * 64)
+    const keys = new OffsetMap(1_000_000, 20 * 60)
     let stored = 0
     while (keys.put(Buffer.from(`key ${stored}`), stored)) stored++
     expect(stored).toBe(48)
     expect(keys.put(Buffer.from('key 0'), 99)).toBe(true)
     expect(keys.get(Buffer.from('key 0'))).toBe(99)
+  })
+
+  it('stores offsets beyond 2^32, and is full once they are that far apart', () => {
+    const keys = new OffsetMap(10)
+    const [a, b] = [Buffer.from('a'), Buffer.from('b')]
+    const last = 2 ** 40 + 2 ** 32 - 2
+    expect([keys.put(a, 2 ** 40), keys.put(b, last), keys.put(a, last + 1)]).toEqual([true, true, false])
+    expect([keys.get(a), keys.get(b)]).toEqual([2 ** 40, last])
   })
 
   it('has no collisions among many similar keys', () => {
