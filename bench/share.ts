@@ -1,8 +1,8 @@
 /**
  * Acknowledged records per broker CPU second in a share group, and the broker's memory against the backlog.
  *
- *   node bench/share.ts [--seconds 5]
- *   node bench/share.ts --port 9092 --pid 1234    measures a Kafka broker on this machine instead
+ *   node bench/share.ts [--seconds 5] [--warm-up 10]
+ *   node bench/share.ts --port 9092 --pid 1234 --warm-up 120    measures a Kafka broker on this machine instead
  *
  * The consumers send what Java's consumer sends with implicit acknowledgement, but do not decode the records.
  */
@@ -15,17 +15,47 @@ import { ACCEPT, type Ack, RawQueue } from '../test/share/raw-queue.ts'
 import { type Measurable, otherBroker, startBroker } from './servers.ts'
 
 const { values: options } = parseArgs({
-  options: { seconds: { type: 'string', default: '5' }, port: { type: 'string' }, pid: { type: 'string' } },
+  options: {
+    seconds: { type: 'string', default: '5' },
+    'warm-up': { type: 'string', default: '10' },
+    port: { type: 'string' },
+    pid: { type: 'string' },
+  },
 })
 const VALUE = 'x'.repeat(100)
 const BATCH_RECORDS = 100
 const BACKLOG = 2_000_000
-const WARM_UP_RUNS = 4
 const RUNS = 3
+/** Kafka visits every batch within `maxBytes`, so Java's default is slow on a backlog. The other cases avoid that. */
 const CASES = [
-  { name: '4 consumers, 500 records a fetch', consumers: 4, maxRecords: 500, shareAcquireMode: 0 },
-  { name: '20 consumers, 10 records a fetch', consumers: 20, maxRecords: 10, shareAcquireMode: 1 },
-  { name: '1 consumer, 1 record a fetch', consumers: 1, maxRecords: 1, shareAcquireMode: 1 },
+  {
+    name: '4 consumers, 500 records a fetch',
+    consumers: 4,
+    maxRecords: 500,
+    shareAcquireMode: 0,
+    maxBytes: 65_536,
+  },
+  {
+    name: '20 consumers, 10 records a fetch',
+    consumers: 20,
+    maxRecords: 10,
+    shareAcquireMode: 1,
+    maxBytes: 24_000,
+  },
+  {
+    name: '1 consumer, 1 record a fetch',
+    consumers: 1,
+    maxRecords: 1,
+    shareAcquireMode: 1,
+    maxBytes: 24_000,
+  },
+  {
+    name: "4 consumers, Java's defaults",
+    consumers: 4,
+    maxRecords: 500,
+    shareAcquireMode: 0,
+    maxBytes: 52_428_800,
+  },
 ]
 type Case = (typeof CASES)[number]
 
@@ -41,7 +71,11 @@ async function fill(queue: RawQueue, count: number): Promise<void> {
 }
 
 /** Drains the backlog with a new group, until it is empty or the time is over. Returns the confirmed acceptances. */
-async function drain(queue: RawQueue, { consumers, maxRecords, shareAcquireMode }: Case, untilMs: number) {
+async function drain(
+  queue: RawQueue,
+  { consumers, maxRecords, shareAcquireMode, maxBytes }: Case,
+  untilMs: number,
+) {
   const groupId = randomUUID()
   await queue.initialize(0, 0, groupId)
   let confirmed = 0
@@ -51,7 +85,7 @@ async function drain(queue: RawQueue, { consumers, maxRecords, shareAcquireMode 
     for (let epoch = 0; performance.now() < untilMs && confirmed < BACKLOG * 0.99; epoch++) {
       const { errorCode, responses } = await member.connection.request(shareFetch, 2, {
         ...{ groupId, memberId: member.id, shareSessionEpoch: epoch, maxWaitMs: 500, minBytes: 1 },
-        ...{ maxBytes: 52_428_800, maxRecords, batchSize: maxRecords, shareAcquireMode },
+        ...{ maxBytes, maxRecords, batchSize: maxRecords, shareAcquireMode },
         ...{ topics: member.topics(acks), forgottenTopicsData: [] },
       })
       const part = responses[0]?.partitions[0]
@@ -84,10 +118,14 @@ const format = (value: number): string => Math.round(value).toLocaleString('en-U
 async function throughput(broker: Measurable): Promise<void> {
   const queue = await RawQueue.create(broker.port)
   await fill(queue, BACKLOG)
+  // The JVM's compiler threads would otherwise count as the cost of the first cases.
+  const warmMs = performance.now() + Number(options['warm-up']) * 1_000
+  for (let run = 0; performance.now() < warmMs; run++) await measure(broker, queue, CASES[run % 3])
+  // The first run of each case is discarded.
   for (const one of CASES) {
     const runs = []
-    for (let run = 0; run < WARM_UP_RUNS + RUNS; run++) runs.push(await measure(broker, queue, one))
-    const [low, median, high] = runs.slice(WARM_UP_RUNS).sort((a, b) => a.perCpuSecond - b.perCpuSecond)
+    for (let run = 0; run <= RUNS; run++) runs.push(await measure(broker, queue, one))
+    const [low, median, high] = runs.slice(1).sort((a, b) => a.perCpuSecond - b.perCpuSecond)
     const range = `${format(low.perCpuSecond)} to ${format(high.perCpuSecond)}`
     console.log(
       `${one.name}: ${format(median.perCpuSecond)} per CPU second (${range}), ${format(median.perSecond)}/s`,

@@ -90,7 +90,7 @@ describe('fault rules', () => {
       /"Prduce" is not a supported API/,
     ],
     [
-      () => new FaultRules().fail('ShareFetch' as 'Produce', { code: 'NOT_COORDINATOR' }),
+      () => new FaultRules().fail('PushTelemetry' as 'Produce', { code: 'NOT_COORDINATOR' }),
       /not a supported API/,
     ],
     [

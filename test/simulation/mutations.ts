@@ -401,8 +401,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'share: records are sent before their acquisition is stored',
     file: 'src/broker/share/delayed-share-fetch.ts',
-    from: 'reservation.count > 0 && (await',
-    to: 'reservation.count < 0 && (await',
+    from: 'durable: reservation.count > 0',
+    to: 'durable: reservation.count < 0',
     invariant: 'a record has one holder at a time',
   },
   {

@@ -1,34 +1,44 @@
 /** Reads a log for one share partition, and offers its batches to an acquisition. */
 import { shareLimits } from '../../coordination/share/limits.ts'
 import type { Acquisition } from '../../coordination/share/partition/acquisition.ts'
+import type { AcquiredRange } from '../../coordination/share/partition/share-partition.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import {
-  baseOffset,
-  batchSizeBytes,
-  isControl,
-  isTransactional,
-  lastOffset,
-  producerId,
-  recordCount,
-} from '../../protocol/records/batch.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { AbortedTransaction, LogSlice, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
+import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'
 
-/** The batches that contain acquired records. `buffers` are valid until the slices are released. */
-export interface AcquiredBatches {
-  readonly buffers: Buffer[]
-  readonly slices: LogSlice[]
-  sizeBytes: number
-  errorCode: number
+/** Records that are acquired but not yet sent, and the batches that contain them. */
+export class Reservation {
+  readonly acquisition: Acquisition
+  readonly buffers: Buffer[] = []
+  readonly chunks: Chunk[] = []
+  sizeBytes = 0
+  errorCode = 0
   /** False if the log had no batch at the next available offset. */
-  hasAdvanced: boolean
+  hasAdvanced = false
+
+  constructor(acquisition: Acquisition) {
+    this.acquisition = acquisition
+  }
+
+  get ranges(): readonly AcquiredRange[] {
+    return this.acquisition.ranges
+  }
+
+  get count(): number {
+    return this.acquisition.count
+  }
+
+  /** Ends the use of `buffers`. */
+  release(): void {
+    for (const chunk of this.chunks.splice(0)) chunk.release()
+  }
 }
 
 export interface ReadBounds {
   readonly sizeBytesMax: number
   /** The response is empty so far, so the first batch may exceed the limit (KIP-74). */
   readonly isFirst: boolean
-  readonly readsCommitted: boolean
 }
 
 export function readLog(
@@ -45,100 +55,106 @@ export function readableEndOffset(log: PartitionLog, readsCommitted: boolean): n
   return readsCommitted ? log.lastStableOffset : log.highWatermark
 }
 
-/** Call for each batch in order. A marker removes the transaction that it ends from `aborted`. */
-function isDeliverable(buffer: Buffer, at: number, aborted: AbortedTransaction[]): boolean {
-  const isMarker = isControl(buffer, at)
-  if (aborted.length > 0 && isTransactional(buffer, at)) {
-    const [producer, offset] = [producerId(buffer, at), lastOffset(buffer, at)]
-    const index = aborted.findIndex((one) => one.producerId === producer && one.firstOffset <= offset)
-    if (index >= 0 && isMarker) aborted.splice(index, 1)
-    if (index >= 0) return false
+/** Returns false if the response has no room for the next batch. */
+function offerBatches(chunk: Chunk, offset: number, bounds: ReadBounds, into: Reservation): boolean {
+  const { acquisition, buffers } = into
+  let previous: ChunkBatch | null = null
+  let runStart = 0
+  for (let index = chunk.indexOf(offset); index < chunk.batches.length && !acquisition.isFull; index++) {
+    const batch = chunk.batches[index] as ChunkBatch
+    const { buffer, position, sizeBytes } = batch
+    const mayExceed = bounds.isFirst && into.sizeBytes === 0
+    if (into.sizeBytes + sizeBytes > bounds.sizeBytesMax && !mayExceed) return false
+    if (!acquisition.offer(batch)) continue
+    if (previous === null) into.chunks.push(chunk.retain())
+    // Neighbouring batches are sent as one buffer.
+    if (previous?.buffer === buffer && previous.position + previous.sizeBytes === position) buffers.pop()
+    else runStart = position
+    buffers.push(buffer.subarray(runStart, position + sizeBytes))
+    into.sizeBytes += sizeBytes
+    previous = batch
   }
-  return !isMarker && recordCount(buffer, at) > 0
+  return true
 }
 
 export class BatchReader {
+  readonly #cache: ReadAheadCache
   /** A fetch may allow 50 MB and want 500 records, so reads are sized by the previous one. */
-  #previous: { readonly bytesPerOffset: number; readonly batchBytes: number } | null = null
+  #bytesPerOffset = 0
+  #isClosed = false
 
-  /** Stops early once `isActive` returns false. */
+  constructor(cache: ReadAheadCache) {
+    this.#cache = cache
+  }
+
   async read(
     log: PartitionLog,
-    acquisition: Acquisition,
+    readsCommitted: boolean,
     bounds: ReadBounds,
-    isActive: () => boolean,
-  ): Promise<AcquiredBatches> {
-    const batches: AcquiredBatches = {
-      buffers: [],
-      slices: [],
-      sizeBytes: 0,
-      errorCode: 0,
-      hasAdvanced: false,
-    }
-    for (let reads = 0; reads < shareLimits.readsPerAttemptMax; reads++) {
+    into: Reservation,
+  ): Promise<void> {
+    const { acquisition } = into
+    for (let reads = 0; reads < shareLimits.readsPerAttemptMax && !this.#isClosed; reads++) {
       const next = acquisition.nextRead()
-      const upperBoundOffset = readableEndOffset(log, bounds.readsCommitted)
-      if (next === null || next.offset >= upperBoundOffset) break
-      const spaceBytes = Math.max(0, bounds.sizeBytesMax - batches.sizeBytes)
-      const sizeBytesMax = Math.min(spaceBytes, this.#expectedBytes(next.count))
-      const slice = await readLog(log, next.offset, { sizeBytesMax, upperBoundOffset })
-      if (!slice.ok) {
+      if (next === null || next.offset >= readableEndOffset(log, readsCommitted)) return
+      const wantedBytes = Math.min(bounds.sizeBytesMax - into.sizeBytes, next.count * this.#bytesPerOffset)
+      const chunk =
+        this.#cached(next.offset, readsCommitted) ??
+        (await this.#readChunk(log, next.offset, wantedBytes, readsCommitted))
+      if (typeof chunk === 'number') {
         // The log start offset has moved. The next attempt begins there.
-        if (slice.errorCode === errorCode.OFFSET_OUT_OF_RANGE) batches.hasAdvanced = true
-        else batches.errorCode = slice.errorCode
-        break
+        if (chunk === errorCode.OFFSET_OUT_OF_RANGE) into.hasAdvanced = true
+        else into.errorCode = chunk
+        return
       }
-      batches.slices.push(slice)
-      const fits = slice.sizeBytes <= spaceBytes || (bounds.isFirst && batches.sizeBytes === 0)
-      if (slice.sizeBytes === 0 || !isActive()) break
-      batches.hasAdvanced = true
-      if (!fits) break
-      const aborted = bounds.readsCommitted ? log.abortedTransactions(slice.baseOffset, slice.nextOffset) : []
-      if (aborted === null) return { ...batches, errorCode: errorCode.KAFKA_STORAGE_ERROR }
-      const sizeBytesBefore = batches.sizeBytes
-      this.#offer(slice, [...aborted], acquisition, batches)
-      if (batches.sizeBytes === sizeBytesBefore) batches.slices.pop()?.release()
+      const hasRoom = !this.#isClosed && offerBatches(chunk, next.offset, bounds, into)
+      into.hasAdvanced = true
+      if (acquisition.endOffset >= chunk.nextOffset && this.#cache.get(this) === chunk)
+        this.#cache.delete(this)
+      chunk.release()
+      if (!hasRoom) return
     }
-    return batches
   }
 
-  #expectedBytes(count: number): number {
-    const previous = this.#previous
-    if (previous === null) return shareLimits.firstReadBytes
-    return Math.ceil(count * previous.bytesPerOffset) + previous.batchBytes
+  close(): void {
+    this.#isClosed = true
+    this.#cache.delete(this)
   }
 
-  #offer(
-    slice: LogSlice,
-    aborted: AbortedTransaction[],
-    acquisition: Acquisition,
-    into: AcquiredBatches,
-  ): void {
-    let batchBytes = 0
-    for (const buffer of slice.buffers) {
-      // Neighbouring batches are sent as one buffer.
-      let runStart = 0
-      let at = 0
-      const endRun = (): void => {
-        if (at > runStart) into.buffers.push(buffer.subarray(runStart, at))
-        into.sizeBytes += at - runStart
-      }
-      while (at < buffer.length && !acquisition.isFull) {
-        const sizeBytes = batchSizeBytes(buffer, at)
-        const isAcquired = acquisition.offer({
-          baseOffset: baseOffset(buffer, at),
-          lastOffset: lastOffset(buffer, at),
-          isDeliverable: isDeliverable(buffer, at, aborted),
-        })
-        if (!isAcquired) {
-          endRun()
-          runStart = at + sizeBytes
-        }
-        at += sizeBytes
-        batchBytes = Math.max(batchBytes, sizeBytes)
-      }
-      endRun()
+  #cached(offset: number, readsCommitted: boolean): Chunk | undefined {
+    const chunk = this.#cache.get(this)
+    const isUsable =
+      chunk?.readsCommitted === readsCommitted && offset >= chunk.fromOffset && offset < chunk.nextOffset
+    return isUsable ? chunk.retain() : undefined
+  }
+
+  /** Returns an error code, or 0 if there is nothing to read. */
+  async #readChunk(
+    log: PartitionLog,
+    offset: number,
+    wantedBytes: number,
+    readsCommitted: boolean,
+  ): Promise<Chunk | number> {
+    // A redelivery from further back leaves the chunk ahead of it in the cache.
+    const kept = this.#cache.get(this)
+    const isBehind = kept?.readsCommitted === readsCommitted && offset < kept.fromOffset
+    if (!isBehind) this.#cache.delete(this)
+    const readsAhead = !isBehind && this.#cache.makeRoom()
+    const slice = await readLog(log, offset, {
+      sizeBytesMax: Math.max(Math.ceil(wantedBytes), readsAhead ? shareLimits.readAheadBytes : 0),
+      upperBoundOffset: readableEndOffset(log, readsCommitted),
+    })
+    if (!slice.ok) return slice.errorCode
+    const isUnused = slice.sizeBytes === 0 || this.#isClosed
+    const aborted =
+      readsCommitted && !isUnused ? log.abortedTransactions(slice.baseOffset, slice.nextOffset) : null
+    if (isUnused || (readsCommitted && aborted === null)) {
+      slice.release()
+      return isUnused ? 0 : errorCode.KAFKA_STORAGE_ERROR
     }
-    this.#previous = { bytesPerOffset: slice.sizeBytes / (slice.nextOffset - slice.baseOffset), batchBytes }
+    this.#bytesPerOffset = slice.sizeBytes / (slice.nextOffset - slice.baseOffset)
+    const chunk = new Chunk(offset, slice, aborted)
+    if (readsAhead && slice.sizeBytes <= shareLimits.readAheadBytesMax) this.#cache.offer(this, chunk)
+    return chunk
   }
 }

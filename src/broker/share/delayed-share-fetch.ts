@@ -6,7 +6,8 @@
 import type { AcquireRequest } from '../../coordination/share/partition/acquisition.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Reservation, ShareLeader } from './share-leader.ts'
+import type { Reservation } from './batch-reader.ts'
+import type { ShareLeader } from './share-leader.ts'
 
 export interface ShareFetchParams extends AcquireRequest {
   readonly minBytes: number
@@ -53,25 +54,14 @@ export class DelayedShareFetch {
 
   /** Resolves when the reservations are durable, or have been cancelled because they are not. */
   async reserve(): Promise<void> {
-    const wake = (): void => {
-      this.#isWoken = true
-      this.#resume?.()
-    }
-    const timer = this.#clock.schedule(Math.max(0, this.#params.maxWaitMs), () => {
-      this.#isExpired = true
-      wake()
-    })
-    const unsubscribe = this.#connection.onClosed(wake)
-    for (const leader of this.#leaders) leader.waiters.add(wake)
-    while (this.#params.isWanted() && !(await this.#attempt())) await this.#park()
-    for (const leader of this.#leaders) leader.waiters.delete(wake)
-    unsubscribe()
-    timer.cancel()
-    await Promise.all(
-      Array.from(this.#reservations, async ([leader, reservation]) => {
-        if (reservation.count > 0 && (await leader.whenDurable()) !== null) this.#cancel(leader, reservation)
-      }),
-    )
+    if (this.#params.isWanted() && !(await this.#attempt())) await this.#wait()
+    const pending = Array.from(this.#reservations, ([leader, reservation]) => ({
+      leader,
+      reservation,
+      durable: reservation.count > 0 ? leader.whenDurable() : null,
+    }))
+    for (const { leader, reservation, durable } of pending)
+      if ((await durable) !== null) this.#cancel(leader, reservation)
   }
 
   /** Starts the locks, and returns what to send at once. The caller must call `release` afterwards. */
@@ -86,13 +76,30 @@ export class DelayedShareFetch {
   }
 
   release(): void {
-    for (const { slices } of this.#reservations.values()) for (const slice of slices) slice.release()
+    for (const reservation of this.#reservations.values()) reservation.release()
+  }
+
+  async #wait(): Promise<void> {
+    const wake = (): void => {
+      this.#isWoken = true
+      this.#resume?.()
+    }
+    const timer = this.#clock.schedule(Math.max(0, this.#params.maxWaitMs), () => {
+      this.#isExpired = true
+      wake()
+    })
+    const unsubscribe = this.#connection.onClosed(wake)
+    for (const leader of this.#leaders) leader.waiters.add(wake)
+    while (this.#params.isWanted() && !(await this.#attempt())) await this.#park()
+    for (const leader of this.#leaders) leader.waiters.delete(wake)
+    unsubscribe()
+    timer.cancel()
   }
 
   #cancel(leader: ShareLeader, reservation: Reservation): void {
     this.#reservations.delete(leader)
     leader.cancel(reservation)
-    for (const slice of reservation.slices) slice.release()
+    reservation.release()
   }
 
   /** Returns whether the fetch is complete. */
@@ -111,15 +118,15 @@ export class DelayedShareFetch {
 
   async #reserveAll(): Promise<void> {
     const grantedBytes = this.#connection.reserveMemory(this.#params.maxBytes)
+    const { memberId, batchSize, isRecordLimit } = this.#params
     let { maxRecords } = this.#params
     let sizeBytes = 0
     for (const leader of this.#leaders) {
       if (maxRecords <= 0 || (sizeBytes > 0 && sizeBytes >= grantedBytes)) break
       if (leader.backlog === 0) continue
       const bounds = { sizeBytesMax: grantedBytes - sizeBytes, isFirst: sizeBytes === 0 }
-      const reservation = await leader.reserve({ ...this.#params, maxRecords }, bounds)
+      const reservation = await leader.reserve({ memberId, maxRecords, batchSize, isRecordLimit }, bounds)
       if (reservation.count > 0 || reservation.errorCode !== 0) this.#reservations.set(leader, reservation)
-      else for (const slice of reservation.slices) slice.release()
       maxRecords -= reservation.count
       sizeBytes += reservation.sizeBytes
     }

@@ -12,7 +12,6 @@ import type { Acknowledgement, ShareError } from '../../coordination/share/parti
 import { type AcquireRequest, Acquisition } from '../../coordination/share/partition/acquisition.ts'
 import { NO_DEADLINE } from '../../coordination/share/partition/in-flight-records.ts'
 import {
-  type AcquiredRange,
   SharePartition,
   type SharePartitionUpdate,
 } from '../../coordination/share/partition/share-partition.ts'
@@ -22,8 +21,9 @@ import type { World } from '../../runtime/world.ts'
 import type { SharePersister } from '../coordinators/share/persister.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
-import { type AcquiredBatches, BatchReader, type ReadBounds, readableEndOffset } from './batch-reader.ts'
+import { BatchReader, type ReadBounds, Reservation, readableEndOffset } from './batch-reader.ts'
 import type { DeadLetterWriter } from './dead-letter-writer.ts'
+import type { ReadAheadCache } from './read-ahead.ts'
 import type { ShareMetrics } from './share-metrics.ts'
 import { initialStartOffset } from './start-offset.ts'
 import { StateWriter } from './state-writer.ts'
@@ -33,14 +33,9 @@ export interface ShareLeaderServices {
   readonly persister: Pick<SharePersister, 'execute'>
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>
   readonly metrics: ShareMetrics
+  readonly readAhead: ReadAheadCache
   configsOf(groupId: string): ShareConfigs
   onClosed(leader: ShareLeader): void
-}
-
-/** Records that are acquired but not yet sent. The fetch must pass them to `lock` or `cancel`. */
-export interface Reservation extends AcquiredBatches {
-  readonly ranges: readonly AcquiredRange[]
-  readonly count: number
 }
 
 interface Loaded {
@@ -67,7 +62,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
   readonly #services: ShareLeaderServices
   readonly #leaderEpoch: number
   readonly #watcherSlot: number
-  readonly #reader = new BatchReader()
+  readonly #reader: BatchReader
   #loaded: Loaded | null = null
   #error: ShareError | null = null
   #sessionCount = 0
@@ -79,6 +74,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     this.id = id
     this.partition = partition
     this.#services = services
+    this.#reader = new BatchReader(services.readAhead)
     this.#leaderEpoch = partition.leaderEpoch
     this.#watcherSlot = partition.watchers.add(this)
     void this.#load()
@@ -121,20 +117,15 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     this.#onChanged()
   }
 
-  /** Call only while there is a backlog. */
-  async reserve(request: AcquireRequest, bounds: Omit<ReadBounds, 'readsCommitted'>): Promise<Reservation> {
+  /** Call only while there is a backlog. The caller must pass the result to `lock` or `cancel`, and release it. */
+  async reserve(request: AcquireRequest, bounds: ReadBounds): Promise<Reservation> {
     const configs = this.#configs
-    const acquisition = new Acquisition(this.state as SharePartition, request, configs)
+    const reservation = new Reservation(new Acquisition(this.state as SharePartition, request, configs))
     this.#isReading = true
-    const batches = await this.#reader.read(
-      this.partition.log,
-      acquisition,
-      { ...bounds, readsCommitted: configs.readsCommitted },
-      () => this.#error === null,
-    )
+    await this.#reader.read(this.partition.log, configs.readsCommitted, bounds, reservation)
     this.#isReading = false
-    if (batches.hasAdvanced) this.#onChanged()
-    return { ...batches, ranges: acquisition.ranges, count: acquisition.count }
+    if (reservation.hasAdvanced) this.#onChanged()
+    return reservation
   }
 
   lock({ ranges, count }: Reservation): void {
@@ -181,6 +172,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     this.#error = error
     this.#loaded?.writer.close(error)
     this.#loaded = null
+    this.#reader.close()
     this.#lockTimer?.timer.cancel()
     this.partition.watchers.remove(this.#watcherSlot)
     this.#services.onClosed(this)

@@ -6,6 +6,7 @@ import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type DeadLetterServices, DeadLetterWriter } from './dead-letter-writer.ts'
+import { ReadAheadCache } from './read-ahead.ts'
 import { NOT_LEADER, ShareLeader, type ShareLeaderServices } from './share-leader.ts'
 import { ShareMetrics } from './share-metrics.ts'
 
@@ -23,6 +24,7 @@ export class ShareLeaders {
   /** Holds only groups with an open share partition, so that requests cannot fill it. */
   readonly #configs = new Map<string, ShareConfigs>()
   #configsImage: MetadataImage['configs'] | null = null
+  #readAhead: ReadAheadCache | null = null
 
   constructor(
     services: () => Services,
@@ -53,11 +55,13 @@ export class ShareLeaders {
     const known = this.get(id)
     if (known !== undefined) return known
     const { world, shares } = this.#services()
+    this.#readAhead ??= new ReadAheadCache(world.clock)
     const leader = new ShareLeader(id, partition, {
       world,
       persister: shares.persister,
       deadLetters: this.#deadLetters,
       metrics: this.#metrics,
+      readAhead: this.#readAhead,
       configsOf: (groupId) => this.#cachedConfigsOf(groupId),
       onClosed: () => {
         this.#leaders.delete(sharePartitionKey(id))

@@ -11,8 +11,12 @@ export const shareLimits = {
   sessionPartitionsMax: 10_000,
   /** A fetch yields after this many reads of one partition, for example in a long aborted transaction. */
   readsPerAttemptMax: 16,
-  /** The size of a read until the size of the partition's records is known. */
-  firstReadBytes: 64 * 1024,
+  readAheadBytes: 256 * 1024,
+  /** A larger read, which only a large batch or fetch causes, is not kept. */
+  readAheadBytesMax: 1024 * 1024,
+  readAheadPartitionsMax: 64,
+  /** How long a partition keeps its read-ahead when others want the room. */
+  readAheadMsMin: 1_000,
   /** The pause after a failed load or write of share state, or a failed write of dead letters. */
   retryMs: 500,
   deadLettersPerWriteMax: 500,

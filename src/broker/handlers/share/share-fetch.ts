@@ -14,8 +14,9 @@ import {
 } from '../../../protocol/messages/share-fetch.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { Permissions } from '../../security/authorizer.ts'
+import type { Reservation } from '../../share/batch-reader.ts'
 import { DelayedShareFetch } from '../../share/delayed-share-fetch.ts'
-import { type Reservation, ShareLeader } from '../../share/share-leader.ts'
+import { ShareLeader } from '../../share/share-leader.ts'
 import {
   FINAL_EPOCH,
   INITIAL_EPOCH,
@@ -48,8 +49,8 @@ interface Target {
 interface Part {
   readonly id: SharePartitionId
   readonly error: ShareError
-  readonly acknowledgeError: ShareError
-  readonly reservation?: Reservation | undefined
+  acknowledgeError: ShareError
+  readonly reservation: Reservation | undefined
 }
 
 const acquireMode = { batchOptimized: 0, recordLimit: 1 } as const
@@ -141,10 +142,13 @@ function partsOf(
       parts.set(keyOf(entry.id), { id: entry.id, error, acknowledgeError: NO_ERROR, reservation })
     entry.lastErrorCode = error.errorCode
   }
-  for (const { id, ...acknowledgeError } of acknowledged) {
-    const part = parts.get(keyOf(id)) ?? { id, error: NO_ERROR, acknowledgeError }
+  for (const result of acknowledged) {
+    const key = keyOf(result.id)
+    const part = parts.get(key)
+    if (part === undefined)
+      parts.set(key, { id: result.id, error: NO_ERROR, acknowledgeError: result, reservation: undefined })
     // A request may name a partition twice. A success must not hide a failure.
-    parts.set(keyOf(id), part.acknowledgeError.errorCode === 0 ? { ...part, acknowledgeError } : part)
+    else if (result.errorCode !== 0) part.acknowledgeError = result
   }
   return parts.values()
 }
@@ -153,7 +157,8 @@ function responseOf(call: Call, groupId: string, parts: Iterable<Part>): ShareFe
   const leaders = new CurrentLeaders(call)
   const responses = byTopic(parts, ({ id, error, acknowledgeError, reservation }) => ({
     partitionIndex: id.partition,
-    ...error,
+    errorCode: error.errorCode,
+    errorMessage: error.errorMessage,
     acknowledgeErrorCode: acknowledgeError.errorCode,
     acknowledgeErrorMessage: acknowledgeError.errorMessage,
     currentLeader: currentLeaderOf(leaders, id, error.errorCode, acknowledgeError.errorCode),

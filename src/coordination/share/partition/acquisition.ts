@@ -42,6 +42,11 @@ export class Acquisition {
     return this.#isFull
   }
 
+  /** No offset from here on has been delivered. */
+  get endOffset(): number {
+    return this.#partition.endOffset
+  }
+
   /** Where to read next, and about how many offsets. Null if nothing more can be acquired. */
   nextRead(): { readonly offset: number; readonly count: number } | null {
     const offset = this.#partition.nextAvailableOffset(this.#position)
@@ -106,7 +111,12 @@ export class Acquisition {
       last?.lastOffset === range.firstOffset - 1 &&
       last.deliveryCount === range.deliveryCount &&
       (isRecordLimit || sizeOf(last) < batchSize)
-    if (continues) this.ranges[this.ranges.length - 1] = { ...last, lastOffset: range.lastOffset }
+    if (continues)
+      this.ranges[this.ranges.length - 1] = {
+        firstOffset: last.firstOffset,
+        lastOffset: range.lastOffset,
+        deliveryCount: last.deliveryCount,
+      }
     else this.ranges.push(range)
   }
 }
