@@ -67,7 +67,6 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'AddPartitionsToTxn',
       'WriteTxnMarkers',
       'DescribeShareGroupOffsets',
-      'AlterShareGroupOffsets',
     ],
     matches: ({ api, edge, responses: { peer } }) =>
       edge !== null &&

@@ -273,10 +273,20 @@ export const profiles: Readonly<Record<string, Profile>> = {
     fields: { 'groups.groupId': shareGroup },
   },
   AlterShareGroupOffsets: {
+    writes: 'data',
     neverRepeat: ['topics', 'partitions'],
-    fields: { groupId: shareGroup, startOffset: oneOf([0n, 1n, 2n], [-1n, 1_000_000n]) },
+    fields: {
+      groupId: shareGroup,
+      // Kafka creates the group even if no partition exists.
+      partitionIndex: keys([0, 1], [0]),
+      startOffset: oneOf([0n, 1n, 2n], [-1n, 1_000_000n]),
+    },
   },
-  DeleteShareGroupOffsets: { neverRepeat: ['topics'], fields: { groupId: shareGroup } },
+  DeleteShareGroupOffsets: {
+    writes: 'data',
+    neverRepeat: ['topics'],
+    fields: { groupId: shareGroup },
+  },
   StreamsGroupDescribe: { fields: { 'groupIds[]': groupIds('g', 's') } },
   StreamsGroupHeartbeat: { fields: streamsHeartbeatFields },
   ListGroups: {

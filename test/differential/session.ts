@@ -1,4 +1,5 @@
 /** One request sequence on one broker: its topics and groups, and the ids that this broker assigned. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
@@ -8,6 +9,7 @@ import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts
 import { describeGroups } from '../../src/protocol/messages/describe-groups.ts'
 import { describeLogDirs } from '../../src/protocol/messages/describe-log-dirs.ts'
 import { describeProducers } from '../../src/protocol/messages/describe-producers.ts'
+import { describeShareGroupOffsets } from '../../src/protocol/messages/describe-share-group-offsets.ts'
 import { describeTransactions } from '../../src/protocol/messages/describe-transactions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../src/protocol/messages/find-coordinator.ts'
@@ -207,6 +209,7 @@ export class Session {
       offsets: await this.#offsets(false),
       stableOffsets: await this.#offsets(true),
       groups,
+      shareOffsets: await this.#shareOffsets(),
     }
   }
 
@@ -216,7 +219,7 @@ export class Session {
       await this.#initTransactions()
       const topicNames = (await this.#topics()).map(({ name }) => name)
       await this.#call(deleteTopics, 5, { topicNames, timeoutMs: TIMEOUT_MS })
-      await this.#call(deleteGroups, 2, { groupsNames: this.#groups })
+      await this.#call(deleteGroups, 2, { groupsNames: [...this.#groups, this.name('s')] })
     } finally {
       this.wire.close()
     }
@@ -229,6 +232,12 @@ export class Session {
   async #offsets(requireStable: boolean) {
     const groups = this.#groups.map((groupId) => ({ groupId, topics: null }))
     return (await this.#call(offsetFetch, 8, { groups, requireStable })).groups
+  }
+
+  async #shareOffsets() {
+    return (
+      await this.#call(describeShareGroupOffsets, 0, { groups: [{ groupId: this.name('s'), topics: null }] })
+    ).groups
   }
 
   async #transactions() {

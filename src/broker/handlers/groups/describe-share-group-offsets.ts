@@ -90,8 +90,10 @@ async function positions(broker: BrokerServices, groupId: string, partitions: re
       if (errorCode !== 0 || startOffset < 0n)
         return [partitionKey(summary), { ...noPosition, errorCode, errorMessage }]
       const end = ends.get(partitionKey(summary))
-      const backlog = (end ?? 0n) - startOffset - BigInt(deliveryCompleteCount)
-      const lag = end === undefined || deliveryCompleteCount < 0 || backlog < 0n ? -1n : backlog
+      const lag =
+        end === undefined || deliveryCompleteCount < 0
+          ? -1n
+          : end - startOffset - BigInt(deliveryCompleteCount)
       return [
         partitionKey(summary),
         { startOffset, leaderEpoch: Math.max(0, leaderEpoch), lag, errorCode, errorMessage },

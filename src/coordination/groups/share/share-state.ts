@@ -113,6 +113,12 @@ export function decideResetShareState(
       errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS,
       errorMessage: `The previous offsets of group ${groupId} are still being deleted. Try again.`,
     })
+  if (offsets.length === 0)
+    return replyOnly({
+      token,
+      api: 'share-state',
+      body: { groupId, stateEpoch: group.epoch, initialize: [], delete: [] },
+    })
   const draft = shareDraft(group, context)
   // The new state epoch fences the partition leaders, which still have the old state in memory.
   write(draft, groupEpochRecord(groupId, group.epoch + 1, group.metadataHash))
