@@ -24,3 +24,12 @@ export const mutationQuotaExceeded: Problem = {
 export function invalidRequest(errorMessage: string): Problem {
   return { errorCode: errorCode.INVALID_REQUEST, errorMessage }
 }
+
+const MESSAGE_LENGTH_MAX = 2_000
+
+/** A message that quotes a client's strings could otherwise be too long to encode. */
+export function boundedMessage<Text extends string | null>(message: Text): Text | string {
+  return message !== null && message.length > MESSAGE_LENGTH_MAX
+    ? `${message.slice(0, MESSAGE_LENGTH_MAX)}…`
+    : message
+}

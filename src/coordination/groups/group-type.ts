@@ -1,6 +1,6 @@
 /** Tells the four types of groups apart. They share one namespace. */
 import { errorCode } from '../../protocol/errors.ts'
-import type { Problem } from '../problem.ts'
+import { boundedMessage, type Problem } from '../problem.ts'
 import type { GroupsState } from './state.ts'
 
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams'
@@ -18,7 +18,7 @@ export function groupNotFound(state: GroupsState, groupId: string, type: GroupTy
     groupTypeOf(state, groupId) === undefined
       ? `${noun} ${groupId} not found.`
       : `Group ${groupId} is not a ${type} group.`
-  return { errorCode: errorCode.GROUP_ID_NOT_FOUND, errorMessage }
+  return { errorCode: errorCode.GROUP_ID_NOT_FOUND, errorMessage: boundedMessage(errorMessage) }
 }
 
 export function unknownMember(groupId: string, memberId: string): Problem {

@@ -8,7 +8,6 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type JsonObject, messageFromJson, messageToJson } from '../../../src/protocol/codec/json.ts'
-import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { apiByKey } from '../../../src/protocol/messages/index.ts'
@@ -31,21 +30,15 @@ interface Exchange {
   readonly closed?: boolean
 }
 
-/** The APIs that are not served yet, and the feature that each needs. */
-const NOT_SERVED: Readonly<Record<string, string>> = {
-  ShareGroupDescribe: 'share groups',
-}
-
 /** Returns null if the exchange is compared. */
 function skipReason({ api, version, listener, response, closed }: Exchange): string | null {
   if (listener === 'controller') return 'there is no listener for controllers'
-  if (NOT_SERVED[api] !== undefined) return `not served yet: ${NOT_SERVED[api]}`
   if (response === undefined && closed !== true)
     return 'its response was recorded raw (basics.test.ts covers it)'
   if (/Acls|Sasl|Scram|Quotas/.test(api))
     return 'it was recorded on a secured cluster (test/acls compares those)'
-  if (api.startsWith('ConsumerGroup') || (api === 'DescribeGroups' && version >= 6))
-    return 'it needs a live KIP-848 group (test/consumer-groups compares those)'
+  if (/^(Consumer|Share)Group/.test(api) || (api === 'DescribeGroups' && version >= 6))
+    return 'it needs a consumer or share group (test/consumer-groups compares those)'
   return null
 }
 
@@ -203,12 +196,6 @@ test('the skipped exchanges, by reason', () => {
   }
   for (const [reason, count] of counts) console.log(`${count} exchanges skipped: ${reason}`)
   expect(compared.length).toBeGreaterThan(300)
-})
-
-test('the APIs skipped as not served are not advertised', async () => {
-  const { apiKeys } = await raw.request(apiVersions, 0, {})
-  const reported = apiKeys.flatMap(({ apiKey }) => apiByKey(apiKey)?.name ?? [])
-  expect(reported.filter((name) => NOT_SERVED[name] !== undefined)).toEqual([])
 })
 
 describe("response shapes and error codes match Kafka's", () => {

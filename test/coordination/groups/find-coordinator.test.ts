@@ -55,7 +55,7 @@ describe('FindCoordinator', () => {
     expect(find(1, ['t']).coordinators?.[0]).toMatchObject({ errorCode: 15, nodeId: -1, host: '', port: -1 })
     expect(find(7, ['t']).coordinators?.[0]?.errorCode).toBe(42)
     expect(find(2, ['t']).coordinators?.[0]?.errorCode).toBe(42)
-    expect(find(2, ['g:topic:0']).coordinators?.[0]?.errorCode).toBe(15)
+    expect(find(2, [`g:${'A'.repeat(22)}:0`]).coordinators?.[0]?.errorCode).toBe(15)
   })
 
   it('returns the error for an unauthorized key', () => {

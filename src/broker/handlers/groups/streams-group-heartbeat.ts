@@ -3,9 +3,11 @@
  *
  * Missing internal topics are created with the rights and the quota of the member whose heartbeat finds them missing.
  */
+
 import { statusCode } from '../../../coordination/groups/streams/configure-topology.ts'
 import { streamsHeartbeatError } from '../../../coordination/groups/streams/heartbeat.ts'
 import { type InternalTopic, topicsOf } from '../../../coordination/groups/streams/streams-group.ts'
+import { boundedMessage } from '../../../coordination/problem.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { createTopics } from '../../../protocol/messages/create-topics.ts'
@@ -55,7 +57,8 @@ async function create(call: Call<Response>, wanted: readonly InternalTopic[]): P
   const failures = new Map<string, string>()
   for (const { name, errorCode: code, errorMessage: message } of response.topics) {
     if (code === 0) call.broker.world.log.info(`Created topic ${name} for a streams group`, { topic: name })
-    else if (code !== errorCode.TOPIC_ALREADY_EXISTS) failures.set(name, message ?? errorMessage(code))
+    else if (code !== errorCode.TOPIC_ALREADY_EXISTS)
+      failures.set(name, boundedMessage(message) ?? errorMessage(code))
   }
   return failures
 }

@@ -11,7 +11,7 @@ import type {
   ConsumerGroupHeartbeatResponseInput,
 } from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { isProblem, type Problem } from '../../problem.ts'
+import { boundedMessage, isProblem, type Problem } from '../../problem.ts'
 import { andThen } from '../apply.ts'
 import type { ConsumerGroupHeartbeatCommand, GroupReply, GroupsContext, GroupsDecision } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
@@ -43,7 +43,13 @@ export function consumerHeartbeatError({
   errorCode,
   errorMessage,
 }: Problem): ConsumerGroupHeartbeatResponseInput {
-  return { throttleTimeMs: 0, errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0 }
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: boundedMessage(errorMessage),
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
+  }
 }
 
 function reply({ token }: Command, body: ConsumerGroupHeartbeatResponseInput): GroupReply {

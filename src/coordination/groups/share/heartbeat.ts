@@ -5,7 +5,7 @@ import type {
   ShareGroupHeartbeatResponseInput,
 } from '../../../protocol/messages/share-group-heartbeat.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
+import { boundedMessage, invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { JOIN_EPOCH, LEAVE_EPOCH } from '../consumer/consumer-group.ts'
 import { isSameSet, noPartitions, toList } from '../consumer/partitions.ts'
 import type {
@@ -41,7 +41,13 @@ function reply({ token }: Command, body: ShareGroupHeartbeatResponseInput): Grou
 }
 
 export function shareHeartbeatError(problem: Problem): ShareGroupHeartbeatResponseInput {
-  return { throttleTimeMs: 0, ...problem, memberEpoch: 0, heartbeatIntervalMs: 0 }
+  return {
+    throttleTimeMs: 0,
+    ...problem,
+    errorMessage: boundedMessage(problem.errorMessage),
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
+  }
 }
 
 export function decideShareGroupHeartbeat(

@@ -9,7 +9,7 @@ import type {
   StreamsGroupHeartbeatResponseInput,
 } from '../../../protocol/messages/streams-group-heartbeat.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
+import { boundedMessage, invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { isReconciled, JOIN_EPOCH, LEAVE_EPOCH } from '../consumer/consumer-group.ts'
 import { isSubset } from '../consumer/partitions.ts'
 import type { GroupReply, GroupsContext, GroupsDecision, StreamsGroupHeartbeatCommand } from '../decision.ts'
@@ -67,7 +67,7 @@ const blankResponse = {
 } satisfies StreamsGroupHeartbeatResponseInput
 
 export function streamsHeartbeatError(problem: Problem): StreamsGroupHeartbeatResponseInput {
-  return { ...blankResponse, ...problem }
+  return { ...blankResponse, ...problem, errorMessage: boundedMessage(problem.errorMessage) }
 }
 
 function reply(
@@ -252,7 +252,7 @@ function statusesOf(
   }
   const requester = group.shutdownRequestedBy ?? (request.shutdownApplication ? request.memberId : null)
   if (requester !== null) {
-    const statusDetail = `Streams group member ${requester} encountered a fatal error and requested a shutdown for the entire application.`
+    const statusDetail = `Streams group member ${boundedMessage(requester)} encountered a fatal error and requested a shutdown for the entire application.`
     statuses.push({ statusCode: statusCode.SHUTDOWN_APPLICATION, statusDetail })
   }
   return statuses

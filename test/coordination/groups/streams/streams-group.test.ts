@@ -165,6 +165,15 @@ it('enforces its limits, and refuses malformed topologies', () => {
   expect(coordinator.send('b', 0, reading(6)).errorCode).toBe(errorCode.GROUP_MAX_SIZE_REACHED)
 })
 
+it('quotes only the start of a very long id, so that the response can be encoded', () => {
+  const coordinator = new StreamsCoordinator(1)
+  const id = 'x'.repeat(32_767)
+  expect(coordinator.send(id, 0, { shutdownApplication: true }).status[0].statusDetail.length).toBeLessThan(
+    3_000,
+  )
+  expect(coordinator.send(id.slice(1), 5).errorMessage.length).toBeLessThan(3_000)
+})
+
 function runRandomly(seed: number): void {
   const random = new Random(seed)
   const [partitions, standbys] = [1 + random.below(8), random.below(3)]

@@ -265,6 +265,8 @@ describe('bootstrapRecords', () => {
       ['eligible.leader.replicas.version', 1],
       ['group.version', 1],
       ['metadata.version', 30],
+      ['share.version', 1],
+      ['streams.version', 1],
       ['transaction.version', 2],
     ])
     const more = bootstrapRecords(node, [
