@@ -33,7 +33,7 @@ describe.each([
     const { groups } = await admin.listGroups()
     expect(groups.map(({ groupId }) => groupId)).toContain('classic')
     await Promise.all([producer.disconnect(), admin.disconnect()])
-    expect(broker.errors()).toContain('Lowered feature')
+    expect(broker.errors()).not.toContain('Lowered feature')
     expect(await broker.kill('SIGTERM')).toBe(0)
     rmSync(dataDirectory, { recursive: true })
   })
