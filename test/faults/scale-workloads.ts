@@ -4,6 +4,7 @@
  *   node test/faults/scale-workloads.ts [--groups 10000] [--connections 10000] [--keys 20000000]     (Linux)
  *
  * Each cost is measured at a quarter, half and all of the count, and should grow linearly. 0 skips a workload.
+ * `--dedupe-mib` (128) sets `log.cleaner.dedupe.buffer.size`. Compaction is linear only while the keys fit into it.
  */
 import { cpuSeconds, megabytes } from '../../bench/process-usage.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
@@ -30,6 +31,7 @@ const WAIT_MS_MAX = 1_200_000
 const SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',
   'log.cleaner.backoff.ms': '100',
+  'log.cleaner.dedupe.buffer.size': String(numberArgument('dedupe-mib', 128) * 1024 ** 2),
   'max.connections': '1000000',
 }
 
