@@ -22,8 +22,9 @@ const TOPICS_PER_REQUEST = process.argv.includes('--at-once') ? Number.POSITIVE_
 const SAMPLE = 'sample'
 const SAMPLE_PARTITIONS = 9
 const SETTLE_MS = 4_000
+const SETTLED_CPU_SHARE = 0.05
 const IDLE_MS = 15_000
-const WAIT_MS_MAX = 180_000
+const WAIT_MS_MAX = 600_000
 const CLOCK_TICKS_PER_SECOND = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
 
 const average = (values: readonly number[]): number =>
@@ -52,7 +53,7 @@ class Scene {
 
   async measure(): Promise<Costs> {
     const createS = await this.#create()
-    await pause(SETTLE_MS)
+    await this.#settle()
     const idle = await this.#idle()
     const victim = this.#nodes
     if (this.#nodes > 1) {
@@ -96,6 +97,16 @@ class Scene {
     connection.close()
     await this.#until('every partition has a leader', 1, ({ leaderId }) => leaderId > 0)
     return (performance.now() - startedMs) / 1_000
+  }
+
+  /** New partitions have files to sync, which happens in the background. */
+  async #settle(): Promise<void> {
+    const pid = this.#cluster.node(1).process.pid ?? 0
+    await until('the node is idle', WAIT_MS_MAX, async () => {
+      const before = cpuSeconds(pid)
+      await pause(SETTLE_MS)
+      return cpuSeconds(pid) - before < (SETTLED_CPU_SHARE * SETTLE_MS) / 1_000 ? true : null
+    })
   }
 
   async #idle(): Promise<Costs> {

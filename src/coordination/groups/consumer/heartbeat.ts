@@ -113,14 +113,17 @@ function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContex
   )
 }
 
-/** A fenced member rejoins under its old id, and has given up its partitions by then. */
+/**
+ * A fenced member rejoins under its old id, and has given up its partitions by then. If the group was downgraded
+ * and reloaded meanwhile, that id belongs to a classic member.
+ */
 function joiningMember(draft: ConsumerDraft, { request, newMemberId }: Command): ConsumerMember | Problem {
   const { group, context } = draft
   const { instanceId } = request
   const memberId = request.memberId || newMemberId
   const known = group.members.get(memberId)
   const former = instanceId === null ? undefined : staticMember(group, instanceId)
-  if (known !== undefined && (known.instanceId !== instanceId || known.classic !== null))
+  if (known !== undefined && known.instanceId !== instanceId)
     return {
       errorCode: errorCode.INVALID_REQUEST,
       errorMessage: `MemberId ${memberId} belongs to another member.`,

@@ -139,6 +139,15 @@ describe('a migrating group', () => {
     expect(codes).toEqual([0, errorCode.REBALANCE_IN_PROGRESS])
   })
 
+  it('readmits the member whose departure downgraded the group, after a reload', () => {
+    const { coordinator } = mixedGroup()
+    coordinator.heartbeat('b', -1)
+    coordinator.reload()
+    expect(coordinator.heartbeat('b', 0, onOrders)).toMatchObject({ errorCode: 0, memberId: 'b' })
+    expect(coordinator.group.members.size).toBe(2)
+    expect(coordinator.group.members.get('b').classic).toBeNull()
+  })
+
   it('becomes classic when a classic member takes over the last static one', () => {
     const { coordinator, member } = mixedGroup({ instanceId: 'i' })
     coordinator.heartbeat('b', -2, { instanceId: 'i' })
