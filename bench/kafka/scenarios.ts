@@ -33,13 +33,13 @@ interface Throughput extends Partial<ProduceLoad> {
   readonly fetchCpu?: string
 }
 
-/** About 1 GB of values, or half of that on each of three nodes. */
-const BATCHES = { 1: 16_000, 3: 8_000 }
-const HELD_BYTES = 2 * 1024 ** 3
-const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 3_000, measureMs: 15_000 }
+/** About 0.5 GB of values, or half of that on each of three nodes. */
+const BATCHES = { 1: 8_000, 3: 4_000 }
+const HELD_BYTES = 1024 ** 3
+const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 2_000, measureMs: 10_000 }
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 /** Lets a broker free a deleted topic, or finish starting, before the next measurement. */
-const SETTLE_MS = 1_000
+const SETTLE_MS = 500
 const IDLE_MS = 10_000
 
 async function onTopic(
@@ -170,7 +170,7 @@ export const scenarios: readonly Scenario[] = [
   throughput({ codec: 'lz4', cpu: 'Produce with lz4' }),
   throughput({ codec: 'zstd', cpu: 'Produce with zstd' }),
   throughput({ tls: true, cpu: 'Produce over TLS', fetchCpu: 'Fetch over TLS' }),
-  throughput({ durability: 'sync', batches: 8_000, rate: 'Produce, both syncing' }),
+  throughput({ durability: 'sync', batches: 4_000, rate: 'Produce, both syncing' }),
   throughput({ durability: 'default', rate: 'Produce, default durability' }),
   latency('one node, acks=1', 1, 1, 'no sync'),
   metadataOfAll,
@@ -182,7 +182,7 @@ export const scenarios: readonly Scenario[] = [
 
 /** Produces and reads back, until the JIT compilers have had the given time. */
 export async function warmUp(cluster: Cluster, forMs: number): Promise<void> {
-  const load: ProduceLoad = { acks: -1, connections: 2, inFlight: 2, codec: 'none', batches: 8_000 }
+  const load: ProduceLoad = { acks: -1, connections: 2, inFlight: 2, codec: 'none', batches: 4_000 }
   for (const untilMs = performance.now() + forMs; performance.now() < untilMs; ) {
     const topic = await createTopic(cluster, 6, 'no sync')
     await verify(topic, await produceAll(topic, load))

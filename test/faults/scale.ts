@@ -148,7 +148,7 @@ class Scene {
   /** Restarts the node and waits until it reports that every ISR is full. */
   async #restart(node: number): Promise<number> {
     const startedMs = performance.now()
-    await this.#cluster.startNode(node)
+    await this.#cluster.startNode(node, undefined, WAIT_MS_MAX)
     await this.#until(
       'back in every ISR',
       node,

@@ -27,7 +27,7 @@ describe('unsupported static configs', () => {
       'num.io.threads': '8',
       'socket.send.buffer.bytes': '1024',
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1',
-      'share.coordinator.state.topic.min.isr': '1',
+      'share.coordinator.threads': '1',
     }
     expect(accepted({ overrides })).toMatchObject({ warnings: [], irrelevant: Object.keys(overrides) })
   })

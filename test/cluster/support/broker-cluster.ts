@@ -111,7 +111,7 @@ export class BrokerCluster {
   }
 
   /** Resolves when clients can connect. */
-  async startNode(node: number, signal?: AbortSignal): Promise<void> {
+  async startNode(node: number, signal?: AbortSignal, startMsMax?: number): Promise<void> {
     const isListed = this.#quorum.split(',').some((entry) => entry.startsWith(`${node}@`))
     const role = this.#roles[node - 1]
     const listener = isListed ? [] : ['--listen', `CONTROLLER://${this.quorumAddressOf(node)}`]
@@ -121,6 +121,7 @@ export class BrokerCluster {
       launcher: this.#places[node - 1]?.launcher ?? [],
       program: this.#programOf?.(node),
       ...(signal && { signal }),
+      startMsMax,
       port: this.portOf(node),
       isController: role === 'controller',
       dataDirectory: this.dataDirectory(node),

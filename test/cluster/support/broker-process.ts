@@ -20,6 +20,8 @@ export interface BrokerOptions {
   readonly program?: string | undefined
   /** Kills the process. */
   readonly signal?: AbortSignal
+  /** How long the start may take. */
+  readonly startMsMax?: number | undefined
   readonly settings?: Readonly<Record<string, string>>
   readonly arguments?: readonly string[]
 }
@@ -69,11 +71,12 @@ export async function startBroker(options: BrokerOptions = {}): Promise<BrokerPr
   let output = ''
   let errors = ''
   child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))
+  const { startMsMax = START_MS_MAX } = options
   const port = await new Promise<number>((done, fail) => {
     const expire = setTimeout(() => {
-      fail(new Error(`The broker did not listen within ${START_MS_MAX} ms: ${errors}`))
+      fail(new Error(`The broker did not listen within ${startMsMax} ms: ${errors}`))
       child.kill('SIGKILL')
-    }, START_MS_MAX)
+    }, startMsMax)
     child.stdout?.on('data', (chunk: Buffer) => {
       output += chunk.toString()
       const match = /listening on .*:(\d+)\n|takes part in the quorum\n/.exec(output)
