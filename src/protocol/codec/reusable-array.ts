@@ -3,7 +3,10 @@
 /** The bytes of an array, by the generated function that wrote them. */
 export type Encodings = Map<unknown, Buffer>
 
-/** Neither the array nor its elements may change afterwards, and they must not contain records. */
+/**
+ * Neither the array nor its elements may change afterwards. It must not be part of a tagged field, and must not
+ * contain records or another reusable array.
+ */
 export function reusableArray<Element>(elements: Element[]): readonly Element[] {
   const encodings: Encodings = new Map()
   return Object.defineProperty(elements, 'encodings', { value: encodings })

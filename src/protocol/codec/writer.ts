@@ -198,14 +198,14 @@ export class Writer {
     this.#buffer.set(value, at)
   }
 
-  /** Writes a `reusableArray`. Only the first call with this `write` runs it. */
+  /** Writes a `reusableArray`. Only the first call with this `write` runs it, and large results are not copied. */
   reusable<Value extends { readonly encodings: Encodings }>(
     value: Value,
     write: (writer: Writer, value: Value) => void,
   ): void {
     const known = value.encodings.get(write)
     if (known !== undefined) {
-      this.raw(known)
+      this.#writeRecords(known)
       return
     }
     const offset = this.#position - this.#start

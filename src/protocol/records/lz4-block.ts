@@ -1,16 +1,27 @@
 /**
  * Measures and decodes one LZ4 block.
  *
- * This decoder is for linked blocks, which the native package cannot read, and for small ones, where it is
- * faster. It never reads past the block or writes past the target. It returns -1 for a block that would require that.
+ * The native package is not used for this: it allocates its output, and collecting those buffers costs more than
+ * it saves. The decoder never reads past the block or writes past the target. It returns -1 for a block that would require that.
  */
 
-/** Matches and literals of at least this length use a native copy. Shorter ones are copied byte by byte. */
-const NATIVE_COPY_BYTES_MIN = 24
+/** Matches and literals of at least this length use a native copy. Shorter ones are copied in words. */
+const NATIVE_COPY_BYTES_MIN = 64
+const WORD_BYTES = 4
+
+function viewOf(bytes: Buffer): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+/** May read and write up to three bytes more. */
+function copyWords(source: DataView, from: number, target: DataView, to: number, length: number): void {
+  for (let at = 0; at < length; at += WORD_BYTES)
+    target.setInt32(to + at, source.getInt32(from + at, true), true)
+}
 
 /**
  * Decompresses `source[start, end)` into `target` at `position`. Matches may reach back to `windowStart`.
- * Returns the end position in `target`, or -1.
+ * Returns the end position in `target`, or -1. The bytes of `target` after that position are overwritten too.
  */
 export function decodeLz4Block(
   source: Buffer,
@@ -23,6 +34,7 @@ export function decodeLz4Block(
   let from = start
   let to = position
   const limit = target.length
+  const [sourceWords, targetWords] = [viewOf(source), viewOf(target)]
   while (from < end) {
     const token = source[from++] as number
     let literals = token >>> 4
@@ -35,13 +47,11 @@ export function decodeLz4Block(
       }
     }
     if (literals > end - from || literals > limit - to) return -1
-    if (literals >= NATIVE_COPY_BYTES_MIN) {
-      source.copy(target, to, from, from + literals)
-      to += literals
-      from += literals
-    } else {
-      for (let i = 0; i < literals; i++) target[to++] = source[from++] as number
-    }
+    if (literals < NATIVE_COPY_BYTES_MIN && literals + WORD_BYTES <= Math.min(end - from, limit - to))
+      copyWords(sourceWords, from, targetWords, to, literals)
+    else source.copy(target, to, from, from + literals)
+    to += literals
+    from += literals
     // The last sequence of a block has literals only.
     if (from === end) return to
     if (end - from < 2) return -1
@@ -56,23 +66,19 @@ export function decodeLz4Block(
         length += more
       }
     }
-    let match = to - distance
+    const match = to - distance
     if (distance === 0 || match < windowStart || length > limit - to) return -1
-    if (length >= NATIVE_COPY_BYTES_MIN && distance >= length) {
-      target.copyWithin(to, match, match + length)
-      to += length
-    } else {
-      for (let i = 0; i < length; i++) target[to++] = target[match++] as number
-    }
+    if (length >= NATIVE_COPY_BYTES_MIN && distance >= length) target.copyWithin(to, match, match + length)
+    else if (distance >= WORD_BYTES && length + WORD_BYTES <= limit - to)
+      copyWords(targetWords, match, targetWords, to, length)
+    else for (let at = 0; at < length; at++) target[to + at] = target[match + at] as number
+    to += length
   }
   return -1
 }
 
-/**
- * The decompressed size of `source[start, end)`, or -1 if the block is malformed. Matches may reach
- * `historyBytes` before the block's content.
- */
-export function lz4BlockSizeBytes(source: Buffer, start: number, end: number, historyBytes: number): number {
+/** The decompressed size of `source[start, end)`, or -1 if the block is malformed. */
+export function lz4BlockSizeBytes(source: Buffer, start: number, end: number): number {
   let from = start
   let sizeBytes = 0
   while (from < end) {
@@ -89,10 +95,8 @@ export function lz4BlockSizeBytes(source: Buffer, start: number, end: number, hi
     sizeBytes += literals
     from += literals
     if (from === end) return sizeBytes
-    if (end - from < 2) return -1
-    const distance = (source[from] as number) | ((source[from + 1] as number) << 8)
-    if (distance === 0 || distance > historyBytes + sizeBytes) return -1
     from += 2
+    if (from > end) return -1
     let length = (token & 15) + 4
     if (length === 19) {
       let more = 255

@@ -4,7 +4,7 @@
  * A block is measured before memory is allocated for it. Message sets of magic 0 include the frame's magic in the
  * header checksum (KIP-57); that is accepted on request. Content and block checksums are verified when present.
  */
-import { compressSync, uncompressSync } from 'lz4-napi'
+import { compressSync } from 'lz4-napi'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeLz4Block, lz4BlockSizeBytes } from './lz4-block.ts'
 import { Xxhash32, xxhash32 } from './xxhash32.ts'
@@ -17,9 +17,17 @@ const CONTENT_SIZE = 0x08
 const CONTENT_CHECKSUM = 0x04
 const HISTORY_BYTES = 64 * 1024
 const WRITTEN_BLOCK_BYTES = 64 * 1024
-/** From this size on, the native decoder makes up for the cost of its call. */
-const NATIVE_CONTENT_BYTES_MIN = 2_048
 const EMPTY: Buffer = Buffer.alloc(0)
+
+interface Block {
+  readonly data: Buffer
+  readonly isPlain: boolean
+  /** Its matches may refer to earlier blocks. */
+  readonly isLinked: boolean
+  readonly contentBytesMax: number
+}
+
+type BlockDecoder = (block: Block) => Buffer
 
 /** Declares independent blocks of 64 KiB, like Kafka's client. Consumers size their buffers by it. */
 export const LZ4_HEADER: Buffer = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
@@ -61,31 +69,67 @@ export function decompressLz4(
   })
 }
 
+/** Decompresses a frame without allocating. The result is a view of `target`. */
+export function decompressLz4Into(bytes: Buffer, target: Buffer): Buffer | CompressionFailure {
+  let sizeBytes = 0
+  const decode: BlockDecoder = ({ data, isPlain, isLinked }) => {
+    const start = sizeBytes
+    const end = isPlain
+      ? start + data.copy(target, start)
+      : decodeLz4Block(data, 0, data.length, target, start, isLinked ? 0 : start)
+    if (end < 0 || (isPlain && end - start < data.length)) {
+      const contentBytes = isPlain ? data.length : lz4BlockSizeBytes(data, 0, data.length)
+      throw new CodecError(start + contentBytes > target.length ? 'too-large' : 'corrupt')
+    }
+    return target.subarray(start, end)
+  }
+  return catchCodecFailure(() => {
+    for (const content of decodeFrame(bytes, false, decode)) sizeBytes += content.length
+    return target.subarray(0, sizeBytes)
+  })
+}
+
 /** Yields the content of each block, which is at most 4 MiB. Throws `CodecError`. */
-export function* decodeLz4Blocks(
+export function decodeLz4Blocks(
   bytes: Buffer,
   sizeBytesMax: number = Number.POSITIVE_INFINITY,
   hasMagic0Checksum = false,
 ): Generator<Buffer> {
+  let history = EMPTY
+  let sizeBytes = 0
+  return decodeFrame(bytes, hasMagic0Checksum, ({ data, isPlain, isLinked, contentBytesMax }) => {
+    const contentBytes = isPlain ? data.length : lz4BlockSizeBytes(data, 0, data.length)
+    ensure(contentBytes >= 0 && contentBytes <= contentBytesMax)
+    sizeBytes += contentBytes
+    if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
+    const content = isPlain ? data : decodeBlock(data, contentBytes, history)
+    if (isLinked) history = Buffer.concat([history, content]).subarray(-HISTORY_BYTES)
+    return content
+  })
+}
+
+/** Yields what `decode` returns for each block, and verifies the frame's sizes and checksums. */
+function* decodeFrame(bytes: Buffer, hasMagic0Checksum: boolean, decode: BlockDecoder): Generator<Buffer> {
   const { flags, blockBytesMax, headerBytes } = readHeader(bytes, hasMagic0Checksum)
   const contentHash = flags & CONTENT_CHECKSUM ? new Xxhash32() : null
-  let history = EMPTY
+  const isLinked = !(flags & INDEPENDENT_BLOCKS)
   let sizeBytes = 0
   let at = headerBytes
   for (let word = readWord(bytes, at); word !== 0; word = readWord(bytes, at)) {
-    const isPlain = word >= UNCOMPRESSED_BLOCK
     const start = at + 4
     const end = start + (word % UNCOMPRESSED_BLOCK)
     ensure(end <= bytes.length && end - start <= blockBytesMax)
     if (flags & BLOCK_CHECKSUMS) ensure(readWord(bytes, end) === xxhash32(bytes, start, end))
     at = flags & BLOCK_CHECKSUMS ? end + 4 : end
-    const contentBytes = isPlain ? end - start : lz4BlockSizeBytes(bytes, start, end, history.length)
-    ensure(contentBytes >= 0 && contentBytes <= blockBytesMax)
-    sizeBytes += contentBytes
-    if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
-    const block = bytes.subarray(start, end)
-    const content = isPlain ? block : decodeBlock(block, contentBytes, history)
-    if (!(flags & INDEPENDENT_BLOCKS)) history = Buffer.concat([history, content]).subarray(-HISTORY_BYTES)
+    const isPlain = word >= UNCOMPRESSED_BLOCK
+    const content = decode({
+      data: bytes.subarray(start, end),
+      isPlain,
+      isLinked,
+      contentBytesMax: blockBytesMax,
+    })
+    ensure(content.length <= blockBytesMax)
+    sizeBytes += content.length
     contentHash?.update(content)
     yield content
   }
@@ -94,23 +138,11 @@ export function* decodeLz4Blocks(
 }
 
 function decodeBlock(block: Buffer, contentBytes: number, history: Buffer): Buffer {
-  if (history.length === 0 && contentBytes >= NATIVE_CONTENT_BYTES_MIN)
-    return decodeNatively(block, contentBytes)
   const target = Buffer.allocUnsafe(history.length + contentBytes)
   history.copy(target)
   ensure(decodeLz4Block(block, 0, block.length, target, history.length, 0) === target.length)
   // Copied, so that a small block does not keep its history in memory.
   return history.length === 0 ? target : Buffer.from(target.subarray(history.length))
-}
-
-/** The package allocates as many bytes as the size prefix says, so the measured size is its output limit. */
-function decodeNatively(block: Buffer, contentBytes: number): Buffer {
-  const prefixed = Buffer.allocUnsafe(4 + block.length)
-  prefixed.writeUInt32LE(contentBytes)
-  block.copy(prefixed, 4)
-  const content = catchCodecFailure(() => uncompressSync(prefixed))
-  if (typeof content === 'string' || content.length !== contentBytes) throw new CodecError('corrupt')
-  return content
 }
 
 function readHeader(

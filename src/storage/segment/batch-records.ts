@@ -17,12 +17,16 @@ import {
   type Decompressed,
   decompress,
 } from '../../protocol/records/compression.ts'
+import { decompressLz4Into } from '../../protocol/records/lz4.ts'
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import { splitZstdFrames } from '../../protocol/records/zstd-frames.ts'
 import { limits } from '../../runtime/limits.ts'
 
 /** An attempt that exceeds its limit is wasted, so it is made only if this ratio would fit. */
 const EXPECTED_COMPRESSION_RATIO = 4
+
+/** A buffer per batch would make V8 collect the whole heap every few hundred batches. */
+let scratch: Buffer | null = null
 
 export type ScanResult =
   | { readonly ok: true; readonly payloadBytes: number }
@@ -62,9 +66,22 @@ export function decompressInline(batch: Buffer, sizeBytesMax: number): Buffer | 
   return result.ok ? result.bytes : result.error
 }
 
-/** Visits the records of a batch. Returns null, without having visited any, if the batch is too large. */
+/** Like `decompressInline`, but the result is valid only until the next call. */
+function decompressTransient(batch: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
+  const fitsScratch = sizeBytesMax <= limits.inlinePayloadBytes
+  if (codecOf(batch) !== 'lz4' || !fitsScratch) return decompressInline(batch, sizeBytesMax)
+  const payload = batch.subarray(BATCH_HEADER_BYTES)
+  if (payload.length * EXPECTED_COMPRESSION_RATIO > sizeBytesMax) return 'too-large'
+  scratch ??= Buffer.allocUnsafeSlow(limits.inlinePayloadBytes)
+  return decompressLz4Into(payload, scratch.subarray(0, sizeBytesMax))
+}
+
+/**
+ * Visits the records of a batch. Returns null, without having visited any, if the batch is too large. The visitor
+ * must not keep the key bytes that it receives.
+ */
 export function scanInline(batch: Buffer, visitor: RecordVisitor, sizeBytesMax: number): ScanResult | null {
-  const payload = decompressInline(batch, sizeBytesMax)
+  const payload = decompressTransient(batch, sizeBytesMax)
   if (payload === 'too-large') return null
   if (payload === 'corrupt') return scanFailure(payload)
   const scanner = new RecordScanner(batch, visitor)

@@ -117,38 +117,32 @@ test('lz4 frames declare blocks of 64 KiB whatever their size, and another decod
   expect(decompressFrameSync(frame).equals(bytes)).toBe(true)
 })
 
-test.each([0, 3_001])(
-  'an LZ4 match at distance %d is corrupt in a block for the native decoder',
-  (distance) => {
-    const literals = Buffer.concat([
-      Buffer.from([0xf0, ...Array(11).fill(255), 180]),
-      Buffer.alloc(3_000, 'a'),
+test.each([0, 3_001])('an LZ4 match at distance %d is corrupt', (distance) => {
+  const literals = Buffer.concat([Buffer.from([0xf0, ...Array(11).fill(255), 180]), Buffer.alloc(3_000, 'a')])
+  const frameWith = (matchDistance: number): Buffer => {
+    const block = Buffer.concat([
+      literals,
+      Buffer.from([matchDistance & 255, matchDistance >> 8, 0xc0]),
+      Buffer.alloc(12),
     ])
-    const frameWith = (matchDistance: number): Buffer => {
-      const block = Buffer.concat([
-        literals,
-        Buffer.from([matchDistance & 255, matchDistance >> 8, 0xc0]),
-        Buffer.alloc(12),
-      ])
-      const header = Buffer.from([
-        0x04,
-        0x22,
-        0x4d,
-        0x18,
-        0x60,
-        0x40,
-        0x82,
-        block.length & 255,
-        block.length >> 8,
-        0,
-        0,
-      ])
-      return Buffer.concat([header, block, Buffer.alloc(4)])
-    }
-    expect(decompress('lz4', frameWith(3_000), 10_000)).toEqual({
-      ok: true,
-      bytes: Buffer.concat([Buffer.alloc(3_004, 'a'), Buffer.alloc(12)]),
-    })
-    expect(decompress('lz4', frameWith(distance), 10_000)).toEqual({ ok: false, error: 'corrupt' })
-  },
-)
+    const header = Buffer.from([
+      0x04,
+      0x22,
+      0x4d,
+      0x18,
+      0x60,
+      0x40,
+      0x82,
+      block.length & 255,
+      block.length >> 8,
+      0,
+      0,
+    ])
+    return Buffer.concat([header, block, Buffer.alloc(4)])
+  }
+  expect(decompress('lz4', frameWith(3_000), 10_000)).toEqual({
+    ok: true,
+    bytes: Buffer.concat([Buffer.alloc(3_004, 'a'), Buffer.alloc(12)]),
+  })
+  expect(decompress('lz4', frameWith(distance), 10_000)).toEqual({ ok: false, error: 'corrupt' })
+})

@@ -1,0 +1,39 @@
+/** Decoding into a given buffer agrees with the native encoder and with decoding into new buffers. */
+import fc from 'fast-check'
+import { compressFrameSync } from 'lz4-napi'
+import { expect, test } from 'vitest'
+import { compressLz4, decompressLz4, decompressLz4Into } from '../../../src/protocol/records/lz4.ts'
+
+/** Runs with short periods give overlapping matches, and long ones give several blocks. */
+const run = fc
+  .tuple(fc.uint8Array({ minLength: 1, maxLength: 80 }), fc.oneof(fc.nat(100), fc.nat(50_000)))
+  .map(([pattern, length]) => Buffer.alloc(length, pattern))
+const content = fc.array(run, { maxLength: 6 }).map((runs) => Buffer.concat(runs))
+
+test.each([compressLz4, compressFrameSync])(
+  'fills a buffer of the exact size, and no smaller one',
+  (compress) => {
+    const property = fc.property(content, (plain) => {
+      const frame = compress(plain)
+      for (const spare of [0, 9]) {
+        const decoded = decompressLz4Into(frame, Buffer.alloc(plain.length + spare))
+        expect(Buffer.isBuffer(decoded) && decoded.equals(plain)).toBe(true)
+      }
+      if (plain.length > 0) expect(decompressLz4Into(frame, Buffer.alloc(plain.length - 1))).toBe('too-large')
+    })
+    fc.assert(property, { numRuns: 300, seed: 1 })
+  },
+)
+
+test('a corrupt frame reveals nothing that the buffer held before', () => {
+  const property = fc.property(content, fc.nat(), fc.nat(255), (plain, place, byte) => {
+    const frame = compressLz4(plain)
+    frame[place % frame.length] = byte
+    const [expected, actual] = [
+      decompressLz4(frame, 500_000),
+      decompressLz4Into(frame, Buffer.alloc(500_000, 'secret')),
+    ]
+    expect(Buffer.isBuffer(actual) ? actual.equals(expected as Buffer) : actual === expected).toBe(true)
+  })
+  fc.assert(property, { numRuns: 1_000, seed: 1 })
+})
