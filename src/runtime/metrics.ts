@@ -71,9 +71,12 @@ class CounterSeries implements Counter, Series {
 class HistogramSeries implements Histogram, Series {
   readonly #labels: Labels
   readonly #counts = new Float64Array(LATENCY_BOUNDS_MS.length + 1)
+  /** Milliseconds per reported unit. */
+  readonly #unitMs: number
   #sum = 0
-  constructor(labels: Labels) {
+  constructor(labels: Labels, unitMs: number) {
     this.#labels = labels
+    this.#unitMs = unitMs
   }
   observe(value: number): void {
     let bucket = 0
@@ -84,13 +87,13 @@ class HistogramSeries implements Histogram, Series {
   samples(): Sample[] {
     const labels = this.#labels
     let total = 0
-    const buckets = [...LATENCY_BOUNDS_MS, '+Inf'].map((bound, index) => {
+    const buckets = [...LATENCY_BOUNDS_MS.map((ms) => ms / this.#unitMs), '+Inf'].map((bound, index) => {
       total += this.#counts[index] ?? 0
       return { suffix: '_bucket', labels: { ...labels, le: String(bound) }, value: total }
     })
     return [
       ...buckets,
-      { suffix: '_sum', labels, value: this.#sum },
+      { suffix: '_sum', labels, value: this.#sum / this.#unitMs },
       { suffix: '_count', labels, value: total },
     ]
   }
@@ -139,9 +142,10 @@ export class MetricsRegistry {
     return this.#series({ name, help, type: 'counter' }, labels, () => new CounterSeries(labels))
   }
 
-  /** A histogram of milliseconds. */
+  /** Observes milliseconds. It reports seconds if its name ends in `_seconds`, as Prometheus prefers. */
   histogram(name: string, help: string, labels: Labels = {}): Histogram {
-    return this.#series({ name, help, type: 'histogram' }, labels, () => new HistogramSeries(labels))
+    const unitMs = name.endsWith('_seconds') ? 1_000 : 1
+    return this.#series({ name, help, type: 'histogram' }, labels, () => new HistogramSeries(labels, unitMs))
   }
 
   /** `read` is called at scrape time. */

@@ -24,10 +24,10 @@ export class ShareMetrics {
       'Records archived without a dead letter, because the dead letter topic cannot take them.',
     )
     this.loadTime = metrics.histogram(
-      'sluice_share_partition_load_time_ms',
+      'sluice_share_partition_load_seconds',
       'Time to load a share partition.',
     )
-    this.writeTime = metrics.histogram('sluice_share_state_write_time_ms', 'Time to store share state.')
+    this.writeTime = metrics.histogram('sluice_share_state_write_seconds', 'Time to store share state.')
     this.#acknowledged = new Map(
       Object.entries(acknowledgeType).map(([name, type]) => [
         type,
