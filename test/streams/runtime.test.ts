@@ -248,13 +248,16 @@ it('answers queries for any key on any instance, from RocksDB', async () => {
   await expect.poll(activeCounts, { timeout: 20_000 }).toEqual([2, 2])
   for (const streams of [first, second]) {
     const counts = streams.query('counts')
-    await expect
-      .poll(() => Promise.all([...KEYS, 'none'].map((key) => counts.get(key))))
-      .toEqual([...KEYS.map(() => 2), null])
-    expect((await counts.range({ from: 'b', limit: 3 })).map(({ key }) => key)).toEqual(['b', 'c', 'd'])
-    expect(await streams.query('windows').windows({ key: 'h', fromMs: 10 })).toEqual([
-      { key: { key: 'h', startMs: 10, endMs: 20 }, value: 1, timestampMs: 15 },
-    ])
+    const results = async () => ({
+      counts: await Promise.all([...KEYS, 'none'].map((key) => counts.get(key))),
+      range: (await counts.range({ from: 'b', limit: 3 })).map(({ key }) => key),
+      windows: await streams.query('windows').windows({ key: 'h', fromMs: 10 }),
+    })
+    await expect.poll(results, { timeout: 20_000 }).toEqual({
+      counts: [...KEYS.map(() => 2), null],
+      range: ['b', 'c', 'd'],
+      windows: [{ key: { key: 'h', startMs: 10, endMs: 20 }, value: 1, timestampMs: 15 }],
+    })
   }
   await expect(first.query('windows').get('a')).rejects.toThrow('is queried with windows')
   await Promise.all([first.close(), second.close(), running])
