@@ -3,7 +3,11 @@ import { createRequire } from 'node:module'
 
 const load = createRequire(import.meta.url)
 
-/** Null on a platform for which the package has no binary. */
+/**
+ * Null on a platform for which the package has no binary.
+ *
+ * The version is pinned: the x64 binary of 1.10.8 calls a function for every eight bytes, and is four times slower.
+ */
 export function loadNativeCrc32(): typeof import('@node-rs/crc32') | null {
   try {
     return load('@node-rs/crc32')
