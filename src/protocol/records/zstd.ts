@@ -2,6 +2,7 @@
 import zlib from 'node:zlib'
 import { loadZstdFallback } from '../lazy-modules.ts'
 import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
+import { ReusableDecoder } from './reusable-decoder.ts'
 import { splitZstdFrames, type ZstdFrame } from './zstd-frames.ts'
 
 const DEFAULT_LEVEL = 3
@@ -12,6 +13,12 @@ const FALLBACK_SLACK_BYTES = 64 * 1024 * 1024
 /** The output keeps its whole chunk in memory, so a chunk is at most this many times the frame. */
 const CHUNK_RATIO_MAX = 8
 const CHUNK_BYTES_MAX = 256 * 1024
+
+/** It needs no reset, because it gets only complete frames. */
+const reusableDecoder = new ReusableDecoder({
+  create: () => zlib.createZstdDecompress(),
+  finalFlush: zlib.constants.ZSTD_e_end,
+})
 
 function hasBuiltInZstd(): boolean {
   return typeof zlib.zstdCompressSync === 'function'
@@ -38,6 +45,14 @@ export function decompressZstd(bytes: Buffer, sizeBytesMax: number): Buffer | Co
     parts.push(part)
   }
   return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
+}
+
+/** Decompresses a single frame without allocating. Returns a view of `target`, or null for any unusual input. */
+export function tryDecompressZstdInto(bytes: Buffer, target: Buffer): Buffer | null {
+  const [frame, ...others] = splitZstdFrames(bytes) ?? []
+  // The decoder would keep a larger window in memory.
+  if (frame === undefined || others.length > 0 || frame.windowBytes > USUAL_WINDOW_BYTES) return null
+  return hasBuiltInZstd() ? reusableDecoder.decodeInto(frame.bytes, target) : null
 }
 
 function decodeBuiltIn(frame: ZstdFrame, sizeBytesMax: number): Buffer | CompressionFailure {

@@ -16,8 +16,8 @@ import {
   codeOfCodec,
   type Decompressed,
   decompress,
+  decompressInto,
 } from '../../protocol/records/compression.ts'
-import { decompressLz4Into } from '../../protocol/records/lz4.ts'
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import { splitZstdFrames } from '../../protocol/records/zstd-frames.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -52,7 +52,11 @@ export function payloadOf(buffer: Buffer, position: number): Decompressed {
 }
 
 /** Decompresses the payload, unless it is or may well be larger than `sizeBytesMax`. */
-export function decompressInline(batch: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
+export function decompressInline(
+  batch: Buffer,
+  sizeBytesMax: number,
+  decode = decompress,
+): Buffer | CompressionFailure {
   const codec = codecOf(batch)
   if (codec === null) return 'corrupt'
   const payload = batch.subarray(BATCH_HEADER_BYTES)
@@ -62,18 +66,16 @@ export function decompressInline(batch: Buffer, sizeBytesMax: number): Buffer | 
     const frames = splitZstdFrames(payload) ?? []
     if (frames.length > 1 || (frames[0]?.contentBytesMax ?? 0) > sizeBytesMax) return 'too-large'
   }
-  const result = decompress(codec, payload, sizeBytesMax)
+  const result = decode(codec, payload, sizeBytesMax)
   return result.ok ? result.bytes : result.error
 }
 
-/** Like `decompressInline`, but the result is valid only until the next call. */
-function decompressTransient(batch: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
-  const fitsScratch = sizeBytesMax <= limits.inlinePayloadBytes
-  if (codecOf(batch) !== 'lz4' || !fitsScratch) return decompressInline(batch, sizeBytesMax)
-  const payload = batch.subarray(BATCH_HEADER_BYTES)
-  if (payload.length * EXPECTED_COMPRESSION_RATIO > sizeBytesMax) return 'too-large'
+/** Like `decompress`, but the result is valid only until the next call. */
+function decompressTransient(codec: CompressionCodec, payload: Buffer, sizeBytesMax: number): Decompressed {
+  if (codec === 'none' || sizeBytesMax > limits.inlinePayloadBytes)
+    return decompress(codec, payload, sizeBytesMax)
   scratch ??= Buffer.allocUnsafeSlow(limits.inlinePayloadBytes)
-  return decompressLz4Into(payload, scratch.subarray(0, sizeBytesMax))
+  return decompressInto(codec, payload, scratch.subarray(0, sizeBytesMax))
 }
 
 /**
@@ -81,7 +83,7 @@ function decompressTransient(batch: Buffer, sizeBytesMax: number): Buffer | Comp
  * must not keep the key bytes that it receives.
  */
 export function scanInline(batch: Buffer, visitor: RecordVisitor, sizeBytesMax: number): ScanResult | null {
-  const payload = decompressTransient(batch, sizeBytesMax)
+  const payload = decompressInline(batch, sizeBytesMax, decompressTransient)
   if (payload === 'too-large') return null
   if (payload === 'corrupt') return scanFailure(payload)
   const scanner = new RecordScanner(batch, visitor)
