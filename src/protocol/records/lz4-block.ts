@@ -8,6 +8,9 @@
 /** Matches and literals of at least this length use a native copy. Shorter ones are copied in words. */
 const NATIVE_COPY_BYTES_MIN = 64
 const WORD_BYTES = 4
+/** A short sequence has both lengths in its token: up to 14 literals, a distance of 2 bytes, and a match of up to 18. */
+const SHORT_SOURCE_BYTES = 16
+const SHORT_TARGET_BYTES = 32
 
 function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -17,6 +20,14 @@ function viewOf(bytes: Buffer): DataView {
 function copyWords(source: DataView, from: number, target: DataView, to: number, length: number): void {
   for (let at = 0; at < length; at += WORD_BYTES)
     target.setInt32(to + at, source.getInt32(from + at, true), true)
+}
+
+/** Copies front to back, so the ranges may overlap if they are at least a word apart. */
+function copy16(source: DataView, from: number, target: DataView, to: number): void {
+  target.setInt32(to, source.getInt32(from, true), true)
+  target.setInt32(to + 4, source.getInt32(from + 4, true), true)
+  target.setInt32(to + 8, source.getInt32(from + 8, true), true)
+  target.setInt32(to + 12, source.getInt32(from + 12, true), true)
 }
 
 /**
@@ -34,10 +45,31 @@ export function decodeLz4Block(
   let from = start
   let to = position
   const limit = target.length
-  const [sourceWords, targetWords] = [viewOf(source), viewOf(target)]
+  const sourceWords = viewOf(source)
+  const targetWords = viewOf(target)
   while (from < end) {
     const token = source[from++] as number
     let literals = token >>> 4
+    let length = (token & 15) + 4
+    // Most sequences are short. Copying the most that one can hold is faster than branching on its lengths.
+    if (
+      literals < 15 &&
+      length < 19 &&
+      from <= end - SHORT_SOURCE_BYTES &&
+      to <= limit - SHORT_TARGET_BYTES
+    ) {
+      const distance = sourceWords.getUint16(from + literals, true)
+      const match = to + literals - distance
+      if (distance >= WORD_BYTES && match >= windowStart) {
+        copy16(sourceWords, from, targetWords, to)
+        from += literals + 2
+        to += literals
+        copy16(targetWords, match, targetWords, to)
+        targetWords.setInt16(to + 16, targetWords.getInt16(match + 16, true), true)
+        to += length
+        continue
+      }
+    }
     if (literals === 15) {
       let more = 255
       while (more === 255) {
@@ -57,7 +89,6 @@ export function decodeLz4Block(
     if (end - from < 2) return -1
     const distance = (source[from] as number) | ((source[from + 1] as number) << 8)
     from += 2
-    let length = (token & 15) + 4
     if (length === 19) {
       let more = 255
       while (more === 255) {

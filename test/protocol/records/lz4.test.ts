@@ -8,7 +8,14 @@ import { compressLz4, decompressLz4, decompressLz4Into } from '../../../src/prot
 const run = fc
   .tuple(fc.uint8Array({ minLength: 1, maxLength: 80 }), fc.oneof(fc.nat(100), fc.nat(50_000)))
   .map(([pattern, length]) => Buffer.alloc(length, pattern))
-const content = fc.array(run, { maxLength: 6 }).map((runs) => Buffer.concat(runs))
+/** Words from a small vocabulary give short literals and short matches. */
+const text = fc
+  .tuple(
+    fc.array(fc.string({ maxLength: 20 }), { minLength: 9 }),
+    fc.array(fc.nat(8), { maxLength: 200, size: 'max' }),
+  )
+  .map(([words, picks]) => Buffer.from(picks.map((pick) => words[pick]).join('')))
+const content = fc.array(fc.oneof(run, text), { maxLength: 6 }).map((runs) => Buffer.concat(runs))
 
 test.each([compressLz4, compressFrameSync])(
   'fills a buffer of the exact size, and no smaller one',
