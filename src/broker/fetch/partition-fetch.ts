@@ -71,6 +71,8 @@ export type FetchReader =
     }
 
 const NO_PREFERRED_REPLICA = -1
+/** A response is full once a batch does not fit into this last share of it. Each further try would cost a read. */
+const NEARLY_FULL_SHARE = 1 / 16
 
 function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
   return {
@@ -107,6 +109,7 @@ class FetchRead {
   readonly #parts: FetchedPartition[] = []
   readonly #releases: Array<() => void> = []
   #sizeBytes = 0
+  #isFull = false
   #failed = false
   #next = 0
   #stepping = false
@@ -254,10 +257,10 @@ class FetchRead {
           ? log.lastStableOffset
           : log.highWatermark
     const remainingBytes = this.#params.maxBytes - this.#sizeBytes
-    const isFull = remainingBytes <= 0 && this.#sizeBytes > 0
+    this.#isFull ||= remainingBytes <= 0 && this.#sizeBytes > 0
     const isThrottled =
       reader.kind === 'replica' && fetchOffset < upperBoundOffset && reader.isThrottled(partition)
-    if (fetchOffset >= upperBoundOffset || isFull || isThrottled) {
+    if (fetchOffset >= upperBoundOffset || this.#isFull || isThrottled) {
       this.#push(this.#part(wanted, partition, { hasMore: fetchOffset < upperBoundOffset }))
       next()
       return
@@ -271,6 +274,8 @@ class FetchRead {
         skipsEmptyBatches: reader.kind === 'consumer',
       },
       (outcome) => {
+        const isNearlyFull = remainingBytes < this.#params.maxBytes * NEARLY_FULL_SHARE
+        this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0
         this.#push(
           outcome.ok
             ? this.#part(wanted, partition, { slice: outcome, hasMore: outcome.sizeBytes === 0 })

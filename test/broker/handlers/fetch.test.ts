@@ -119,6 +119,25 @@ it('watches each partition once if one advances while another is being read', as
   expect(ends.mock.calls.length).toBe(waits.mock.calls.length)
 })
 
+it.each([
+  ['stops reading once a batch misses a nearly full response', 10_400, [true, false, false]],
+  ['still adds smaller batches to a response with space', 15_000, [true, false, true]],
+])('%s', async (_case, maxBytes, haveRecords) => {
+  const made = await ReplicaCluster.start({ assignments: [[1], [1], [1]], racks: [null] })
+  cluster = made
+  const client = await made.connect(1)
+  for (const [index, sizeBytes] of [10_000, 10_000, 10].entries())
+    await made.settle(produceTo(client, made.topicId, { index, value: 'v'.repeat(sizeBytes) }))
+  const reads = vi.spyOn(made.node(1).partition(2).log, 'read')
+  const partitions = [0, 1, 2].map((partition) => ({ partition, fetchOffset: 0n, partitionMaxBytes: 20_000 }))
+  const topics = [{ topicId: made.topicId, partitions }]
+  const { responses } = await made.settle(
+    client.request(fetch, { maxWaitMs: 0, minBytes: 1, maxBytes, topics }),
+  )
+  expect(responses[0].partitions.map(({ records }) => records.length > 0)).toEqual(haveRecords)
+  expect(reads).toHaveBeenCalledTimes(haveRecords[2] ? 1 : 0)
+})
+
 it('limits the response to fetch.max.bytes', async () => {
   const settings = { 'fetch.max.bytes': '1024' }
   const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null], settings })
