@@ -82,8 +82,8 @@ export const limits = {
   fetchSessionsMax: 1_000,
   /** Size of one Fetch response (`fetch.max.bytes`). */
   fetchResponseBytesMax: 55 * MiB,
-  /** Log writes up to this size run on the event loop, unless the disk is slow. */
-  syncWriteBytesMax: 64 * KiB,
+  /** Log writes up to this size run on the event loop, unless the disk is slow. A thread would cost more than it saves. */
+  syncWriteBytesMax: 256 * KiB,
   /** A write that takes this long marks its disk as slow. An asynchronous one also waits for the event loop. */
   slowSyncWriteMs: 10,
   slowAsyncWriteMs: 100,

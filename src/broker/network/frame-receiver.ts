@@ -17,6 +17,8 @@ export interface FrameSink {
 
 const FIRST_SLAB_BYTES = 4_096
 const SIZE_BYTES = 4
+/** For a client that pipelines, so that one read takes several requests and few straddle two slabs. */
+const PIPELINED_FRAMES_PER_SLAB = 4
 
 export class FrameReceiver {
   readonly #pool: SlabPool
@@ -77,6 +79,10 @@ export class FrameReceiver {
       if (frameEnd > this.#end) return
       const frame = buffer.subarray(this.#start + SIZE_BYTES, frameEnd)
       this.#start = frameEnd
+      if (frameEnd < this.#end) {
+        const pipelinedBytes = Math.min(size * PIPELINED_FRAMES_PER_SLAB, limits.readWindowBytes)
+        this.#slabBytes = Math.max(this.#slabBytes, pipelinedBytes)
+      }
       this.#sink.frame(frame, slab)
       if (this.#broken) return
     }

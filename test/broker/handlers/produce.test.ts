@@ -3,6 +3,7 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { startSimulation } from '../../../src/embedded/testing.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { isCrcValid } from '../../../src/protocol/records/batch.ts'
+import { limits } from '../../../src/runtime/limits.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { ReplicaCluster } from '../replication/replica-cluster.ts'
 import { batch, produceTo } from '../replication/replication-requests.ts'
@@ -25,7 +26,7 @@ it('keeps pending writes intact when the handler throws', async () => {
     throw new Error('a bug')
   })
   // Large enough to be written asynchronously.
-  const value = 'v'.repeat(100_000)
+  const value = 'v'.repeat(limits.syncWriteBytesMax)
   node.storage.later = (callback) => made.clock.schedule(20, callback)
   const [producer, other] = [await made.connect(1), await made.connect(1)]
   const partitionData = [0, 1].map((index) => ({ index, records: batch(1, value) }))
@@ -37,7 +38,7 @@ it('keeps pending writes intact when the handler throws', async () => {
   }
   const failing = made.settle(producer.request(produce, request))
   await expect(failing).rejects.toMatchObject({ code: 'CONNECTION_LOST' })
-  await made.settle(produceTo(other, topicId, { value: 'w'.repeat(200_000) }))
+  await made.settle(produceTo(other, topicId, { value: 'w'.repeat(2 * value.length) }))
   expect(isCrcValid(node.bytes(0), 0)).toBe(true)
   expect(node.metric('kafka_network_request_memory_bytes')).toBe(0)
   await made.stop()

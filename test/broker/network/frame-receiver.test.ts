@@ -66,6 +66,18 @@ describe('FrameReceiver', () => {
     )
   })
 
+  it.each([
+    ['grows the slab for pipelined frames', 1_000_000, limits.readWindowBytes],
+    ['keeps it small for frames that arrive one by one', 60_004, limits.receiveSlabBytes],
+  ])('%s', (_case, readBytes, slabBytes) => {
+    const pool = new SlabPool()
+    const receiver = new FrameReceiver(pool, { frame() {}, malformed() {} }, () => limits.frameSizeBytesMax)
+    const stream = Buffer.concat(Array(20).fill(framed(Buffer.alloc(60_000))))
+    for (let at = 0; at < stream.length; at += readBytes)
+      feed(receiver, stream.subarray(at, at + readBytes), [readBytes])
+    expect(pool.lentBytes).toBe(slabBytes)
+  })
+
   it('allocates only as bytes arrive, whatever size is declared', () => {
     const pool = new SlabPool()
     const receiver = new FrameReceiver(pool, { frame() {}, malformed() {} }, () => limits.frameSizeBytesMax)

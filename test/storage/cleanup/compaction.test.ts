@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { limits } from '../../../src/runtime/limits.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { markerBatch, testBatch, wrapBatch } from '../support/batches.ts'
 import { clean, settle } from '../support/cleaning.ts'
@@ -6,6 +7,8 @@ import { consume, Model } from '../support/compacted-model.ts'
 import { dice, ManagedWorld } from '../support/managed-world.ts'
 import { TestWorld } from '../support/world.ts'
 
+/** The size of a value that is written asynchronously. */
+const ASYNC_BYTES = limits.syncWriteBytesMax
 const CONFIG = {
   compacts: true,
   deletes: false,
@@ -369,7 +372,7 @@ describe('compaction', () => {
   })
 
   it('waits for appends that are queued for a rolled segment', async () => {
-    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 200_000 })
+    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 2.5 * ASYNC_BYTES })
     await world.start()
     const log = world.create()
     const append = (key: string, sizeBytes: number): void => {
@@ -385,8 +388,8 @@ describe('compaction', () => {
       finishWrite = callback
       world.later = later
     }
-    append('b', 100_000)
-    append('c', 150_000)
+    append('b', ASYNC_BYTES)
+    append('c', 2 * ASYNC_BYTES)
     world.clock.turn()
     expect([log.segmentCount, log.logEndOffset, log.writtenOffset]).toEqual([2, 4, 2])
     await clean(world, log)
@@ -398,14 +401,18 @@ describe('compaction', () => {
   })
 
   it('indexes an abort that was queued for a rolled segment when compaction started', async () => {
-    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 200_000, verifiesTransactions: false })
+    const world = new ManagedWorld({
+      ...CONFIG,
+      segmentBytes: 2.5 * ASYNC_BYTES,
+      verifiesTransactions: false,
+    })
     await world.start()
     const log = world.create()
     const append = (key: string, sizeBytes: number, producer = {}): void => {
       const batch = testBatch({ records: [{ key, value: 'v'.repeat(sizeBytes) }], ...producer })
       log.append(batch, { origin: 'coordinator', leaderEpoch: 0, nowMs: 1 })
     }
-    for (const key of ['a', 'a', 'b']) append(key, 90_000)
+    for (const key of ['a', 'a', 'b']) append(key, ASYNC_BYTES)
     settle(world, log)
     const { later } = world
     world.later = (finishWrite) => {
@@ -417,10 +424,10 @@ describe('compaction', () => {
         finishWrite()
       }
     }
-    append('c', 90_000, { producerId: 1n, producerEpoch: 0, baseSequence: 0, attributes: 0x10 })
+    append('c', ASYNC_BYTES, { producerId: 1n, producerEpoch: 0, baseSequence: 0, attributes: 0x10 })
     const marker = markerBatch({ producerId: 1n, producerEpoch: 0, commits: false })
     log.append(marker, { origin: 'coordinator', leaderEpoch: 0, nowMs: 1 })
-    append('d', 90_000)
+    append('d', ASYNC_BYTES)
     world.clock.turn()
     expect([log.segmentCount, log.writtenOffset]).toEqual([3, 3])
     await clean(world, log)

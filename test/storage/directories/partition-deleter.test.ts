@@ -1,6 +1,7 @@
 /** Deleting a topic on a full disk must not take other partitions offline. */
 import { describe, expect, it } from 'vitest'
 import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
+import { limits } from '../../../src/runtime/limits.ts'
 import { nothing } from '../../../src/runtime/memory/crash-survival.ts'
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { DELETED_TOPIC_ID } from '../../../src/storage/directories/deletion-marker.ts'
@@ -156,14 +157,15 @@ it.each([
 )
 
 it('sends pending writes to the deleted directory, not to a new log with its name', async () => {
-  const world = new ManagedWorld({ segmentBytes: 150_000 })
+  const asyncBytes = limits.syncWriteBytesMax + 1
+  const world = new ManagedWorld({ segmentBytes: asyncBytes + 1_000 })
   await world.start()
   const producer = { producerId: 7n, producerEpoch: 0 }
   const old = world.create()
-  old.append(sizedBatch(100_000, { ...producer, baseSequence: 0 }), OWN)
+  old.append(sizedBatch(asyncBytes, { ...producer, baseSequence: 0 }), OWN)
   world.clock.turn()
   // Roll, so that a producer snapshot is due once the first segment is written.
-  old.append(sizedBatch(100_000, { ...producer, baseSequence: 1 }), OWN)
+  old.append(sizedBatch(asyncBytes, { ...producer, baseSequence: 1 }), OWN)
   world.manager.delete('t', 0)
   world.create()
   world.settle()

@@ -142,7 +142,7 @@ describe('writing to a log', () => {
     const world = new TestWorld()
     const log = world.create()
     const events = listen(log)
-    world.append(log, sizedBatch(100_000))
+    world.append(log, sizedBatch(limits.syncWriteBytesMax + 1))
     world.clock.turn()
     expect(log.writtenOffset).toBe(0)
     world.append(log, sizedBatch(10))
@@ -159,7 +159,7 @@ describe('writing to a log', () => {
     const log = world.create()
     const events = listen(log)
     world.disk.capacityBytes = 50_000
-    world.append(log, sizedBatch(100_000))
+    world.append(log, sizedBatch(limits.syncWriteBytesMax + 1))
     world.clock.turn()
     world.append(log, sizedBatch(10))
     world.settle()

@@ -115,7 +115,7 @@ it('never returns truncated records or reused memory', () => {
       written = written.slice(0, offset)
     }
     for (let count = roll(4); count > 0; count--) {
-      const sizeBytes = roll(20) === 0 ? 70_000 : roll(2_000)
+      const sizeBytes = roll(20) === 0 ? limits.syncWriteBytesMax : roll(2_000)
       const received = produce(world, log, batchOf(sizeBytes), roll(2) * 20_000)
       memories.add(received.bytes.buffer)
       written.push(Buffer.from(received.bytes))

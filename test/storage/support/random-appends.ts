@@ -3,6 +3,7 @@
  * batches, with wrapping sequences and extreme timestamps.
  */
 
+import { vi } from 'vitest'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { sequenceAfter } from '../../../src/storage/producers/producer-entry.ts'
@@ -74,8 +75,10 @@ export class RandomAppends {
   #appendNew(log: Log, model: PartitionModel, producerId: number, moment: Moment): void {
     const known = this.#known(log, model, producerId)
     const isNewEpoch = known !== undefined && known.transactionStartOffset < 0 && this.#roll(10) === 0
-    // Occasionally use a batch that is large enough for an asynchronous write.
-    const sizeBytes = this.#roll(40) === 0 ? 70_000 : 1 + this.#roll(400)
+    // Occasionally use a large batch, and have it written asynchronously.
+    const isLarge = this.#roll(40) === 0
+    if (isLarge) vi.spyOn(log.state.environment.writeLatency, 'isSlow').mockReturnValueOnce(true)
+    const sizeBytes = isLarge ? 70_000 : 1 + this.#roll(400)
     const first = this.#roll(3) === 0 ? SEQUENCE_MAX - this.#roll(4) : 0
     // A producer whose first batch was rolled back resends it.
     const begins = log.activeProducers().some((known) => Number(known.producerId) === producerId) ? 0 : first
