@@ -7,11 +7,13 @@ if (major < 20 || (major === 20 && minor < 19))
 // Syncs and cold reads run in libuv's pool. With its default of four threads, one slow disk blocks the others.
 process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'
 
-void Promise.all([import('node:fs'), import('node:module')]).then(([fs, { enableCompileCache }]) => {
+void Promise.all([import('node:fs'), import('node:module')]).then(async ([fs, module]) => {
   const main = new URL('../dist/main.js', import.meta.url)
   if (!fs.existsSync(main)) fail('dist/main.js is missing. Run `npm ci` in the checkout to build it.')
-  if (enableCompileCache) enableCompileCache()
-  return import(main.href)
+  if (module.enableCompileCache) module.enableCompileCache()
+  await import(main.href)
+  // Node.js would write the cache at exit, so a server that was killed would start without one.
+  if (module.flushCompileCache) module.flushCompileCache()
 })
 
 function fail(message) {
