@@ -1,4 +1,4 @@
-/** Starts one or three nodes of Sluice or Apache Kafka from the same properties. Linux only. */
+/** Starts one or three nodes of Sluice or Apache Kafka with the same configs. Linux only. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -37,23 +37,35 @@ const JVM = [
   ...['-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent', '-XX:MaxInlineLevel=15'],
 ]
 
+const QUIET = { windowMs: 500, coresPerNode: 0.05, waitMsMax: 10_000 }
+
 interface Ports {
   readonly plain: number
   readonly tls: number
   readonly controller: number
 }
 
-function propertiesOf(id: number, ports: readonly Ports[], directory: string, hasTls: boolean): string {
+function propertiesOf(
+  product: Product,
+  id: number,
+  ports: readonly Ports[],
+  directory: string,
+  hasTls: boolean,
+): string {
   const own = ports[id - 1]
   const listeners = [`PLAINTEXT://127.0.0.1:${own.plain}`, ...(hasTls ? [`SSL://127.0.0.1:${own.tls}`] : [])]
+  const quorum = {
+    listeners: `${listeners},CONTROLLER://127.0.0.1:${own.controller}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': ports.map(({ controller }, index) => `${index + 1}@127.0.0.1:${controller}`),
+  }
   const properties = {
     'process.roles': 'broker,controller',
     'node.id': id,
-    listeners: `${listeners},CONTROLLER://127.0.0.1:${own.controller}`,
+    // A single Sluice node needs no controller listener.
+    ...(product === 'Sluice' && ports.length === 1 ? { listeners } : quorum),
     'advertised.listeners': listeners,
-    'controller.listener.names': 'CONTROLLER',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
-    'controller.quorum.voters': ports.map(({ controller }, index) => `${index + 1}@127.0.0.1:${controller}`),
     'log.dirs': join(directory, `data-${id}`),
     // A deleted topic must not be written back, or removed, during a later turn.
     'log.segment.delete.delay.ms': 0,
@@ -81,6 +93,17 @@ async function awaitBrokers(endpoint: Endpoint, count: number, child: ChildProce
   throw new Error(`The node on port ${endpoint.port} exited with code ${child.exitCode}`)
 }
 
+/** Waits until background work, mostly a JVM's compiler, would no longer take cores from the next turn. */
+export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
+  const cpuSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds(), 0)
+  const nodes = clusters.flatMap((cluster) => cluster.nodes).length
+  for (let waitedMs = 0; waitedMs < QUIET.waitMsMax; waitedMs += QUIET.windowMs) {
+    const before = cpuSeconds()
+    await sleep(QUIET.windowMs)
+    if ((cpuSeconds() - before) * 1_000 <= QUIET.windowMs * QUIET.coresPerNode * nodes) return
+  }
+}
+
 export async function startCluster(product: Product, count: number, hasTls = false): Promise<Cluster> {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-'))
   const authority = createAuthority({ name: 'bench', nowMs: Date.now() })
@@ -92,7 +115,7 @@ export async function startCluster(product: Product, count: number, hasTls = fal
   const commands: string[][] = []
   for (let id = 1; id <= count; id++) {
     const file = join(directory, `${id}.properties`)
-    writeFileSync(file, propertiesOf(id, ports, directory, hasTls))
+    writeFileSync(file, propertiesOf(product, id, ports, directory, hasTls))
     commands.push(await commandOf(product, file))
   }
   const startedMs = performance.now()

@@ -3,12 +3,12 @@
  *
  * - Words select the scenarios that have a row whose name contains one of them.
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.
- * - `--warm-up SECONDS` (30) of load precede them, and twice that on three nodes.
+ * - `--warm-up SECONDS` (60) of load precede them, and twice that on three nodes.
  * - `--chart FILE` writes the ratios as SVG.
  */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { type Cluster, startCluster } from './cluster.ts'
+import { awaitQuiet, type Cluster, startCluster } from './cluster.ts'
 import { chart, type Result, TABLE_HEAD, tableRow } from './report.ts'
 import { type Scenario, scenarios, warmUp } from './scenarios.ts'
 
@@ -16,7 +16,7 @@ const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
   options: {
     rounds: { type: 'string', default: '3' },
-    'warm-up': { type: 'string', default: '30' },
+    'warm-up': { type: 'string', default: '60' },
     chart: { type: 'string' },
   },
 })
@@ -34,9 +34,11 @@ async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promis
   const results: Result[] = scenario.rows.map((row) => ({ ...row, values: { Sluice: [], Kafka: [] } }))
   for (const cluster of clusters) await scenario.turn(cluster, true)
   for (let round = 0; round < rounds; round++)
-    for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed())
+    for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed()) {
+      await awaitQuiet(clusters)
       for (const [index, value] of (await scenario.turn(cluster, false)).entries())
         results[index].values[cluster.product].push(value)
+    }
   return results
 }
 

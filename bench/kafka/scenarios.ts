@@ -17,7 +17,7 @@ export interface Row {
 export interface Scenario {
   readonly nodes: 1 | 3
   readonly rows: readonly Row[]
-  /** The warm-up turn may be shorter. */
+  /** The warm-up turn may differ in length. */
   turn(cluster: Cluster, isWarmUp: boolean): Promise<number[]>
 }
 
@@ -37,9 +37,9 @@ interface Throughput extends Partial<ProduceLoad> {
 const BATCHES = { 1: 8_000, 3: 4_000 }
 const HELD_BYTES = 1024 ** 3
 const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 2_000, measureMs: 10_000 }
+/** At 1,000 requests per second, the JIT compilers need this long for the small produce and fetch paths. */
+const LATENCY_WARM_UP_MS = 30_000
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
-/** Lets a broker free a deleted topic, or finish starting, before the next measurement. */
-const SETTLE_MS = 500
 const IDLE_MS = 10_000
 
 async function onTopic(
@@ -51,7 +51,6 @@ async function onTopic(
   const topic = await createTopic(cluster, partitions, durability)
   const values = await use(topic)
   await deleteTopic(cluster, topic)
-  await sleep(SETTLE_MS)
   return values
 }
 
@@ -112,10 +111,11 @@ function latency(name: string, nodes: 1 | 3, acks: 1 | -1, durability: Durabilit
       { name: `End-to-end p50, ${name}`, unit: 'ms' },
       { name: `End-to-end p99, ${name}`, unit: 'ms' },
     ],
-    turn: (cluster) =>
+    turn: (cluster, isWarmUp) =>
       onTopic(cluster, 1, durability, async (topic) => {
-        const { p50Ms, p99Ms } = await endToEnd(cluster.nodes[0], topic.name, { ...LATENCY, acks })
-        await verify(topic, ((LATENCY.warmUpMs + LATENCY.measureMs) * LATENCY.recordsPerSecond) / 1_000)
+        const load = { ...LATENCY, acks, ...(isWarmUp && { warmUpMs: LATENCY_WARM_UP_MS }) }
+        const { p50Ms, p99Ms } = await endToEnd(cluster.nodes[0], topic.name, load)
+        await verify(topic, ((load.warmUpMs + load.measureMs) * load.recordsPerSecond) / 1_000)
         return [p50Ms, p99Ms]
       }),
   }
