@@ -23,7 +23,7 @@ export class TokenCredentialStore {
   readonly #signer: TokenSigner | null
   readonly #image: () => MetadataImage
   readonly #clock: World['clock']
-  /** Not the secret key: any client can request a salt, and could then guess that key offline. */
+  /** Random. Any client can request a salt, so a salt derived from the secret key would allow guessing that key offline. */
   readonly #saltKey: Buffer
   readonly #keys = new WeakMap<Token, Promise<ScramKeys>>()
 
