@@ -99,6 +99,8 @@ export const limits = {
   recentAppendsBytesMax: 8 * MiB,
   /** A cached append is copied if it would pin a buffer this many times its size. */
   recentAppendMemoryFactorMax: 8,
+  /** A larger one is not cached: collecting the copies would cost more than reading the file. */
+  recentAppendCopyBytesMax: 8 * KiB,
   /** Reads this close to the log end are assumed to hit the page cache, and run on the event loop. */
   warmTailBytes: 32 * MiB,
   /** Size of one log write. Further appends go into the next. */

@@ -17,8 +17,11 @@ export interface FrameSink {
 
 const FIRST_SLAB_BYTES = 4_096
 const SIZE_BYTES = 4
-/** For a client that pipelines, so that one read takes several requests and few straddle two slabs. */
-const PIPELINED_FRAMES_PER_SLAB = 4
+/**
+ * For a client that pipelines, so that one read takes several requests and few straddle two slabs. With more, a slab
+ * would be too large for the cache of recent appends to retain for one batch.
+ */
+const PIPELINED_FRAMES_PER_SLAB = 3
 
 export class FrameReceiver {
   readonly #pool: SlabPool

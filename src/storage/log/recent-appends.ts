@@ -46,6 +46,7 @@ export class RecentAppends {
     if (memory === undefined || !log.hasTailReader) return
     // Copy a small append, so that a slow reader does not retain the whole receive buffer.
     const isCopied = bytes.length * limits.recentAppendMemoryFactorMax < bytes.buffer.byteLength
+    if (isCopied && bytes.length > limits.recentAppendCopyBytesMax) return
     const entry = isCopied ? { bytes: Buffer.from(bytes), memory: null } : { bytes, memory }
     entry.memory?.retain()
     const { buffer } = entry.bytes
@@ -79,15 +80,16 @@ export class RecentAppends {
 
   /** Reads [fromOffset, boundOffset) up to the size limit. Returns null if the file would return more. */
   read(log: CachedLog, fromOffset: number, boundOffset: number, sizeBytesMax: number): LogSlice | null {
+    // A tail reader wants one of the newest entries.
+    const first = this.#recent.findLastIndex((recent) => startsAt(recent, log, fromOffset))
+    if (first < 0) return null
     const found: RecentAppend[] = []
     let nextOffset = fromOffset
     let sizeBytes = 0
     let isFull = false
-    for (const recent of this.#recent) {
-      const { baseOffset, endOffset, bytes } = recent
-      const isNext =
-        recent.log === log && recent.truncationCount === log.truncationCount && baseOffset === nextOffset
-      if (!isNext || endOffset > boundOffset) continue
+    for (const recent of this.#recent.slice(first)) {
+      const { endOffset, bytes } = recent
+      if (!startsAt(recent, log, nextOffset) || endOffset > boundOffset) continue
       isFull = sizeBytes + bytes.length > sizeBytesMax
       if (isFull) break
       found.push(recent)
@@ -97,6 +99,10 @@ export class RecentAppends {
     if (found.length === 0 || (nextOffset < boundOffset && !isFull)) return null
     return sliceOf(found, sizeBytes)
   }
+}
+
+function startsAt(recent: RecentAppend, log: CachedLog, offset: number): boolean {
+  return recent.log === log && recent.baseOffset === offset && recent.truncationCount === log.truncationCount
 }
 
 function sliceOf(found: readonly RecentAppend[], sizeBytes: number): LogSlice {

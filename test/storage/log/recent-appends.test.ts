@@ -100,6 +100,16 @@ it('copies a small append, so that a slow reader does not retain the whole buffe
   expect(world.offsets(log, 1)).toEqual([1])
 })
 
+it('leaves a larger append in a much larger buffer to the file', () => {
+  const world = new TestWorld()
+  const log = withTailReader(world)
+  const received = produce(world, log, batchOf(limits.recentAppendCopyBytesMax), 256 * 1024)
+  world.settle()
+  expect(received.isFree).toBe(true)
+  expect(log.state.environment.recentAppends.read(log.state, 1, 2, 1_000_000)).toBeNull()
+  expect(world.offsets(log, 1)).toEqual([1])
+})
+
 it('never returns truncated records or reused memory', () => {
   const roll = dice(1)
   const world = new TestWorld()
