@@ -4,7 +4,7 @@
  * A small batch can decompress to gigabytes, so decompression stops at the caller's limit. Memory use stays
  * within that limit plus a few MiB.
  */
-import { constants, createGunzip, gunzipSync, gzipSync } from 'node:zlib'
+import { constants, createGunzip, type Gunzip, gunzipSync, gzipSync, type ZlibReset } from 'node:zlib'
 import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { compressLz4, decompressLz4, decompressLz4Into } from './lz4.ts'
 import { ReusableDecoder } from './reusable-decoder.ts'
@@ -17,7 +17,8 @@ export type CompressionCodec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
 const gzipDecoder = new ReusableDecoder({
-  create: () => createGunzip(),
+  // Every zlib stream has `reset`, but the typings omit it here.
+  create: () => createGunzip() as Gunzip & ZlibReset,
   finalFlush: constants.Z_FINISH,
   reset: (stream) => stream.reset(),
 })
