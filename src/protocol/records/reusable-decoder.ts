@@ -6,10 +6,12 @@
  * way to avoid it, so this drives the stream's native handle as those functions do. It accepts only a clean result,
  * and leaves every other verdict to them.
  */
-import type { Transform } from 'node:stream'
+import type { Gunzip, ZstdDecompress } from 'node:zlib'
+
+type Decoder = Gunzip | ZstdDecompress
 
 /** Undocumented fields of a zlib stream, checked before use. */
-interface ZlibStream extends Transform {
+interface ZlibInternals {
   readonly _handle: {
     writeSync(
       flush: number,
@@ -25,8 +27,8 @@ interface ZlibStream extends Transform {
   readonly _writeState: Uint32Array
 }
 
-function isZlibStream(stream: Transform): stream is ZlibStream {
-  const { _handle: handle, _writeState: state } = stream as Partial<ZlibStream>
+function hasInternals(stream: Decoder): stream is Decoder & ZlibInternals {
+  const { _handle: handle, _writeState: state } = stream as Partial<ZlibInternals>
   return typeof handle?.writeSync === 'function' && state?.length === 2
 }
 
@@ -38,7 +40,7 @@ export interface DecoderFormat<Stream> {
   reset?(stream: Stream): void
 }
 
-export class ReusableDecoder<Stream extends Transform> {
+export class ReusableDecoder<Stream extends Decoder> {
   readonly #format: DecoderFormat<Stream>
   #stream: Stream | null = null
 
@@ -48,10 +50,13 @@ export class ReusableDecoder<Stream extends Transform> {
 
   /** Returns a view of `target`. Returns null unless `bytes` was valid, was used up, and left space in `target`. */
   decodeInto(bytes: Buffer, target: Buffer): Buffer | null {
-    // An error destroys the stream at once, and is emitted later.
-    this.#stream ??= this.#format.create().on('error', () => {})
+    if (this.#stream === null) {
+      this.#stream = this.#format.create()
+      // An error destroys the stream at once, and is emitted later.
+      this.#stream.on('error', () => {})
+    }
     const stream = this.#stream
-    if (!isZlibStream(stream)) return null
+    if (!hasInternals(stream)) return null
     stream._handle.writeSync(this.#format.finalFlush, bytes, 0, bytes.length, target, 0, target.length)
     const freeBytes = stream._writeState[0] as number
     if (stream.destroyed || freeBytes === 0 || stream._writeState[1] !== 0) {
