@@ -99,7 +99,7 @@ export const limits = {
   recentAppendsBytesMax: 8 * MiB,
   /** A cached append is copied if it would pin a buffer this many times its size. */
   recentAppendMemoryFactorMax: 8,
-  /** A larger one is not cached: collecting the copies would cost more than reading the file. */
+  /** Largest append that the cache copies. For a larger one, reading the file costs less than the copy's garbage. */
   recentAppendCopyBytesMax: 8 * KiB,
   /** Reads this close to the log end are assumed to hit the page cache, and run on the event loop. */
   warmTailBytes: 32 * MiB,

@@ -71,7 +71,7 @@ export type FetchReader =
     }
 
 const NO_PREFERRED_REPLICA = -1
-/** A response is full once a batch does not fit into this last share of it. Each further try would cost a read. */
+/** With less than this share of a response free, the first batch that does not fit ends the reading of partitions. */
 const NEARLY_FULL_SHARE = 1 / 16
 
 function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
