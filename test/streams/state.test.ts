@@ -175,6 +175,29 @@ it('opens a store again, empty, whose directory was deleted while it was in use'
   expect([second.get('da'), second.checkpoint]).toEqual([undefined, null])
 })
 
+it.each([1, 2])('opens a store again whose directory is also deleted during %i cleanups', async (count) => {
+  const store = join(scratch(), 'store')
+  const path = join(store, '0')
+  const binding = await loadRocksDb()
+  let deletionsLeft = count
+  const open = (...args) => {
+    const database = binding.open(...args)
+    const destroy = database.destroy.bind(database)
+    database.destroy = () => {
+      if (deletionsLeft-- > 0) rmSync(store, { recursive: true })
+      destroy()
+    }
+    return database
+  }
+  const first = new RocksBackend({ open }, path, expect.unreachable)
+  first.write([['da', '1']], checkpoint)
+  rmSync(store, { recursive: true })
+  first.close()
+  const second = await rocks(path, () => {})
+  second.write([['db', '2']], checkpoint)
+  expect([second.get('da'), second.get('db')]).toEqual([undefined, '2'])
+})
+
 it.each([
   ['a TTL', stores.keyValue('s', { ttlMs: 100_000 }), (store, timeMs) => store.put(`k${timeMs}`, 1, timeMs)],
   [

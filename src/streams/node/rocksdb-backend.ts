@@ -42,6 +42,9 @@ const CHECKPOINT_KEY = toBuffer('\0checkpoint')
 const HEAD_SIZE = 1_024
 const MiB = 1024 * 1024
 
+/** The databases whose last flush failed, by path. The binding refuses to open such a path until that same handle has destroyed it. */
+const failedDatabases = new Map<string, RocksDatabase>()
+
 /** All stores of the process share the memory for memtables and blocks. */
 export async function loadRocksDb(): Promise<RocksBinding> {
   try {
@@ -79,6 +82,15 @@ function entryOf(storedKey: Bytes, stored: Bytes): Entry {
 function justBelow(key: Bytes): Bytes {
   const last = key.charCodeAt(key.length - 1)
   return key.slice(0, -1) + (last === 0 ? '' : `${String.fromCharCode(last - 1)}\xff`)
+}
+
+function destroyIfFailed(path: string): void {
+  const database = failedDatabases.get(path)
+  if (database === undefined) return
+  // Destroying fails if the directory was deleted.
+  mkdirSync(path, { recursive: true })
+  database.destroy()
+  failedDatabases.delete(path)
 }
 
 export class RocksBackend implements Backend {
@@ -148,22 +160,18 @@ export class RocksBackend implements Backend {
 
   close(): void {
     const database = this.#database
+    if (database === null) return
     this.#database = null
     try {
-      database?.close()
+      database.close()
     } catch {
-      // After a failed flush, the binding refuses to open the path again until it is destroyed. The changelog has everything.
-      this.#destroy(database)
-    }
-  }
-
-  #destroy(database: RocksDatabase | null): void {
-    try {
-      // It fails if the directory was deleted.
-      mkdirSync(this.#path, { recursive: true })
-      database?.destroy()
-    } catch {
-      // The next attempt to open the path reports it.
+      // The changelog has what the flush has lost.
+      failedDatabases.set(this.#path, database)
+      try {
+        destroyIfFailed(this.#path)
+      } catch {
+        // The next attempt to open the path tries again.
+      }
     }
   }
 
@@ -173,6 +181,7 @@ export class RocksBackend implements Backend {
   }
 
   #open(): void {
+    destroyIfFailed(this.#path)
     mkdirSync(this.#path, { recursive: true })
     const encodings = { encoding: 'binary', keyEncoding: 'binary' } as const
     this.#database = this.#binding.open(this.#path, {
