@@ -1,6 +1,7 @@
 /** Sends a request on to another instance of the same service, which authenticates the client again. */
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
+import type { Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import type { FastifyRequest } from 'fastify'
 import type { HttpListener } from './listener.ts'
@@ -12,9 +13,6 @@ export interface ForwardedResponse {
   readonly status: number
   readonly body: Buffer
 }
-
-/** Errors after which the request certainly has not arrived. */
-const UNSENT_CODES = ['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'EAI_AGAIN']
 
 export class Forwarder {
   readonly #agent: Agent
@@ -30,7 +28,7 @@ export class Forwarder {
           })
   }
 
-  /** Resolves to null if the peer cannot be reached. Rejects if the outcome is unknown. */
+  /** Resolves to null if the request was not sent: the peer is unreachable, or a signal aborted first. Rejects if the outcome is unknown. */
   async send(
     url: string,
     original: FastifyRequest,
@@ -56,13 +54,20 @@ export class Forwarder {
       agent: this.#agent,
       signal: controller.signal,
     }
+    // Every request has a new connection, so nothing is written before this event.
+    let hasConnected = false
+    const watch = (socket: Socket): void => {
+      socket.once('connect', () => {
+        hasConnected = true
+      })
+    }
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        httpRequest(url, options, resolve).on('error', reject).end(body)
+        httpRequest(url, options, resolve).on('socket', watch).on('error', reject).end(body)
       })
       return { status: response.statusCode ?? 502, body: await buffer(response) }
     } catch (error) {
-      if (UNSENT_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) return null
+      if (!hasConnected) return null
       throw error
     } finally {
       for (const signal of signals) signal.removeEventListener('abort', abort)
