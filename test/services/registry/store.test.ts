@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
+import { RegistryStore } from '../../../src/services/registry/store/store.ts'
 import { httpClient, serviceContext } from '../support.ts'
 import { avro } from './schemas.ts'
 
@@ -114,7 +115,19 @@ it('hands over at once when the leader stops', async () => {
   expect((await call('POST /subjects/b/versions', avro('b'))).body.id).toBe(2)
   expect((await call('GET /metrics')).text).toContain('sluice_registry_leader 0')
   await leader.close()
-  expect((await call('POST /subjects/c/versions', avro('c'))).body.id).toBe(3)
+  expect((await call('POST /subjects/c/versions', avro('c'))).body).toMatchObject({ id: 3 })
+})
+
+it('applies a forwarded write before it responds, so that its next read has it', async () => {
+  const log = { written: 0, applied: 0 }
+  const store = new RegistryStore({
+    reader: { catchUp: async () => Object.assign(log, { applied: log.written }) },
+    forwarder: { send: async () => ({ status: 200, body: Buffer.from(`${++log.written}`) }) },
+    election: () => ({ leader: { url: 'http://leader', isSelf: false } }),
+    writeTimeoutMs: 1_000,
+  })
+  expect(await store.write({ headers: {} })).toBe(1)
+  expect(log.applied).toBe(1)
 })
 
 it('serves what it knows while the brokers are down, without calling an id unknown', async () => {

@@ -61,7 +61,11 @@ export class RegistryStore {
       if (request.headers[FORWARDED_HEADER] !== undefined)
         throw registryError('noLeader', 'This instance is not the leader.')
       const forwarded = leader && (await this.#forward(leader, request, deadline))
-      if (forwarded) return forwarded.body
+      if (forwarded) {
+        // A lookup by id does not wait, and would still find what this request has deleted.
+        await this.refresh()
+        return forwarded.body
+      }
       await sleep(LEADER_POLL_MS)
     }
     const url = election()?.leader?.url
