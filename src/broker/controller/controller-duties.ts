@@ -22,6 +22,7 @@ import { probeAddress } from '../../runtime/probe.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { ownControllerLeaseMs } from './controller-lease.ts'
+import { logFailedDuty } from './failed-duty.ts'
 import { finalizeFeatures } from './finalize-features.ts'
 
 /** If a probe times out, the session timeout decides. */
@@ -223,9 +224,8 @@ export class ControllerDuties {
       })
     } catch (error) {
       // Leadership moved or the disk is full. Restart the session, so that fencing is retried.
-      this.#world.log.warn(`Failed to fence broker ${incarnation.brokerId}`, {
+      logFailedDuty(this.#world.log, `Failed to fence broker ${incarnation.brokerId}`, error, {
         broker: incarnation.brokerId,
-        reason: String(error),
       })
       this.#startSession(incarnation)
     }
@@ -238,9 +238,11 @@ export class ControllerDuties {
       if (partitions > 0)
         this.#world.log.info(`Adding replicas to ${partitions} partitions of internal topics`, { partitions })
     } catch (error) {
-      this.#world.log.warn('Failed to add replicas to internal topics; retrying when a broker next joins', {
-        reason: String(error),
-      })
+      logFailedDuty(
+        this.#world.log,
+        'Failed to add replicas to internal topics; retrying when a broker next joins',
+        error,
+      )
     }
   }
 
@@ -260,9 +262,11 @@ export class ControllerDuties {
     await this.#quorum
       .submit((image) => decideElectLeaders(image, request, this.#node))
       .catch((error: unknown) =>
-        this.#world.log.warn('Preferred leader election failed; retrying at the next interval', {
-          reason: String(error),
-        }),
+        logFailedDuty(
+          this.#world.log,
+          'Preferred leader election failed; retrying at the next interval',
+          error,
+        ),
       )
   }
 }

@@ -17,6 +17,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { TokenSigner } from '../security/token-signer.ts'
+import { logFailedDuty } from './failed-duty.ts'
 
 /** The longest delay of a timer. */
 const CHECK_INTERVAL_MS_MAX = 2 ** 31 - 1
@@ -93,9 +94,7 @@ export class DelegationTokenManager {
         if (count > 0) log.info(`Removed ${count} expired delegation tokens`, { count })
       }
     } catch (error) {
-      log.warn('Failed to remove expired delegation tokens; retrying at the next check', {
-        reason: String(error),
-      })
+      logFailedDuty(log, 'Failed to remove expired delegation tokens; retrying at the next check', error)
     }
   }
 

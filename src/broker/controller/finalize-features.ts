@@ -28,6 +28,7 @@ import {
 import type { UserScramCredentialRecord } from '../../protocol/stored/metadata/config-records.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
+import { logFailedDuty } from './failed-duty.ts'
 
 interface Lowered {
   readonly feature: string
@@ -75,8 +76,6 @@ export async function finalizeFeatures(
         { ...level },
       )
   } catch (error) {
-    log.warn('Failed to finalize the feature levels; the next controller will retry', {
-      reason: String(error),
-    })
+    logFailedDuty(log, 'Failed to finalize the feature levels; the next controller will retry', error)
   }
 }
